@@ -44,6 +44,18 @@ import Wire
         #expect(await keeper.currentEntries != nil)
     }
 
+    @Test func `a starting leader accepts a heartbeat only if it keeps the report`() async throws {
+        let peer = PeerIdentity(node: NodeID(high: 1, low: 1), role: .storage)
+        let heartbeat = ProtoHeartbeatRequest.with {
+            ($0.node.id, $0.node.role, $0.freeBytes) = (peer.node.data, .storage, 7)
+        }
+        set(term: 3, isLeader: true)
+        #expect(try await keeper.heard(heartbeat, from: peer).status == .notLeader)
+        await keeper.leads(term: 3)
+        #expect(try await keeper.heard(heartbeat, from: peer).status == .done)
+        #expect(await keeper.currentEntries?[peer.node]?.report.freeBytes == 7)
+    }
+
     /// A leader that stops says it to its successor, in that one's first moment.
     @Test func `no goodbye is taken that the new picture would forget`() async throws {
         let peer = PeerIdentity(node: NodeID(high: 1, low: 1), role: .coordinator)
@@ -52,6 +64,7 @@ import Wire
             $0.node.role = .coordinator
             $0.isLeaving = true
         }
+        await keeper.leads(term: 1)
         set(term: 3, isLeader: true)
         #expect(try await keeper.heard(goodbye, from: peer).status == .notLeader)
         await keeper.leads(term: 3)

@@ -92,6 +92,7 @@ import Wire
         let keeper = NodeKeeper(
             consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+        await keeper.leads(term: 1)
         for rules in 0...4 as ClosedRange<UInt32> {
             let reply = try await keeper.heard(
                 .with { $0.node = Self.message(2, rules: rules, role: role.message) },

@@ -94,6 +94,10 @@ actor NodeKeeper {
             // The first leader has yet to write the cluster down: ask again.
             return .with { $0.status = .notLeader }
         }
+        guard term > 0 else {
+            // `leads(term:)` would discard the report, although its sender counts as ready.
+            return .with { $0.status = .notLeader }
+        }
         if request.isLeaving, await currentEntries == nil {
             // The picture is about to be begun anew, and a goodbye is said once: ask again.
             return .with { $0.status = .notLeader }
