@@ -46,6 +46,9 @@ package struct ClusterState: PartitionMap, Sendable {
         /// Whether these figures come from a heartbeat, to this leader or an earlier one.
         package let isReported: Bool
 
+        /// `state` alone is also `up` for a node whose first heartbeat a new leader still awaits.
+        package var isConfirmedUp: Bool { state == .up && isReported }
+
         package var disk: DiskUse { DiskUse(usedBytes: usedBytes, freeBytes: freeBytes) }
     }
 

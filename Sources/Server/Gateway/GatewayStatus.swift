@@ -59,7 +59,7 @@ final class GatewayStatus: Sendable {
         guard cluster.replicationFactor > 0, cluster.partitions.allSatisfy({ !$0.nodes.isEmpty })
         else { return .problem("too few storage nodes have joined to create the cluster map") }
         let living = cluster.nodes(of: .storage).filter { node in
-            cluster.liveness[node.id]?.state == .up
+            cluster.liveness[node.id]?.isConfirmedUp == true
         }
         let copies = cluster.partitions.lazy.map { cluster.requiredCopies(on: $0.nodes) }.min() ?? 0
         guard living.count >= Redundancy.writeQuorum(of: copies) else {

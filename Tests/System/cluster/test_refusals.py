@@ -12,7 +12,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from chunk_counts import wait_for_chunks
-from cluster import Cluster, clock_library, wait_until
+from cluster import Cluster, clock_library, http_get, wait_until
 from cluster_case import ClusterCase
 from sqlite_files import connect, wait_for_checksums
 
@@ -107,6 +107,30 @@ class TooFewNodes(RefusalCase):
         self.wait_for_status("too few storage nodes .* 1 of REPLICATION_FACTOR=2", 2)
         self.cluster.add_storage("s2").start()
         self.wait_for_status("all is well", 0)
+
+
+class LateStorage(RefusalCase):
+    @classmethod
+    def make_cluster(cls):
+        return small_cluster("late-storage")
+
+    def test_before_the_first_heartbeat(self):
+        """after a restart, a storage node that has not reported counts as neither up nor full"""
+        bucket, s3 = self.bucket(), self.cluster.s3(attempts=1)
+        self.cluster.kill_all()
+        gateway = self.cluster.node("g1").start()
+        wait_until("the gateway listens", lambda: http_get(gateway.address, "/health"))
+        self.cluster.node("c1").start()
+        wait_until("an inline object", lambda: put(s3, bucket) == "ok")
+        with self.subTest("readiness"):
+            status, reason = http_get(gateway.address, "/ready")
+            self.assertEqual(status, 503)
+            self.assertIn("0 storage nodes are up", reason)
+        with self.assertRaisesRegex(ClientError, "SlowDown") as refusal:
+            s3.put_object(Bucket=bucket, Key="key", Body=CHUNKED)
+        self.assertNotIn("full", str(refusal.exception))
+        self.cluster.start()
+        self.assertEqual(put(self.cluster.s3(attempts=1), bucket, body=CHUNKED), "ok")
 
 
 class SharedDisk(RefusalCase):

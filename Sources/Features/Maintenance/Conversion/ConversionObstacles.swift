@@ -18,7 +18,7 @@ struct ConversionObstacles {
         var (used, free): (UInt64, UInt64) = (0, 0)
         for node in state.nodes(of: .storage) where node.isMember || node.membership == .draining {
             active.insert(node.id)
-            guard let disk = state.liveness[node.id], disk.state == .up else {
+            guard let disk = state.liveness[node.id], disk.isConfirmedUp else {
                 return "storage node \(node.label) is not up"
             }
             guard node.isMember else { continue }

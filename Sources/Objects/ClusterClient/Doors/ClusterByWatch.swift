@@ -102,7 +102,7 @@ package final class ClusterByWatch: CatalogueLoadDoor {
             health[node.id] = ClusterSnapshot.Health(
                 state: state, acceptsWrites: takesWrites,
                 isSameZone: !zone.isEmpty && node.zone == zone, hasLeft: node.membership == .left,
-                isFull: node.isMember && !takesWrites
+                isFull: node.isMember && !takesWrites && liveness?.isReported == true
                     && liveness?.freeBytes ?? .max < PlacementLimits.refusalBytes)
             health[node.id]?.isLocal = node.address == address
             health[node.id]?.acceptsConversion = liveness?.disk.acceptsConversion ?? false
