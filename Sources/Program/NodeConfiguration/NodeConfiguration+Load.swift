@@ -63,7 +63,8 @@ extension NodeConfiguration {
             erasureCoding: erasureCoding, seeds: seeds, capacityBytes: capacity,
             clusterSecrets: secrets, formation: formation, rootKey: rootKey, encryptionKeys: keys,
             vault: vault, backup: backup, http: http, auditDestination: audit,
-            provisioning: provisioning, discovery: discovery, tokenStore: tokenStore)
+            provisioning: provisioning, discovery: discovery, tokenStore: tokenStore,
+            minio: reader.minio)
         configuration.settings[.node.clusterName] = clusterName
         configuration.settings[.node.bootstrapExpect] = bootstrapExpect
         if disks.isSet { configuration.machine = configuration.label }

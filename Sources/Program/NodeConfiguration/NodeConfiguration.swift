@@ -52,6 +52,7 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var provisioning: Redacted<ProvisionSpec>
     package var discovery: Discovery
     package var tokenStore: TokenStoreSettings
+    package var minio = MinIOService()
 
     package var listenAddress: HostPort { settings[.node.listenAddress] }
     package var clusterName: String { settings[.node.clusterName] }

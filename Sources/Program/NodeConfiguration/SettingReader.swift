@@ -14,6 +14,7 @@ struct SettingReader {
     private let translated: [String: Origin]
     /// The YAML file could not be parsed, so it is unknown which settings are missing.
     let isFileUnreadable: Bool
+    let minio: MinIOService
     var machine: ConfigurationSources.Machine { sources.machine }
     private(set) var problems: [ConfigurationProblem]
     private(set) var warnings: [ConfigurationProblem]
@@ -37,6 +38,7 @@ struct SettingReader {
         self.sources = sources
         let minio = MinIOSettings(sources, environment: environment, yaml: document?.texts ?? [:])
         translated = minio.origins
+        self.minio = minio.service
         problems += minio.problems
         warnings += minio.warnings
         credentials = environment["CREDENTIALS_DIRECTORY"]

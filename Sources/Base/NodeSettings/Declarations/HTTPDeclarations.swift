@@ -26,6 +26,10 @@ package struct HTTPDeclarations: Sendable {
         "S3_ALLOW_SIGV2", .boolean, default: "false", roles: [.gateway],
         "true accepts Signature Version 2 in the Authorization header, which covers neither the "
             + "body nor all parameters.")
+    package let corsOrigins = TypedSetting<[String]?>(
+        "CORS_ALLOWED_ORIGINS", .origins, roles: [.gateway], traits: [.list],
+        "Origins, separated by commas, that may send cross-origin requests to buckets without "
+            + "CORS rules. * and ? are wildcards. Default: none, or * with DEFAULTS_PROFILE=minio.")
     package let console = TypedSetting<Bool>(
         "CONSOLE", .boolean, default: "true", roles: [.gateway],
         "false turns off the web console at /-/console/, and the sandbox that keeps stored pages "
@@ -37,4 +41,20 @@ package struct HTTPDeclarations: Sendable {
     package let metricsToken = Setting(
         "METRICS_TOKEN", traits: [.secret],
         "Bearer token that /metrics requires. Default: /metrics is open.")
+}
+
+extension SettingFormat<[String]> {
+    /// In lower case; empty for `none`.
+    fileprivate static let origins = Self { text, _ in
+        let origins = text.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init)
+        let isValid = origins.allSatisfy {
+            $0.utf8.count <= 255 && $0.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+        }
+        guard isValid, (1...256).contains(origins.count) else {
+            return .invalid(
+                "is not a list of origins",
+                "use none, *, or up to 256 origins such as https://app.example.com")
+        }
+        return .valid(origins == ["none"] ? [] : origins)
+    }
 }

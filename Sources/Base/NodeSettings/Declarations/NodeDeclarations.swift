@@ -4,10 +4,15 @@ import Core
 package struct NodeDeclarations: Sendable {
     /// The cloud that announces the termination of this machine.
     package enum Lifecycle: String, Sendable, CaseIterable { case none, aws, gcp, azure, cloud }
+    package enum DefaultsProfile: String, Sendable, CaseIterable { case standard, minio }
 
     package let type = Setting(
         "NODE_TYPE", "coordinator, storage, gateway, or all for the three in one process. Required."
     )
+    package let defaultsProfile = TypedSetting<DefaultsProfile>(
+        "DEFAULTS_PROFILE", .choice(), default: "standard",
+        "minio gives a node with all roles MinIO's defaults: requests from any origin, erasure "
+            + "coding on several drives or nodes, and drives that share a file system.")
     package let id = Setting(
         "NODE_ID", "The node name, unique among live nodes. Default: the host name.")
     package let listenAddress = TypedSetting<HostPort>(

@@ -11,6 +11,7 @@ struct MinIOSettings {
     private(set) var origins: [String: Origin] = [:]
     private(set) var problems: [ConfigurationProblem] = []
     private(set) var warnings: [ConfigurationProblem] = []
+    var service = MinIOService()
 
     /// A value, and its place as messages name it.
     typealias Given = (text: String, place: String)
@@ -28,13 +29,13 @@ struct MinIOSettings {
         self.yaml = yaml
         arguments = sources.machine.serverArguments.map(MinIOArguments.init)
         unread = MinIOVariables.names(in: environment)
-        guard arguments != nil || !unread.isEmpty else { return }
+        guard arguments != nil || !unread.isEmpty || hasMinIODefaults else { return }
         let type =
             own(.node.type) ?? (arguments == nil ? environment[NodeType.defaultVariable] : "all")
         guard type?.lowercased() == "all" else {
             if arguments != nil {
                 refuse("server", "runs all roles, but NODE_TYPE differs", "use `dstnode start`")
-            } else {
+            } else if !unread.isEmpty {
                 warn(
                     "environment \(unread.joined(separator: ", "))", "ignored",
                     "only a node with NODE_TYPE=all reads MinIO's variables")
@@ -55,6 +56,8 @@ struct MinIOSettings {
         map(.s3.region, take("SITE_REGION", "REGION", "REGION_NAME"))
         map(.s3.domain, take("DOMAIN"))
         map(.http.console, take("BROWSER"))
+        map(.http.corsOrigins, take("API_CORS_ALLOW_ORIGIN"))
+        if hasMinIODefaults { setDefault(.http.corsOrigins, "*") }
         translateAddresses(isBitnami: isBitnami)
         translateCertificates()
         translateDataPath(isBitnami: isBitnami)
@@ -122,6 +125,8 @@ struct MinIOSettings {
 
     // MARK: Reading and recording
 
+    var hasMinIODefaults: Bool { own(.node.defaultsProfile)?.lowercased() == "minio" }
+
     /// The text that the node's own flags, variables or file give for a setting.
     func own(_ setting: Setting) -> String? { own(key: setting.key) }
 
@@ -157,6 +162,12 @@ struct MinIOSettings {
         if own(setting) != given.text, !areBothOff {
             refuse(given.place, "conflicts with \(setting.name)", "keep one of them")
         }
+    }
+
+    mutating func setDefault(
+        _ setting: Setting, _ text: String, place: String = "DEFAULTS_PROFILE=minio"
+    ) {
+        if own(setting) == nil { set(setting.name, (text, place)) }
     }
 
     mutating func set(_ name: String, _ given: Given) {

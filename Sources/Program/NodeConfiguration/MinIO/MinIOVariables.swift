@@ -74,9 +74,6 @@ enum MinIOVariables {
     /// What to do about a variable that is ignored.
     static func advice(for name: String) -> String {
         if name.hasPrefix("MINIO_NOTIFY_") { return "add the target with `dstnode target add`" }
-        if name == "MINIO_API_CORS_ALLOW_ORIGIN" {
-            return "no origin is allowed until a bucket has CORS rules, as from PROVISION_FILE"
-        }
         return "docs/deploy/minio.md lists the variables that are read"
     }
 }
