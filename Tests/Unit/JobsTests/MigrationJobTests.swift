@@ -55,7 +55,7 @@ struct MigrationJobTests {
 
     @Test func aPassThatWasCutShortCannotBeAccepted() throws {
         for (problem, phase) in [
-            (SourceStore.absence(of: "a"), ProtoMigrationPhase.closing),
+            (SourceBucket.absence(of: "a"), ProtoMigrationPhase.closing),
             (SourceBuckets.replaced, .closing), ("the key is refused", .copying),
         ] {
             var (migration, ledger) = (try started(request), ledger(["a", "planned"]))

@@ -137,7 +137,7 @@ import Testing
     @Test(arguments: ["http://a:hunter2@127.0.0.1", "http://127.0.0.1/hunter2", "hunter2:9000"])
     func aBadURLIsRefusedAndNotRepeated(url: String) {
         let error = #expect(throws: SourceError.self) {
-            try SourceStore(
+            try RemoteStore(
                 SourceConfiguration(url: url, accessKey: "a", secretKey: "s", clusterID: "c"))
         }
         #expect(error?.reason.contains("hunter2") == false)

@@ -169,7 +169,7 @@ extension MigrationJob {
     }
 
     /// Gives totals to the buckets that no pass has been through.
-    private func countSource(_ store: SourceStore) async throws {
+    private func countSource(_ store: any SourceStore) async throws {
         try await context.clocks.sleep(for: Self.countDelay)
         for name in journal.ledger.names(where: { $0.stage == .open }) {
             let source = store.bucket(name)

@@ -53,7 +53,7 @@ struct MigrationLedger {
     var isExhaustive: Bool {
         rows.values.allSatisfy {
             $0.stage == .planned
-                || ["", SourceBuckets.replaced, SourceStore.absence(of: $0.name)]
+                || ["", SourceBuckets.replaced, SourceBucket.absence(of: $0.name)]
                     .contains($0.problem)
         }
     }

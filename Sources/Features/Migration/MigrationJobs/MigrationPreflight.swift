@@ -56,7 +56,8 @@ struct MigrationPreflight: Sendable {
 
     /// The source may get a new address, as when its DNS name is switched to this cluster. Passes
     /// against another store would delete the copies.
-    private func requireSameStore(_ store: SourceStore, _ rows: [ProtoMigrationBucket]) async throws
+    private func requireSameStore(_ store: any SourceStore, _ rows: [ProtoMigrationBucket])
+        async throws
     {
         func refusal(_ reason: String) -> MigrationFault {
             MigrationFault(

@@ -90,7 +90,7 @@ package struct MigrationService: Worker {
     }
 
     /// What `start` would report about an earlier migration of the bucket.
-    package func notice(of bucket: BucketInfo, at store: SourceStore) async throws
+    package func notice(of bucket: BucketInfo, at store: any SourceStore) async throws
         -> MigrationOmission?
     {
         guard bucket.migration == .ended else { return nil }
@@ -111,13 +111,13 @@ package struct MigrationService: Worker {
     }
 
     /// The source of the running migration.
-    package func store() async throws -> SourceStore {
+    package func store() async throws -> any SourceStore {
         let migration = try await current()
         try migration.requireCopying()
         return try context.sources.store(of: migration)
     }
 
-    package func store(for request: MigrationStart) async throws -> SourceStore {
+    package func store(for request: MigrationStart) async throws -> any SourceStore {
         let request = try await preflight(request).request
         do {
             return try context.sources.store(for: request)

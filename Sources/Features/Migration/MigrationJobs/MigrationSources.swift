@@ -13,7 +13,7 @@ import Synchronization
 final class MigrationSources: ImportDirectory {
     private struct State {
         var migration = ProtoMigration()
-        var store: (source: ProtoMigrationSource, value: SourceStore)?
+        var store: (source: ProtoMigrationSource, value: any SourceStore)?
     }
 
     private let catalogue: MigrationCatalogue
@@ -91,7 +91,7 @@ final class MigrationSources: ImportDirectory {
         }
     }
 
-    func store(of migration: ProtoMigration) throws -> SourceStore {
+    func store(of migration: ProtoMigration) throws -> any SourceStore {
         let source = migration.source
         return try shared.withLock {
             if let store = $0.store, store.source == source { return store.value }
@@ -107,7 +107,7 @@ final class MigrationSources: ImportDirectory {
         }
     }
 
-    func store(for request: MigrationStart) throws(SourceError) -> SourceStore {
+    func store(for request: MigrationStart) throws(SourceError) -> any SourceStore {
         var configuration = SourceConfiguration(
             url: request.url, accessKey: request.accessKey, secretKey: request.secretKey,
             clusterID: follower.state.cluster?.description ?? "")
@@ -115,7 +115,7 @@ final class MigrationSources: ImportDirectory {
         configuration.sessionToken = request.sessionToken
         configuration.caCertificates = request.caCertificates
         configuration.checksETags = request.checksETags ?? true
-        return try SourceStore(configuration)
+        return try RemoteStore(configuration)
     }
 
     // MARK: The source's key

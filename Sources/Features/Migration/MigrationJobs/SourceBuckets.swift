@@ -14,13 +14,13 @@ final class SourceBuckets: Sendable {
     private static let shortListMax = 100
     private static let reuseMillisecondsPerBucket: UInt64 = 5
 
-    let store: SourceStore
+    let store: any SourceStore
     private let context: MigrationContext
     private let isListNeeded: Bool
     private let last = Mutex<(dates: [String: Int64], until: UInt64)>(([:], 0))
 
     /// - Parameter isListNeeded: Otherwise a key that may not list buckets gets an empty list.
-    init(_ context: MigrationContext, store: SourceStore, isListNeeded: Bool) {
+    init(_ context: MigrationContext, store: any SourceStore, isListNeeded: Bool) {
         self.context = context
         self.store = store
         self.isListNeeded = isListNeeded
@@ -62,7 +62,7 @@ final class SourceBuckets: Sendable {
         do {
             try await store.check(bucket: row.name)
         } catch {
-            if error == .refused(SourceStore.absence(of: row.name)) { return nil }
+            if error == .refused(SourceBucket.absence(of: row.name)) { return nil }
             throw error
         }
         let created = try await creationTime(of: row.name)

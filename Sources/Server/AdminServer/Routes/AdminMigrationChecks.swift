@@ -40,7 +40,7 @@ struct AdminMigrationChecks: AdminHandlers {
         }
     }
 
-    private func store(_ source: MigrationStart?) async throws -> SourceStore {
+    private func store(_ source: MigrationStart?) async throws -> any SourceStore {
         if let source { return try await migration.store(for: source) }
         guard try await migration.current().isActive else {
             throw S3Error(

@@ -54,7 +54,7 @@ package struct SourceSettings: Sendable {
 
     /// - Throws: `refused` if versioning or object lock cannot be read.
     package static func read(
-        _ store: SourceStore, bucket: String, for target: SettingsTarget
+        _ store: any SourceStore, bucket: String, for target: SettingsTarget
     ) async throws(SourceError) -> SourceSettings {
         var found: [SourceSetting: SourceDocument] = [:]
         for setting in SourceSetting.allCases {
@@ -72,7 +72,7 @@ package struct SourceSettings: Sendable {
     }
 
     /// Those that concern every bucket. The store must have responded to a request.
-    package static func omissions(of store: SourceStore) -> [MigrationOmission] {
+    package static func omissions(of store: any SourceStore) -> [MigrationOmission] {
         guard store.isMinIO else { return [] }
         let reason =
             "MinIO has one setting for all buckets, cors_allow_origin, which allows every origin "

@@ -22,7 +22,7 @@ extension RemoteFault {
             return "the clocks of the source and the gateway differ \(skew ?? "too much"): "
                 + "synchronize them"
         }
-        if code == "NoSuchBucket" { return SourceStore.absence(of: bucket) }
+        if code == "NoSuchBucket" { return SourceBucket.absence(of: bucket) }
         if code == "AuthorizationHeaderMalformed" || code == "InvalidRegion" {
             return "the source does not accept the region or the form of the access key "
                 + "(\(code)): check --source-region and SOURCE_ACCESS_KEY"

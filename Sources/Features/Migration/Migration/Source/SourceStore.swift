@@ -1,12 +1,21 @@
 import Core
 import ObjectStore
 import S3
-import Synchronization
 
 package struct SourceBucket: Equatable, Sendable {
     package let name: String
     /// 0 if the source gives no date.
     package let created: WallTime
+
+    package init(name: String, created: WallTime) {
+        self.name = name
+        self.created = created
+    }
+
+    /// The text of the refusal when the source confirms that it has no such bucket.
+    package static func absence(of bucket: String) -> String {
+        "the source has no bucket \(bucket.printable)"
+    }
 }
 
 /// A subresource of a bucket or an object, such as `policy`.
@@ -43,102 +52,40 @@ package enum SourceDocument: Equatable, Sendable {
     }
 }
 
-/// The S3 store that a migration copies from. It can send only GET and HEAD.
-package final class SourceStore: Sendable {
-    private let connection: SourceConnection
-    private let opened = Mutex<[String: RemoteBucket]>([:])
+/// Read access to the store that a migration copies from.
+package protocol SourceStore: Sendable {
+    /// Identifies the store in records and reports.
+    var url: String { get }
 
-    /// Sends no request.
-    package init(_ configuration: SourceConfiguration) throws(SourceError) {
-        connection = try SourceConnection(configuration)
-    }
+    /// Whether its documents have MinIO's meaning. Known once a method has succeeded.
+    var isMinIO: Bool { get }
 
-    /// In lower case, without a default port or a trailing slash.
-    package var url: String { connection.endpoint.description }
-
-    /// Known once a method of the store has succeeded.
-    package var isMinIO: Bool { connection.product == .minIO }
-
-    package func bucket(_ name: String) -> any ObjectSource { open(name) }
+    /// Does no I/O.
+    func bucket(_ name: String) -> any ObjectSource
 
     /// Sorted by name.
-    package func buckets() async throws(SourceError) -> [SourceBucket] {
-        var buckets: [SourceBucket] = []
-        var request = SourceRequest()
-        for _ in 0..<SourceLimits.lookupPages where buckets.count < SourceLimits.buckets {
-            let root = try await bucketList(request)
-            connection.recognize(owner: root.child("Owner"))
-            for element in root.child("Buckets")?.children ?? [] {
-                guard let name = element.text(of: "Name") else { throw .malformedListing("Name") }
-                let created = element.text(of: "CreationDate").flatMap(
-                    ISODate.parseWithMilliseconds)
-                buckets.append(
-                    SourceBucket(name: name, created: created ?? WallTime(milliseconds: 0)))
-            }
-            guard let token = root.text(of: "ContinuationToken"), !token.isEmpty else {
-                return buckets.sorted { $0.name < $1.name }
-            }
-            request.query = [("continuation-token", Array(token.utf8))]
-        }
-        throw .refused("the source lists over \(buckets.count) buckets: name some with --bucket")
-    }
+    func buckets() async throws(SourceError) -> [SourceBucket]
 
-    /// Throws unless the bucket exists, and the key may list its versions and read their locks.
-    package func check(bucket: String) async throws(SourceError) { try await open(bucket).check() }
+    /// Throws unless the bucket can be read: `refused` with ``SourceBucket/absence(of:)`` if the
+    /// store has no such bucket.
+    func check(bucket: String) async throws(SourceError)
 
-    /// The text of the refusal when the source confirms that it has no such bucket.
-    package static func absence(of bucket: String) -> String {
-        "the source has no bucket \(bucket.printable)"
-    }
+    /// The body that S3 returns for a subresource of a bucket, or for an object's `acl`.
+    func document(
+        _ subresource: String, of bucket: String, key: ObjectKey?, version: VersionID?
+    ) async throws(SourceError) -> SourceDocument
 
+    /// The first page of open multipart uploads. Only a dry run asks for it.
+    func uploads(in bucket: String, prefix: String?) async throws(SourceError) -> SourceDocument
+
+    /// JSON, as MinIO's admin API returns it.
+    func minIOQuota(of bucket: String) async throws(SourceError) -> SourceDocument
+}
+
+extension SourceStore {
     package func document(
-        _ subresource: String, of bucket: String, key: ObjectKey? = nil, version: VersionID? = nil
+        _ subresource: String, of bucket: String
     ) async throws(SourceError) -> SourceDocument {
-        let bucket = open(bucket)
-        try await bucket.identifyProduct()
-        return try await bucket.document(subresource, key: key, version: version)
-    }
-
-    /// The first page of open multipart uploads.
-    func uploads(in bucket: String, prefix: String?) async throws(SourceError) -> SourceDocument {
-        var request = SourceRequest(bucket: bucket)
-        request.add("uploads")
-        if let prefix { request.add("prefix", prefix) }
-        return try SourceDocument(try await connection.document(request), name: "uploads")
-    }
-
-    /// JSON from MinIO's admin API, which a proxy may not expose.
-    package func minIOQuota(of bucket: String) async throws(SourceError) -> SourceDocument {
-        try await open(bucket).identifyProduct()
-        guard isMinIO else { return .unsupported }
-        var request = SourceRequest(bucket: "minio", key: Array("admin/v3/get-bucket-quota".utf8))
-        request.add("bucket", bucket)
-        switch try await connection.document(request) {
-        case .success(let body): return .found(body)
-        case .fault(let fault) where fault.status == 403:
-            return .denied("the source's key needs admin:GetBucketQuota")
-        case .fault(let fault): return fault.status == 404 ? .absent : .unsupported
-        }
-    }
-
-    private func open(_ name: String) -> RemoteBucket {
-        opened.withLock {
-            if $0.count >= SourceLimits.buckets { $0.removeAll() }
-            let bucket = $0[name] ?? RemoteBucket(name: name, connection: connection)
-            $0[name] = bucket
-            return bucket
-        }
-    }
-
-    private func bucketList(_ request: SourceRequest) async throws(SourceError) -> XMLElement {
-        switch try await connection.document(request, bytesMax: SourceLimits.listingBytes) {
-        case .success(let body):
-            let root = try ListingDocument.root(of: body)
-            guard root.name == "ListAllMyBucketsResult" else { throw .notAListing }
-            return root
-        case .fault(let fault):
-            throw fault.error(
-                of: "list the buckets", needing: "s3:ListAllMyBuckets, or use --bucket")
-        }
+        try await document(subresource, of: bucket, key: nil, version: nil)
     }
 }

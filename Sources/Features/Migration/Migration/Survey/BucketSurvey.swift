@@ -8,7 +8,7 @@ import S3
 package struct BucketSurvey: Sendable {
     private static let uploadProbesMax = 50
 
-    private let store: SourceStore
+    private let store: any SourceStore
     private let target: SettingsTarget
     private let objects: ObjectService
     private let clocks: any Clocks
@@ -16,7 +16,7 @@ package struct BucketSurvey: Sendable {
     package var hidden: [ProtoVersionName] = []
 
     package init(
-        store: SourceStore, target: SettingsTarget, objects: ObjectService, clocks: any Clocks
+        store: any SourceStore, target: SettingsTarget, objects: ObjectService, clocks: any Clocks
     ) {
         (self.store, self.target, self.objects, self.clocks) = (store, target, objects, clocks)
     }

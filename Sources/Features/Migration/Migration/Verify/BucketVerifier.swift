@@ -7,14 +7,14 @@ import ObjectStore
 
 /// One request of `dstnode migrate verify`: a bucket's settings, then slices of its versions.
 package struct BucketVerifier: Sendable {
-    private let store: SourceStore
+    private let store: any SourceStore
     private let target: SettingsTarget
     private let objects: ObjectService
     private let sync: SettingsSync
     private let clocks: any Clocks
 
     package init(
-        store: SourceStore, target: SettingsTarget, objects: ObjectService, access: AccessStore,
+        store: any SourceStore, target: SettingsTarget, objects: ObjectService, access: AccessStore,
         clocks: any Clocks
     ) {
         (self.store, self.target, self.objects, self.clocks) = (store, target, objects, clocks)
