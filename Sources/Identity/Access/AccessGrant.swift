@@ -47,7 +47,7 @@ package final class AccessGrant: Sendable {
         var hasCheckedObject = false
     }
 
-    private let identity: Authenticator.Identity?
+    package let identity: Authenticator.Identity?
     private let gate: AccessGate
     private let state: Mutex<State>
 

@@ -27,13 +27,13 @@ package enum BuiltInPolicies {
 
     private static let viewing: [AdminAction] = [
         .getStatus, .getSettings, .getEncryption, .getAccountLimits, .listIdentities, .listBuckets,
-        .listBackups, .listJoinTokens,
+        .listBackups, .listJoinTokens, .prometheus,
     ]
 
     private static let operating: [AdminAction] = [
         .explainPolicy, .runFsck, .startScrub, .startBackup, .drainNode, .removeNode, .setHold,
         .releaseHold, .finalizeUpgrade, .setRedundancy, .controlConversion, .setBucketQuota,
-        .setAccountLimits, .revokeJoinToken, .controlDelivery,
+        .setAccountLimits, .revokeJoinToken, .controlDelivery, .serviceRestart,
     ]
 
     static let byID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })

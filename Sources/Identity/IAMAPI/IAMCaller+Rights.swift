@@ -7,7 +7,7 @@ extension IAMCaller {
     /// It stands in for an `Allow` in every account.
     func clusterRight(for action: IAMAction) -> AccessDecision {
         if action.isRead { return authorizer.decide(AdminAction.listIdentities) }
-        let missing = AdminAction.allCases.first { !authorizer.decide($0).isAllowed }
+        let missing = AdminAction.ofAdministrator.first { !authorizer.decide($0).isAllowed }
         return authorizer.decide(missing ?? .administer)
     }
 

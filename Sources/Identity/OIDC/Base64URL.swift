@@ -1,12 +1,12 @@
 import S3Base
 
 /// The URL-safe alphabet without padding (RFC 7515, appendix C).
-enum Base64URL {
+package enum Base64URL {
     static func encode(_ bytes: [UInt8]) -> String {
         swapped(Base64.encode(bytes).utf8.prefix { $0 != UInt8(ascii: "=") })
     }
 
-    static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
+    package static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
         Base64.decode(swapped(text) + String(repeating: "=", count: (4 - text.count % 4) % 4))
     }
 

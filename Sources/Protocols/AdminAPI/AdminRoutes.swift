@@ -8,6 +8,7 @@ package struct AdminRoutes: Sendable {
 
     package let cluster = ClusterRoutes()
     package let traffic = TrafficRoutes()
+    package let trace = TraceRoutes()
     package let settings = SettingsRoutes()
     package let upgrade = UpgradeRoutes()
     package let tokens = TokenRoutes()

@@ -77,6 +77,7 @@ extension S3Operation {
         switch (method, subresource) {
         case ("GET", nil):
             guard let type = query["list-type"] else {
+                if query.has("replication-metrics") { return .getReplicationMetrics }
                 return query.has("events") ? .listenBucketNotification : .listObjects
             }
             return type == "2" ? .listObjectsV2 : .notImplemented("list-type=\(type)")

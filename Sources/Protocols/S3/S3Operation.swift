@@ -10,6 +10,8 @@ package enum S3Operation: Equatable, Sendable {
     /// Succeeds for a document that leaves the feature off.
     case putBucketSetting(BucketSetting)
     case getBucketReplication, putBucketReplication, deleteBucketReplication
+    /// MinIO's `?replication-metrics`.
+    case getReplicationMetrics
     case getBucketPolicy, putBucketPolicy, deleteBucketPolicy, getBucketPolicyStatus
     case getBucketACL, putBucketACL
     case getOwnershipControls, putOwnershipControls, deleteOwnershipControls
@@ -56,6 +58,7 @@ package enum S3Operation: Equatable, Sendable {
         case .getBucketSetting(let setting): setting.getOperationName
         case .putBucketSetting: "PutBucketSetting"
         case .getBucketReplication: "GetBucketReplication"
+        case .getReplicationMetrics: "GetBucketReplicationMetrics"
         case .putBucketReplication: "PutBucketReplication"
         case .deleteBucketReplication: "DeleteBucketReplication"
         case .getBucketPolicy: "GetBucketPolicy"

@@ -10,7 +10,7 @@ package struct SigV4Proof: Sendable {
 
 extension SigV4Proof {
     /// For a request whose body is neither signed nor framed.
-    init(unsignedPayloadOf accessKey: String) {
+    package init(unsignedPayloadOf accessKey: String) {
         let scope = CredentialScope(date: "", region: "")
         self.init(
             accessKey: accessKey, payload: .unsigned,

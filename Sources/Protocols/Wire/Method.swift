@@ -23,6 +23,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let control = Method(rawValue: 23)
     package static let repairStatus = Method(rawValue: 24)
     package static let consumption = Method(rawValue: 25)
+    package static let trace = Method(rawValue: 26)
     // Formation: also before there is a cluster.
     package static let formationProbe = Method(rawValue: 30)
     package static let formationPropose = Method(rawValue: 31)
@@ -92,6 +93,7 @@ package struct MethodRule: Sendable {
             .heartbeat: rule("cluster.heartbeat", .control, everyone),
             .status: rule("cluster.status", .control, [.gateway]),
             .consumption: rule("gateway.consumption", .control, [.gateway]),
+            .trace: rule("gateway.trace", .bulk, [.gateway]),
             .formationProbe: rule(
                 "formation.probe", .control, everyone, beforeFormation: true),
             .formationPropose: rule(

@@ -7,7 +7,7 @@ package enum AdminRights {
     ) -> (action: AdminAction, decision: AccessDecision) {
         let decision = authorizer.decide(action)
         guard action == .administer, decision.isAllowed else { return (action, decision) }
-        let all = AdminAction.allCases.map { (action: $0, decision: authorizer.decide($0)) }
+        let all = AdminAction.ofAdministrator.map { (action: $0, decision: authorizer.decide($0)) }
         return all.first { !$0.decision.isAllowed } ?? (action, decision)
     }
 }

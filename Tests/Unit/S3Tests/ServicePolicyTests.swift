@@ -12,7 +12,7 @@ struct ServicePolicyTests: IdentityFixture {
 
     @Test func `cluster rights are granted by name, and only in the built-in account`() throws {
         for action in [
-            "*", "!s3:GetObject", "!admin:GetStatus", "admin:CreateUser", "admin:Server*",
+            "*", "!s3:GetObject", "!admin:GetStatus", "admin:CreateUser", "admin:ServerI*",
         ] {
             #expect(try rights(caller(staff, allow(action))).isEmpty)
             #expect(try !policy(.identity, [allow(action)]).allowsAdminActions)
@@ -35,6 +35,8 @@ struct ServicePolicyTests: IdentityFixture {
         #expect(admin.isAdministrator)
         #expect(decide(admin, .putBucketPolicy) == .administratorRepair)
         #expect(try !reads(caller(staff, all, allow())))
+        let untraced = try caller(staff, all, deny("admin:ServerTrace"))
+        #expect(untraced.isAdministrator && !rights(untraced).contains(.serverTrace))
         for denial in [
             deny(), deny("admin:DrainNode"), deny("!s3:*"), deny("admin:CreateUser"),
             deny(on: "!arn:aws:s3:::a"),

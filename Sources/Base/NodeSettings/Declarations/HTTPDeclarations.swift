@@ -2,6 +2,8 @@ import Core
 
 /// HTTPS, proxies, the console and `/metrics`.
 package struct HTTPDeclarations: Sendable {
+    package enum MetricsAuth: String, Sendable, CaseIterable { case `public`, jwt }
+
     package let tlsCertFile = TypedSetting<String?>(
         "TLS_CERT_FILE", .text, roles: [.gateway],
         "PEM file with the certificate chain for HTTPS on the node's port. It is reloaded when it "
@@ -41,6 +43,10 @@ package struct HTTPDeclarations: Sendable {
     package let metricsToken = Setting(
         "METRICS_TOKEN", traits: [.secret],
         "Bearer token that /metrics requires. Default: /metrics is open.")
+    package let metricsAuth = TypedSetting<MetricsAuth?>(
+        "METRICS_AUTH", .choice(), roles: [.gateway],
+        "jwt requires the token of `mc admin prometheus generate`, or METRICS_TOKEN, also at "
+            + "/metrics. public opens MinIO's metrics paths, unless METRICS_TOKEN is set.")
 }
 
 extension SettingFormat<[String]> {

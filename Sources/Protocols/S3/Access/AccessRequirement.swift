@@ -38,7 +38,8 @@ extension S3Operation {
         case .deleteBucket: .init(.deleteBucket, on: .bucket)
         case .getBucketSetting(let setting): .init(setting.readAction, on: .bucket)
         case .putBucketSetting(let setting): setting.putAction.map { .init($0, on: .bucket) }
-        case .getBucketReplication: .init(.getReplicationConfiguration, on: .bucket)
+        case .getBucketReplication, .getReplicationMetrics:
+            .init(.getReplicationConfiguration, on: .bucket)
         case .putBucketReplication, .deleteBucketReplication:
             .init(.putReplicationConfiguration, on: .bucket)
         case .getBucketPolicy: .init(.getBucketPolicy, on: .bucket)

@@ -31,9 +31,21 @@ package enum AdminAction: String, CaseIterable, Sendable {
     case deleteBackup = "DeleteBackup"
     case disableAccess = "DisableAccess"
 
+    // These have MinIO's names, which the policies of earlier releases can already contain.
+    case prometheus = "Prometheus"
+    case serviceRestart = "ServiceRestart"
+    /// Reveals the names and the metadata of objects.
+    case serverTrace = "ServerTrace"
+
     /// Everything else. It counts only together with all other actions, and keeps a policy that
     /// lists those from creating an administrator by accident.
     case administer = "Administer"
+
+    /// What an administrator must be allowed. Actions that were added later are not required, so
+    /// that an upgrade demotes no principal whose policy lists the others.
+    package static let ofAdministrator: [AdminAction] = allCases.filter {
+        ![.prometheus, .serviceRestart, .serverTrace].contains($0)
+    }
 
     package var name: String { "admin:" + rawValue }
 }

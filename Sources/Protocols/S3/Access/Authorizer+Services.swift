@@ -63,7 +63,9 @@ extension Authorizer {
     }
 
     /// The root key, or a principal that is allowed every admin action in this request.
-    package var isAdministrator: Bool { AdminAction.allCases.allSatisfy { decide($0).isAllowed } }
+    package var isAdministrator: Bool {
+        AdminAction.ofAdministrator.allSatisfy { decide($0).isAllowed }
+    }
 
     /// - Parameter account: The name of the role's account.
     package func decide(
