@@ -4,6 +4,8 @@ import NIOSSL
 package struct ClientTLS: Sendable {
     package var privateCAs: [NIOSSLCertificate] = []
     package var verifiesName = true
+    /// Off only for `mc --insecure`.
+    package var verifiesCertificate = true
 
     package init() {}
 
@@ -23,6 +25,7 @@ package struct ClientTLS: Sendable {
         configuration.additionalTrustRoots = privateCAs.isEmpty ? [] : [.certificates(privateCAs)]
         configuration.certificateVerification =
             verifiesName ? .fullVerification : .noHostnameVerification
+        if !verifiesCertificate { configuration.certificateVerification = .none }
         return configuration
     }
 }

@@ -53,6 +53,7 @@ struct Dstnode: AsyncParsableCommand {
 
 /// Runs the subcommand that the process's arguments name.
 package func runCommandLine() async {
+    if MCCommand.isInvoked { return await MCCommand.runCommandLine() }
     let server = MinIOArguments.words(in: ProcessArguments.current)
     await Dstnode.main(server.map { ["server"] + $0 } ?? ProcessArguments.missedByRuntime)
 }

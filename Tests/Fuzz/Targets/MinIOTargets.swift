@@ -56,6 +56,10 @@ private func feedBucketPolicy(_ input: [UInt8]) {
         guard let document = result.document else { continue }
         check((try? JSONValue(parsing: document, depthMax: 16)) != nil, "the result is not JSON")
     }
+    guard var policy = try? AnonymousPolicy(input, bucket: "bucket") else { return }
+    policy.set(.public, prefix: "a")
+    let stored = try? AnonymousPolicy(policy.document, bucket: "bucket")
+    check(stored?.level(prefix: "a") == .public, "anonymous access does not read back")
 }
 
 /// Without compression.

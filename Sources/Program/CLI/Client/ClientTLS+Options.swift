@@ -30,7 +30,7 @@ extension ClientTLS {
         return local
     }
 
-    private mutating func trust(_ path: String) throws {
+    mutating func trust(_ path: String) throws {
         do {
             privateCAs += try PEMFile.read(path).certificates()
         } catch {

@@ -52,24 +52,25 @@ package enum MinIOBucketPolicy {
 
     /// MinIO returns each list of strings in random order.
     private static func sorted(_ document: [UInt8]) -> [UInt8]? {
-        func json(_ value: JSONValue, keepsOrder: Bool = false) -> String {
-            switch value.content {
-            case .null: return "null"
-            case .bool(let flag): return String(flag)
-            case .number(let text): return text
-            case .string(let text): return JSONValue.quoted(text)
-            case .array(let elements):
-                let texts = elements.map { json($0) }
-                return "[" + (keepsOrder ? texts : texts.sorted()).joined(separator: ",") + "]"
-            case .object(let members):
-                let fields = members.map {
-                    JSONValue.quoted($0.name) + ":"
-                        + json($0.value, keepsOrder: $0.name == "Statement")
-                }
-                return "{" + fields.joined(separator: ",") + "}"
+        (try? JSONValue.read(document)).map { Array(json($0).utf8) }
+    }
+
+    static func json(_ value: JSONValue, keepsOrder: Bool = false) -> String {
+        switch value.content {
+        case .null: return "null"
+        case .bool(let flag): return String(flag)
+        case .number(let text): return text
+        case .string(let text): return JSONValue.quoted(text)
+        case .array(let elements):
+            let texts = elements.map { json($0) }
+            return "[" + (keepsOrder ? texts : texts.sorted()).joined(separator: ",") + "]"
+        case .object(let members):
+            let fields = members.map {
+                JSONValue.quoted($0.name) + ":"
+                    + json($0.value, keepsOrder: $0.name == "Statement")
             }
+            return "{" + fields.joined(separator: ",") + "}"
         }
-        return (try? JSONValue.read(document)).map { Array(json($0).utf8) }
     }
 }
 
