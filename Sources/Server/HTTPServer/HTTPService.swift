@@ -18,6 +18,9 @@ package protocol HTTPApplication: Sendable {
 
     /// The redirect, if any, for a request that arrived on `CONSOLE_ADDRESS`.
     func redirect(onConsolePort head: S3RequestHead) -> Reply?
+
+    /// Adds the CORS headers that do not depend on a bucket.
+    func applyServerCORS(to exchange: Exchange)
 }
 
 /// HTTP on connections that the port's sniffer hands over. One per node, of any role.
@@ -129,6 +132,7 @@ package final class HTTPService: Sendable {
             try await exchange.send(reply)
         } else if MinIOProbes.serves(head), application?.isBucketHost(head) != true {
             let reply = await offEventLoop { await minioProbes.reply(to: head) }
+            application?.applyServerCORS(to: exchange)
             try await exchange.send(reply)
         } else if let port = options.consolePort, channel.localAddress?.port == port,
             let redirect = application?.redirect(onConsolePort: head)

@@ -36,6 +36,9 @@ package struct HTTPDeclarations: Sendable {
         "CONSOLE", .boolean, default: "true", roles: [.gateway],
         "false turns off the web console at /-/console/, and the sandbox that keeps stored pages "
             + "from running on its origin.")
+    package let consoleRedirect = TypedSetting<Bool>(
+        "CONSOLE_REDIRECT", .boolean, default: "true", roles: [.gateway],
+        "Whether a browser that opens / on the S3 port is redirected to the console.")
     package let consoleAddress = Setting(
         "CONSOLE_ADDRESS",
         "A second host:port of a node with all roles, where / redirects to the console. It also "

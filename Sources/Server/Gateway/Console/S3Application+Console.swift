@@ -6,6 +6,16 @@ extension S3Application {
         ConsoleSite.redirect(onConsolePort: head)
     }
 
+    /// Leads a browser from `/` to the console. The location is relative, so it survives remapped
+    /// ports. A signed request, or one from a script of another origin, remains a ListBuckets.
+    func browserRedirect(_ head: S3RequestHead) -> Reply? {
+        guard head.path == "/", head.headers["user-agent"]?.hasPrefix("Mozilla") == true,
+            !head.headers.has("origin"), configuration.servesConsole,
+            configuration.settings[.http.consoleRedirect]
+        else { return nil }
+        return ConsoleSite.redirect(onConsolePort: head).map { Reply(307, fields: $0.fields) }
+    }
+
     /// Whether the request's host is the gateway's own, where the console and the admin API are.
     /// On the host of a bucket or a website, all paths are keys and the origin is another.
     func isOwnHost(_ head: S3RequestHead) -> Bool {

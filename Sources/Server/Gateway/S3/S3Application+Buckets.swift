@@ -94,8 +94,10 @@ extension S3Application {
             bucket = try await objects.createBucket(
                 name, owner: owner, documents: documents, withObjectLock: withLock)
         } catch {
-            // S3 answers 200 in this region alone. Swift 6.3.1 crashes on this as a catch pattern.
+            // S3 answers 200 in this region alone, and MinIO in none.
+            // Swift 6.3.1 crashes on this as a catch pattern.
             guard error == .bucketAlreadyOwnedByYou, configuration.location == "us-east-1",
+                configuration.settings[.node.defaultsProfile] != .minio,
                 try await bucketHas(requested, namesACL: namesACL, name: name)
             else { throw error }
             if withLock, try await !objects.settings(of: name).isLockEnabled { throw error }

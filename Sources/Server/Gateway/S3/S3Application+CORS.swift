@@ -29,6 +29,32 @@ extension S3Application {
 
     // MARK: Requests of browsers
 
+    /// Applies `CORS_ALLOWED_ORIGINS`. A bucket's own rules replace the result later.
+    func applyServerCORS(to exchange: Exchange) {
+        guard let cors = configuration.cors else { return }
+        exchange.variesByOrigin = true
+        guard exchange.head.method != "OPTIONS" else { return }
+        exchange.corsHeaders = cors.responseHeaders(for: exchange.head)
+    }
+
+    /// As in MinIO, a preflight that is not allowed differs only in its lack of CORS headers.
+    ///
+    /// - Returns: `nil` unless `CORS_ALLOWED_ORIGINS` decides.
+    func serverPreflight(_ exchange: Exchange) async throws -> Reply? {
+        let head = exchange.head
+        guard let cors = configuration.cors,
+            !(isOwnHost(head) && head.path.utf8.starts(with: "/-/".utf8))
+        else { return nil }
+        guard gate.isFresh() else { throw S3Error.noContact }
+        if let name = bucketName(of: head), access.isWatched(bucket: name),
+            try await access.bucket(named: name)?.content(of: .cors) != nil
+        {
+            return nil
+        }
+        exchange.corsHeaders = cors.responseHeaders(for: head)
+        return Reply(head.headers.has("access-control-request-method") ? 204 : 200)
+    }
+
     /// Needs no authentication: browsers send a preflight without credentials.
     func preflight(_ exchange: Exchange, target: S3Target) async throws -> Reply {
         let request = try CORSRequest(exchange.head)
@@ -75,6 +101,8 @@ extension S3Application {
 
     /// Stored rules that do not parse allow nothing; their loader has logged that.
     private func apply(corsOf bucket: BucketAccess?, to exchange: Exchange) {
+        // The server's rule does not apply to a bucket that has, or may have, rules of its own.
+        if bucket == nil || bucket?.content(of: .cors) != nil { exchange.corsHeaders = nil }
         guard let cors = try? bucket?.cors else { return }
         exchange.variesByOrigin = true
         guard let request = try? CORSRequest(exchange.head) else { return }

@@ -38,6 +38,7 @@ final class S3Application: HTTPApplication {
         var audit: AuditLog?
         /// `CONSOLE`.
         let servesConsole: Bool
+        let cors: ServerCORS?
         var traffic: TrafficCounters?
         var refusals: RefusalReporter?
         var limiter: AccountLimiter?
@@ -52,6 +53,7 @@ final class S3Application: HTTPApplication {
             domain = settings[.s3.domain] ?? ""
             websiteDomain = settings[.s3.websiteDomain] ?? ""
             servesConsole = settings[.http.console]
+            cors = ServerCORS(origins: settings[.http.corsOrigins] ?? [])
         }
     }
 
@@ -100,6 +102,11 @@ final class S3Application: HTTPApplication {
         if isReserved, ConsoleSite.serves(exchange.head.path) {
             return try await serveConsole(exchange)
         }
+        if isOwnHost, let reply = browserRedirect(exchange.head) {
+            return try await exchange.send(reply)
+        }
+        // The console's API is for its own origin only.
+        if !isReserved { applyServerCORS(to: exchange) }
         let start = ContinuousClock.now
         let count = metrics.addInFlight(1)
         defer { metrics.addInFlight(-1) }
@@ -161,6 +168,10 @@ final class S3Application: HTTPApplication {
             if head.method != "OPTIONS", head.headers.has("origin") { await prepareCORS(exchange) }
             try exchange.checkTLS()
             try HeaderRules.checkSizes(head)
+            if head.method == "OPTIONS", let reply = try await serverPreflight(exchange) {
+                operation = S3Operation.preflight.name
+                return reply
+            }
             if let bucket = websiteBucket(of: head) {
                 operation = "GetWebsiteObject"
                 audit?.names(operation: operation, bucket: bucket, key: nil)
