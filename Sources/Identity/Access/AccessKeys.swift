@@ -24,6 +24,7 @@ package final class AccessKeys: Sendable {
         var sessionGeneration: UInt64 = 0
         /// The id of the IAM user that has the key; `nil` for an account key.
         package var iamUser: String?
+        var isSelfNamed = false
     }
 
     /// When this gateway last authenticated a request with a key, in milliseconds since 1970.
@@ -123,7 +124,7 @@ package final class AccessKeys: Sendable {
                 user: UserName.user(ofOwner: key.user), policyRevision: key.policyRevision,
                 isUserDisabled: !isUserEnabled,
                 sessionGeneration: UInt64(userGeneration) << 32 | UInt64(key.sessionGeneration),
-                iamUser: key.iamUser.isEmpty ? nil : key.iamUser)
+                iamUser: key.iamUser.isEmpty ? nil : key.iamUser, isSelfNamed: key.isSelfNamed)
         }
     }
 

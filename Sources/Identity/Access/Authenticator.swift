@@ -55,6 +55,7 @@ package struct Authenticator: Sendable {
         package let isRoot: Bool
         /// A long-term key with neither a policy nor an expiry, which a new key could not escape.
         package let isUnrestrictedKey: Bool
+        private var isKeySelfNamed = false
 
         /// Whether this account key may use IAM. In the built-in account, whose IAM principals can
         /// have cluster rights, only the root key may.
@@ -82,10 +83,13 @@ package struct Authenticator: Sendable {
                 session == nil && entry.policyRevision == 0 && entry.expiresMilliseconds == 0
             policyRevision = entry.policyRevision
             isRoot = entry.isRoot && session == nil
+            isKeySelfNamed = entry.isSelfNamed
         }
 
         package func principal(with rights: IAMRights) -> PolicyPrincipal {
-            .iam(rights.principal, accessKeyID: session?.subject == nil ? keyID : proof.accessKey)
+            var principal = rights.principal
+            principal.isKeySelfNamed = isKeySelfNamed
+            return .iam(principal, accessKeyID: session?.subject == nil ? keyID : proof.accessKey)
         }
 
         /// Such a signature covers little of the request. Not so that of a form.
@@ -150,9 +154,31 @@ package struct Authenticator: Sendable {
         return try authenticate(claim, head, query, region: nil)
     }
 
+    /// For any region, since MinIO's admin clients sign for an empty one.
+    ///
+    /// - Returns: Also the secret that signed, under which bodies are encrypted.
+    package func authenticateMinIOAdmin(
+        _ head: S3RequestHead, query: S3Query
+    ) throws(S3Error) -> (identity: Identity, secret: String) {
+        guard let claim = try SigV4Claim.parse(head, query: query), !claim.isPresigned else {
+            throw S3Error(.accessDenied)
+        }
+        let signer = try signer(claim.accessKey, token: SessionToken.text(in: head, query: query))
+        let proof = try claim.verify(
+            head, secret: signer.secret, region: nil, now: clocks.wall, keys: cache)
+        return (try identity(of: signer, proof, .init(claim)), signer.secret)
+    }
+
     /// For a request in flight. Like a presigned URL, a session need only be current at its start.
     package func checkStillValid(_ identity: Identity) throws(S3Error) {
-        try check(identity.keyID.isEmpty ? nil : try entry(identity.keyID), identity.session)
+        let entry = identity.keyID.isEmpty ? nil : try entry(identity.keyID)
+        try check(entry, identity.session)
+        if let entry, entry.policyRevision != identity.policyRevision,
+            identity.session?.subject == nil
+        {
+            throw S3Error(
+                .accessDenied, "The policy of this access key has changed. Retry the request.")
+        }
     }
 
     /// Temporary credentials for a long-term key, which they do not outlast.

@@ -19,7 +19,6 @@ extension IAMAccount {
 
     /// MinIO's policy of exactly this name, or all its parts.
     package func importedPolicies(named source: String) -> [IAMEntity] {
-        guard hasImportedPolicies else { return [] }
         func find(_ variant: String) -> IAMEntity? {
             self[id: importedID(.policy, named: source, variant: variant).id]
         }
@@ -35,10 +34,13 @@ extension IAMAccount {
     /// After an import, a name means what it meant in MinIO, or else a policy that was created
     /// here. It selects neither a built-in policy, nor an imported one by its name here.
     func policies(claimedAs claim: String) -> [IAMEntity] {
-        let imported: [IAMEntity] = importedPolicies(named: claim)
+        let imported: [IAMEntity] = importedPolicies(named: claim).filter {
+            // Attaching MinIO's `readonly` to a user must not change what the claim selects.
+            $0.minio.origin != .canned
+        }
         guard imported.isEmpty, claim.allSatisfy(\.isASCII), let local = policy(named: claim)
         else { return imported }
-        return hasImportedPolicies && (local.isBuiltIn || local.isImported) ? [] : [local]
+        return local.isImported || hasImportedPolicies && local.isBuiltIn ? [] : [local]
     }
 }
 
@@ -48,7 +50,9 @@ extension IAMDirectory {
     func policies(claimedAs claim: String, in account: IAMAccount) -> [IAMEntity] {
         account.policies(claimedAs: claim).filter { policy in
             !policy.isBuiltIn
-                || accounts.values.allSatisfy { $0.importedPolicies(named: claim).isEmpty }
+                || accounts.values.allSatisfy {
+                    !$0.hasImportedPolicies || $0.importedPolicies(named: claim).isEmpty
+                }
         }
     }
 }

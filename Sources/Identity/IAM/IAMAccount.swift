@@ -57,13 +57,13 @@ package struct IAMAccount: Sendable {
     package mutating func apply(_ change: IAMChange) {
         for id in change.delete + change.put.map(\.id) {
             guard let old = entities.removeValue(forKey: id) else { continue }
-            if old.kind == .policy, old.isImported { importedPolicyCount -= 1 }
+            if old.kind == .policy, old.isFromArchive { importedPolicyCount -= 1 }
             // The feed skips intermediate states, so another entity may have taken the name.
             let name = Name(old.kind, old.name)
             if ids[name] == id { ids[name] = nil }
         }
         for entity in change.put {
-            if entity.kind == .policy, entity.isImported { importedPolicyCount += 1 }
+            if entity.kind == .policy, entity.isFromArchive { importedPolicyCount += 1 }
             entities[entity.id] = entity
             ids[Name(entity.kind, entity.name)] = entity.id
         }

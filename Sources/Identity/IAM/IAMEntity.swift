@@ -24,8 +24,11 @@ extension IAMEntity {
     /// Whether it is one of ``BuiltInPolicies``, which belong to no account.
     package var isBuiltIn: Bool { account.isEmpty }
 
-    /// Whether `dstnode migrate import-iam` created it.
+    /// Whether an import or MinIO's admin API created it.
     package var isImported: Bool { IAMPrincipal.isImported(id: id) }
+
+    /// Whether an import created it, so that the next one may replace or remove it.
+    package var isFromArchive: Bool { isImported && minio.origin == .archive }
 
     package var arn: String {
         "arn:aws:iam::\(isBuiltIn ? "aws" : AccountID.of(account)):\(kind.arnType)\(path)\(name)"

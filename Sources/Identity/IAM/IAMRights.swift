@@ -83,6 +83,9 @@ extension IAMPrincipal {
         self.init(
             kind: kind, account: entity.account, id: entity.id, name: entity.name, path: entity.path
         )
+        if entity.hasMinio, !entity.minio.isRoot, entity.name.hasPrefix("minio-") {
+            minIOName = entity.minio.name
+        }
         for tag in entity.tags { tags[tag.key] = tag.value }
     }
 }

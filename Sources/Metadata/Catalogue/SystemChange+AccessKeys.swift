@@ -50,6 +50,29 @@ extension SystemChange {
         return result(.none)
     }
 
+    /// The owner stays the same.
+    func replaceAccessKey(_ command: ProtoCreateAccessKey) throws(SQLiteError) -> [UInt8] {
+        var (key, expected) = (command.key, command.replaces)
+        guard let old = try accessKey(key.id) else { return result(.noSuchAccessKey) }
+        expected.lastUsedMs = old.lastUsedMs
+        guard old == expected else { return result(.preconditionFailed, "the key has changed") }
+        guard hasSpace(forDocumentBytes: command.policy.count) else { return documentsFull }
+        (key.user, key.iamUser) = (old.user, old.iamUser)
+        (key.createdMs, key.lastUsedMs) = (old.createdMs, old.lastUsedMs)
+        let revision = nextRevision()
+        if !command.policy.isEmpty {
+            try deleteDocuments(of: .accessKey(key.id))
+            try put(command.policy, as: .policy, of: .accessKey(key.id))
+            key.policyRevision = UInt64(revision)
+        } else if key.policyRevision == 0 {
+            try deleteDocuments(of: .accessKey(key.id))
+        } else {
+            key.policyRevision = old.policyRevision
+        }
+        try write(key, revision: revision)
+        return result(.none)
+    }
+
     /// By the last deletions, which is long enough for a command on its way.
     private func wasDeleted(_ key: String) throws(SQLiteError) -> Bool {
         let row = try connection.statement("SELECT 1 FROM deletions WHERE kind = ?1 AND id = ?2")

@@ -92,6 +92,9 @@ extension SystemChange {
     }
 
     func createAccessKey(_ command: ProtoCreateAccessKey) throws(SQLiteError) -> [UInt8] {
+        if command.hasReplaces, writer.rules >= FeatureVersion.integrity {
+            return try replaceAccessKey(command)
+        }
         var key = command.key
         if !key.user.isEmpty, try user(key.user) == nil { return result(.noSuchUser, key.user) }
         if try lacksIAMUser(of: key) { return result(.noSuchUser, key.iamUser) }

@@ -22,7 +22,7 @@ extension PolicyContext {
         guard let caller = principal.iamPrincipal, !isForeign(caller, inResourcePolicy) else {
             return principal.account
         }
-        return caller.kind == .user ? caller.name : nil
+        return caller.kind == .user ? caller.minIOName ?? caller.name : nil
     }
 
     /// For a key that ``ConditionKey/hasAliases``: a condition matches if it matches any of them.
@@ -84,7 +84,8 @@ extension PolicyContext {
         -> [CallerName]
     {
         [AccountID.of(caller.account), caller.account].flatMap { account in
-            var arns = caller.kind == .user ? ["arn:aws:iam::\(account):user/\(keyID)"] : []
+            let namesKey = caller.kind == .user && !(favors && caller.isKeySelfNamed)
+            var arns = namesKey ? ["arn:aws:iam::\(account):user/\(keyID)"] : []
             if !favors || !caller.isMistakableForKey(inARNOf: account, isForeign: isForeign) {
                 arns.append(caller.entityARN(in: account))
             }

@@ -46,6 +46,10 @@ package struct IAMPrincipal: Equatable, Sendable {
     package var claims: [String: [String]] = [:]
     /// That token's issuer, without the scheme.
     package var providerName: String?
+    /// `aws:username` of a user whose name in MinIO is no valid IAM name, or was taken.
+    package var minIOName: String?
+    /// The user chose the id of the key that signed, which may be a name that a policy allows.
+    package var isKeySelfNamed = false
 
     package init(kind: Kind, account: String, id: String, name: String, path: String = "/") {
         self.kind = kind

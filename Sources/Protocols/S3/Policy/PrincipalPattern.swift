@@ -107,7 +107,7 @@ enum PrincipalPattern: Equatable, Sendable {
         case (.account, _): return .account
         case (.member(_, "/", let name), .user(_, let key)) where name == key: return .itself
         case (.member(_, "/", let name), .iam(let principal, let key)) where name == key:
-            return principal.kind == .user || !favors ? .itself : .none
+            return principal.kind == .user && !principal.isKeySelfNamed || !favors ? .itself : .none
         case (_, .iam(let principal, _)) where names(principal):
             let isUnsafe =
                 favors && principal.isMistakableForKey(inARNOf: wanted, isForeign: account != owner)

@@ -116,7 +116,71 @@ package nonisolated struct ProtoPolicyVersion: Sendable {
 
   package var createdMs: Int64 = 0
 
+  /// The MinIO policy that `document` is translated from. Since feature version 5.
+  package var minioSource: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// A user, group or policy with MinIO's semantics. Since feature version 5.
+package nonisolated struct ProtoMinIOEntity: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// in MinIO, which allows more names than IAM
+  package var name: String = String()
+
+  package var origin: ProtoMinIOEntity.Origin = .archive
+
+  /// the user that holds the root user's service accounts
+  package var isRoot: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum Origin: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+
+    /// a later import replaces or removes it
+    case archive // = 0
+    case adminApi // = 1
+
+    /// one of MinIO's built-in policies, stored on first use
+    case canned // = 2
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .archive
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .archive
+      case 1: self = .adminApi
+      case 2: self = .canned
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .archive: return 0
+      case .adminApi: return 1
+      case .canned: return 2
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [ProtoMinIOEntity.Origin] = [
+      .archive,
+      .adminApi,
+      .canned,
+    ]
+
+  }
 
   package init() {}
 }
@@ -303,6 +367,15 @@ package nonisolated struct ProtoIAMEntity: @unchecked Sendable {
   package var hasProvider: Bool {_storage._provider != nil}
   /// Clears the value of `provider`. Subsequent reads from it will return its default value.
   package mutating func clearProvider() {_uniqueStorage()._provider = nil}
+
+  package var minio: ProtoMinIOEntity {
+    get {_storage._minio ?? ProtoMinIOEntity()}
+    set {_uniqueStorage()._minio = newValue}
+  }
+  /// Returns true if `minio` has been explicitly set.
+  package var hasMinio: Bool {_storage._minio != nil}
+  /// Clears the value of `minio`. Subsequent reads from it will return its default value.
+  package mutating func clearMinio() {_uniqueStorage()._minio = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -529,7 +602,7 @@ nonisolated extension ProtoInlinePolicy: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PolicyVersion"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}document\0\u{3}created_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}document\0\u{3}created_ms\0\u{3}minio_source\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -540,6 +613,7 @@ nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, SwiftProtobuf._
       case 1: try { try decoder.decodeSingularUInt32Field(value: &self.number) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.document) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.createdMs) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.minioSource) }()
       default: break
       }
     }
@@ -555,6 +629,9 @@ nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, SwiftProtobuf._
     if self.createdMs != 0 {
       try visitor.visitSingularInt64Field(value: self.createdMs, fieldNumber: 3)
     }
+    if !self.minioSource.isEmpty {
+      try visitor.visitSingularStringField(value: self.minioSource, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -562,9 +639,54 @@ nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, SwiftProtobuf._
     if lhs.number != rhs.number {return false}
     if lhs.document != rhs.document {return false}
     if lhs.createdMs != rhs.createdMs {return false}
+    if lhs.minioSource != rhs.minioSource {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
+}
+
+nonisolated extension ProtoMinIOEntity: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".MinIOEntity"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}origin\0\u{3}is_root\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 2: try { try decoder.decodeSingularEnumField(value: &self.origin) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isRoot) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
+    }
+    if self.origin != .archive {
+      try visitor.visitSingularEnumField(value: self.origin, fieldNumber: 2)
+    }
+    if self.isRoot != false {
+      try visitor.visitSingularBoolField(value: self.isRoot, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoMinIOEntity, rhs: ProtoMinIOEntity) -> Bool {
+    if lhs.name != rhs.name {return false}
+    if lhs.origin != rhs.origin {return false}
+    if lhs.isRoot != rhs.isRoot {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoMinIOEntity.Origin: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ORIGIN_ARCHIVE\0\u{1}ORIGIN_ADMIN_API\0\u{1}ORIGIN_CANNED\0")
 }
 
 nonisolated extension ProtoClaimMapping: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -728,7 +850,7 @@ nonisolated extension ProtoOIDCProvider: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".IAMEntity"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}account\0\u{1}kind\0\u{1}name\0\u{1}path\0\u{3}created_ms\0\u{1}summary\0\u{1}tags\0\u{3}inline_policies\0\u{3}attached_policies\0\u{1}groups\0\u{3}trust_policy\0\u{3}max_session_seconds\0\u{1}versions\0\u{3}default_version\0\u{3}last_version\0\u{1}provider\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}account\0\u{1}kind\0\u{1}name\0\u{1}path\0\u{3}created_ms\0\u{1}summary\0\u{1}tags\0\u{3}inline_policies\0\u{3}attached_policies\0\u{1}groups\0\u{3}trust_policy\0\u{3}max_session_seconds\0\u{1}versions\0\u{3}default_version\0\u{3}last_version\0\u{1}provider\0\u{1}minio\0")
 
   fileprivate class _StorageClass {
     var _id: String = String()
@@ -748,6 +870,7 @@ nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._Mess
     var _defaultVersion: UInt32 = 0
     var _lastVersion: UInt32 = 0
     var _provider: ProtoOIDCProvider? = nil
+    var _minio: ProtoMinIOEntity? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -775,6 +898,7 @@ nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._Mess
       _defaultVersion = source._defaultVersion
       _lastVersion = source._lastVersion
       _provider = source._provider
+      _minio = source._minio
     }
   }
 
@@ -810,6 +934,7 @@ nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._Mess
         case 15: try { try decoder.decodeSingularUInt32Field(value: &_storage._defaultVersion) }()
         case 16: try { try decoder.decodeSingularUInt32Field(value: &_storage._lastVersion) }()
         case 17: try { try decoder.decodeSingularMessageField(value: &_storage._provider) }()
+        case 18: try { try decoder.decodeSingularMessageField(value: &_storage._minio) }()
         default: break
         }
       }
@@ -873,6 +998,9 @@ nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._Mess
       try { if let v = _storage._provider {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
       } }()
+      try { if let v = _storage._minio {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -899,6 +1027,7 @@ nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._Mess
         if _storage._defaultVersion != rhs_storage._defaultVersion {return false}
         if _storage._lastVersion != rhs_storage._lastVersion {return false}
         if _storage._provider != rhs_storage._provider {return false}
+        if _storage._minio != rhs_storage._minio {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -673,7 +673,7 @@ package nonisolated struct ProtoAccessKey: Sendable {
   /// not in the change feed; see ListAccessKeyUses
   package var lastUsedMs: Int64 = 0
 
-  /// Both set by CreateAccessKey, and never changed.
+  /// Both set only by CreateAccessKey.
   package var user: String = String()
 
   /// 0: it has no policy
@@ -686,6 +686,14 @@ package nonisolated struct ProtoAccessKey: Sendable {
   /// The id of the IAM user that has this key; empty: the account itself. Set by CreateAccessKey.
   /// Since feature version 4.
   package var iamUser: String = String()
+
+  /// Of a service account in MinIO's admin API. All since feature version 5.
+  package var name: String = String()
+
+  package var summary: String = String()
+
+  /// its own user chose the id, so no Allow may select it by that
+  package var isSelfNamed: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -995,28 +1003,42 @@ package nonisolated struct ProtoDeleteUser: Sendable {
 }
 
 /// A key of a user, or with a policy. Not PutAccessKey, which release 0.1.0 would apply unrestricted.
-package nonisolated struct ProtoCreateAccessKey: Sendable {
+package nonisolated struct ProtoCreateAccessKey: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   package var key: ProtoAccessKey {
-    get {_key ?? ProtoAccessKey()}
-    set {_key = newValue}
+    get {_storage._key ?? ProtoAccessKey()}
+    set {_uniqueStorage()._key = newValue}
   }
   /// Returns true if `key` has been explicitly set.
-  package var hasKey: Bool {self._key != nil}
+  package var hasKey: Bool {_storage._key != nil}
   /// Clears the value of `key`. Subsequent reads from it will return its default value.
-  package mutating func clearKey() {self._key = nil}
+  package mutating func clearKey() {_uniqueStorage()._key = nil}
 
   /// empty: none
-  package var policy: Data = Data()
+  package var policy: Data {
+    get {_storage._policy}
+    set {_uniqueStorage()._policy = newValue}
+  }
+
+  /// Replaces this key in one step; PRECONDITION_FAILED if it has changed. Without `policy`, the
+  /// stored one stays unless key.policy_revision is 0. Since feature version 5.
+  package var replaces: ProtoAccessKey {
+    get {_storage._replaces ?? ProtoAccessKey()}
+    set {_uniqueStorage()._replaces = newValue}
+  }
+  /// Returns true if `replaces` has been explicitly set.
+  package var hasReplaces: Bool {_storage._replaces != nil}
+  /// Clears the value of `replaces`. Subsequent reads from it will return its default value.
+  package mutating func clearReplaces() {_uniqueStorage()._replaces = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _key: ProtoAccessKey? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSetPublicAccessBlocked: Sendable {
@@ -3684,7 +3706,7 @@ nonisolated extension ProtoDocument: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccessKey"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}sealed_secret\0\u{3}is_enabled\0\u{1}label\0\u{3}created_ms\0\u{3}expires_ms\0\u{3}last_used_ms\0\u{1}user\0\u{3}policy_revision\0\u{3}session_generation\0\u{3}iam_user\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}sealed_secret\0\u{3}is_enabled\0\u{1}label\0\u{3}created_ms\0\u{3}expires_ms\0\u{3}last_used_ms\0\u{1}user\0\u{3}policy_revision\0\u{3}session_generation\0\u{3}iam_user\0\u{1}name\0\u{1}summary\0\u{3}is_self_named\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3703,6 +3725,9 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 9: try { try decoder.decodeSingularUInt64Field(value: &self.policyRevision) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.sessionGeneration) }()
       case 11: try { try decoder.decodeSingularStringField(value: &self.iamUser) }()
+      case 12: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 13: try { try decoder.decodeSingularStringField(value: &self.summary) }()
+      case 14: try { try decoder.decodeSingularBoolField(value: &self.isSelfNamed) }()
       default: break
       }
     }
@@ -3742,6 +3767,15 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if !self.iamUser.isEmpty {
       try visitor.visitSingularStringField(value: self.iamUser, fieldNumber: 11)
     }
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 12)
+    }
+    if !self.summary.isEmpty {
+      try visitor.visitSingularStringField(value: self.summary, fieldNumber: 13)
+    }
+    if self.isSelfNamed != false {
+      try visitor.visitSingularBoolField(value: self.isSelfNamed, fieldNumber: 14)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3757,6 +3791,9 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.policyRevision != rhs.policyRevision {return false}
     if lhs.sessionGeneration != rhs.sessionGeneration {return false}
     if lhs.iamUser != rhs.iamUser {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs.summary != rhs.summary {return false}
+    if lhs.isSelfNamed != rhs.isSelfNamed {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4345,38 +4382,83 @@ nonisolated extension ProtoDeleteUser: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoCreateAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CreateAccessKey"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}policy\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}policy\0\u{1}replaces\0")
+
+  fileprivate class _StorageClass {
+    var _key: ProtoAccessKey? = nil
+    var _policy: Data = Data()
+    var _replaces: ProtoAccessKey? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _key = source._key
+      _policy = source._policy
+      _replaces = source._replaces
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._key) }()
-      case 2: try { try decoder.decodeSingularBytesField(value: &self.policy) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._key) }()
+        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._policy) }()
+        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._replaces) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._key {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    if !self.policy.isEmpty {
-      try visitor.visitSingularBytesField(value: self.policy, fieldNumber: 2)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._key {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      if !_storage._policy.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._policy, fieldNumber: 2)
+      }
+      try { if let v = _storage._replaces {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoCreateAccessKey, rhs: ProtoCreateAccessKey) -> Bool {
-    if lhs._key != rhs._key {return false}
-    if lhs.policy != rhs.policy {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._key != rhs_storage._key {return false}
+        if _storage._policy != rhs_storage._policy {return false}
+        if _storage._replaces != rhs_storage._replaces {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -137,7 +137,9 @@ extension AdminPolicy {
         )
         guard let subject else { return caller }
         let rights = try await context.access.rights(of: subject)
-        caller.principal = .iam(rights.principal, accessKeyID: keyID)
+        var principal = rights.principal
+        principal.isKeySelfNamed = context.follower.state.accessKeys[keyID]?.isSelfNamed == true
+        caller.principal = .iam(principal, accessKeyID: keyID)
         caller.requester.identityPolicies = rights.policies
         return caller
     }
