@@ -117,7 +117,7 @@ let groups: KeyValuePairs<String, [Target]> = [
             "ClusterView", "Core", "Jobs", "Messages", "Migration", "ObjectStore", "S3", "Logging"),
         module(
             "Migration/MinIO", .unoptimized, uses: "AdminAPI", "CZlib", "Core", "IAM", "Messages",
-            "S3"),
+            "S3", "Crypto"),
         .target(name: "Notifications/CKafka"),
         module(
             "Notifications/EventSinks", uses: "CKafka", "Core", "Delivery", "HTTPTransport",
@@ -151,10 +151,10 @@ let groups: KeyValuePairs<String, [Target]> = [
         module(
             "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "BackupJobs", "CConsole",
             "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs", "HTTPServer",
-            "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "NodeSettings",
-            "Notifications", "OIDC", "ObjectStore", "Placement", "Provisioning", "Replication",
-            "S3", "S3Lifecycle", "Vault", "Wire", "HTTPTypes", "Logging", "Metrics", "NIOCore",
-            "NIOHTTP1", "ServiceLifecycle"),
+            "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "MinIO",
+            "NodeSettings", "Notifications", "OIDC", "ObjectStore", "Placement", "Provisioning",
+            "Replication", "S3", "S3Lifecycle", "Vault", "Wire", "HTTPTypes", "Logging", "Metrics",
+            "NIOCore", "NIOHTTP1", "ServiceLifecycle"),
         module(
             "HTTPServer", uses: "Access", "Core", "ObjectStore", "S3", "Wire", "HTTPTypes",
             "HummingbirdCore", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOHTTPTypes"),

@@ -5,6 +5,8 @@ package let adminAPI: AdminRoutes = AdminRoutes()
 /// Each group is declared beside its request and response types.
 package struct AdminRoutes: Sendable {
     package static let root: String = "/-/admin/v1"
+    /// These routes have no client here, so they are declared beside their handlers.
+    package static let minIORoot: String = "/minio/admin/v3"
 
     package let cluster = ClusterRoutes()
     package let traffic = TrafficRoutes()

@@ -24,6 +24,8 @@ package struct AdminContext: JobContext {
     package let region: String
     /// Warns that a restore needs secrets from this node's data directory.
     let secretsWarning: String?
+    /// A budget of one: key derivations queue here, so that only one holds or waits for memory.
+    let derivationTurn: MemoryBudget
 
     package init(
         pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueDoor,
@@ -41,6 +43,7 @@ package struct AdminContext: JobContext {
         self.logger = logger
         self.region = region
         self.secretsWarning = secretsWarning
+        derivationTurn = MemoryBudget(bytesMax: 1, clocks: clocks)
     }
 
     package var system: AdminCatalogue { AdminCatalogue(catalogue: catalogue, clocks: clocks) }

@@ -1,4 +1,5 @@
 import AdminAPI
+import Audit
 import Foundation
 import HTTPServer
 import HTTPTypes
@@ -16,6 +17,8 @@ struct AdminCall<Request: Sendable, Response: Sendable> {
     let request: AdminRequest
     let bytes: [UInt8]
     let exchange: Exchange
+    let caller: AdminCaller
+    let audit: RequestAudit?
 
     /// The path parameter of a route that requires one.
     var name: String { request.resource ?? "" }
@@ -31,17 +34,24 @@ package struct AdminRouter: Sendable {
         @Sendable (AdminCall<Request, Response>) async throws -> Result
 
     private var handlers:
-        [String: @Sendable (AdminRequest, [UInt8], Exchange) async throws -> Reply] = [:]
+        [String:
+            @Sendable (AdminRequest, [UInt8], Exchange, AdminCaller, RequestAudit?) async throws ->
+            Reply] = [:]
+    private(set) var operations: [String: AdminOperation] = [:]
 
     init(_ groups: [any AdminHandlers]) { for group in groups { group.register(in: &self) } }
 
-    package func reply(to request: AdminRequest, body: [UInt8], in exchange: Exchange) async throws
+    package func reply(
+        to request: AdminRequest, body: [UInt8], in exchange: Exchange, from caller: AdminCaller,
+        audit: RequestAudit?
+    ) async throws
         -> Reply
     {
         guard let name = request.operation?.name, let handler = handlers[name] else {
-            throw request.noSuchRoute
+            throw request.isMinIO
+                ? S3Error.notImplemented("MinIO's admin API") : request.noSuchRoute
         }
-        return try await handler(request, body, exchange)
+        return try await handler(request, body, exchange, caller, audit)
     }
 
     mutating func on<Request, Response: Encodable>(
@@ -71,13 +81,16 @@ package struct AdminRouter: Sendable {
         }
     }
 
-    private mutating func add<Request, Response>(
+    mutating func add<Request, Response>(
         _ route: AdminRoute<Request, Response>,
         _ handler: @escaping Handler<Request, Response, Reply>
     ) {
         precondition(handlers[route.operation.name] == nil, "a route has one handler")
+        operations[route.operation.name] = route.operation
         handlers[route.operation.name] = {
-            try await handler(AdminCall(route: route, request: $0, bytes: $1, exchange: $2))
+            try await handler(
+                AdminCall(route: route, request: $0, bytes: $1, exchange: $2, caller: $3, audit: $4)
+            )
         }
     }
 }

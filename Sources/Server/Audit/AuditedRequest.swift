@@ -32,7 +32,7 @@ package struct AuditedRequest {
         let query = parsed ?? (try? S3Query(head.query))
         isPresigned = query.map { $0.has("X-Amz-Signature") || $0.has("Signature") } ?? false
         if head.path.hasPrefix("/-/"), S3Target.bucket(inHost: host, domain: domain) == nil {
-            readAdminRoute(head)
+            read(AdminRequest(head))
         } else if let target = try? S3Target(path: head.path, host: host, domain: domain) {
             (bucket, key) = (target.bucket, target.key)
             if let query { readOperation(head, target, query) }
@@ -59,8 +59,8 @@ package struct AuditedRequest {
         partNumber = query["partNumber"].flatMap { Int($0) }
     }
 
-    private mutating func readAdminRoute(_ head: S3RequestHead) {
-        let request = AdminRequest(head)
+    mutating func read(_ request: AdminRequest) {
+        (bucket, key) = (nil, nil)
         operation = request.auditName.map { "Admin \($0)" } ?? "Admin"
         (isAdmin, resource, isForced) = (true, request.resource, request.isForced)
     }

@@ -1,4 +1,5 @@
 import Access
+import AdminAPI
 import HTTPServer
 import Core
 import Foundation
@@ -104,6 +105,12 @@ package final class RequestAudit {
     package func names(operation: String? = nil, bucket: String?, key: [UInt8]?) {
         named = (operation ?? named?.operation, bucket, key)
     }
+
+    /// A request to MinIO's admin API, whose path looks like an object's.
+    package func names(_ request: AdminRequest) { record.request.read(request) }
+
+    /// What an admin request names only in its body. Call ``admit()`` again afterwards.
+    package func names(resource: String) { record.request.resource = resource }
 
     /// The ARN of the caller, or of the session that a web identity token is exchanged for.
     package func names(principal arn: String) { principal = arn }

@@ -35,6 +35,8 @@ package struct AdminOperation: Sendable {
     package let lenientBodyError: String?
     package let request: any Sendable.Type
     package let response: any Sendable.Type
+    /// In MinIO's admin API, the query parameter that names what the request is about.
+    package var resourceParameter: String?
     let rightCovers: @Sendable ([UInt8]) -> Bool
 
     package var name: String { "\(method) \(template)" }

@@ -19,6 +19,15 @@ package struct AdminRequest: Sendable {
     package private(set) var auditName: String?
     /// ASCII, without an empty segment.
     private var isCanonical: Bool = false
+    package private(set) var isMinIO: Bool = false
+
+    /// A request to MinIO's admin API, whose paths have no parameters.
+    package init(minIO head: S3RequestHead, query: S3Query, operation: AdminOperation?) {
+        (self.head, self.operation, isCanonical, isMinIO) = (head, operation, true, true)
+        resource = operation?.resourceParameter.flatMap { query[$0] }
+        let known = head.path.split(separator: "/").prefix(4).map { $0.prefix(32) }
+        auditName = operation?.name ?? "\(head.method.prefix(16)) /\(known.joined(separator: "/"))"
+    }
 
     package init(_ head: S3RequestHead) {
         self.head = head

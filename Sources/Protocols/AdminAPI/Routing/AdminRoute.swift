@@ -39,6 +39,24 @@ package struct AdminRoute<Request: Sendable, Response: Sendable>: AnyAdminRoute,
         }
     }
 
+    /// A route of MinIO's admin API. Its template is the whole path.
+    ///
+    /// - Parameters:
+    ///   - line: The method and the path below ``AdminRoutes/minIORoot``.
+    ///   - right: `nil` leaves the decision to the handler.
+    package init(
+        minIO line: String, _ right: AdminAction?, resource: String? = nil,
+        traits: Set<AdminOperation.Trait> = [],
+        bodyBytesMax: Int = AdminOperation.defaultBodyBytesMax
+    ) {
+        let words: [String] = line.split(separator: " ").map(String.init)
+        operation = AdminOperation(
+            method: words[0], template: AdminRoutes.minIORoot + words[1], right: right, summary: "",
+            traits: traits, query: [], bodyBytesMax: bodyBytesMax, lenientBodyError: nil,
+            request: Request.self, response: Response.self, resourceParameter: resource
+        ) { _ in true }
+    }
+
     private init(_ route: AdminRoute<some Any, Response>, body: [UInt8]) {
         (operation, argument, query) = (route.operation, route.argument, route.query)
         self.body = body

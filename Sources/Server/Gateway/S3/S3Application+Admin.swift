@@ -3,6 +3,8 @@ import AdminAPI
 import AdminServer
 import Audit
 import HTTPServer
+import MinIO
+import ObjectStore
 import S3
 
 /// Authenticates and authorizes requests to the admin API.
@@ -34,14 +36,68 @@ extension S3Application {
             try await audit?.admit()
             return try await offEventLoop { try await permissions(exchange, of: identity) }
         }
-        try await authorizeAdmin(request, exchange, identity, body: nil, audit)
+        return try await run(request, on: admin, exchange, as: identity, audit)
+    }
+
+    func answerMinIOAdmin(
+        _ request: AdminRequest, _ admin: AdminRouter, _ exchange: Exchange, _ query: S3Query,
+        _ audit: RequestAudit?
+    ) async throws -> Reply {
+        audit?.names(request)
+        let failure: S3Error
+        do {
+            try request.checkMinIOVersion()
+            let signer = Result {
+                try authenticator.authenticateMinIOAdmin(exchange.head, query: query)
+            }
+            if !gate.isFresh() {
+                guard let identity = try? signer.get().identity,
+                    servesWhileStale(request, to: identity)
+                else { throw S3Error.noContact }
+            }
+            if case .failure = signer { audit?.denied() }
+            let (identity, secret) = try signer.get()
+            audit?.authenticated(as: identity)
+            if !request.has(.duringOutage) { try requireEncryptionKey() }
+            return try await run(request, on: admin, exchange, as: identity, secret: secret, audit)
+        } catch let error as MinIOError {
+            if error.status == 403 { audit?.failed(with: S3Error(.accessDenied, error.message)) }
+            return try .minIO(error, in: exchange)
+        } catch let error as ObjectStoreError {
+            failure = S3Error(answering: error)
+        } catch let error as S3Error {
+            failure = error
+        }
+        audit?.failed(with: failure)
+        return try .minIO(
+            MinIOError(failure.status, failure.code.rawValue, failure.message), in: exchange)
+    }
+
+    private func run(
+        _ request: AdminRequest, on admin: AdminRouter, _ exchange: Exchange,
+        as identity: Authenticator.Identity, secret: String = "", _ audit: RequestAudit?
+    ) async throws -> Reply {
+        let caller = AdminCaller(identity, secret: secret) { [self] in
+            guard gate.isFresh() || servesWhileStale(request, to: identity) else {
+                throw S3Error.noContact
+            }
+            try authenticator.checkStillValid(identity)
+            return try await authorizer(of: identity, exchange)
+        }
+        let needsRight = request.operation.map { $0.right != nil } ?? true
+        if needsRight {
+            try await caller.require(request.right(body: nil), audit: audit)
+        } else if !identity.isRoot {
+            try admit(exchange, for: identity.user)
+        }
         try await audit?.admit()
         return try await offEventLoop {
             let body = try await exchange.collect(
                 identity.proof, bytesMax: request.bodyBytesMax, tooLarge: .entityTooLarge)
             // The body can need more, and a client can hold it back until its rights are revoked.
-            try await authorizeAdmin(request, exchange, identity, body: body, audit)
-            return try await admin.reply(to: request, body: body, in: exchange)
+            if needsRight { try await caller.require(request.right(body: body), audit: audit) }
+            return try await admin.reply(
+                to: request, body: body, in: exchange, from: caller, audit: audit)
         }
     }
 
@@ -54,25 +110,5 @@ extension S3Application {
         guard let subject = identity.subject else { return identity.isRoot }
         return request.right(body: nil) == .getStatus
             && identity.policyRevision == 0 && (try? access.lastKnownRights(of: subject)) != nil
-    }
-
-    private func authorizeAdmin(
-        _ request: AdminRequest, _ exchange: Exchange, _ identity: Authenticator.Identity,
-        body: [UInt8]?,
-        _ audit: RequestAudit?
-    ) async throws(S3Error) {
-        if identity.isRoot { return }
-        guard gate.isFresh() || servesWhileStale(request, to: identity) else {
-            throw .noContact
-        }
-        try authenticator.checkStillValid(identity)
-        let needed = request.right(body: body)
-        let (action, decision) = AdminRights.decide(
-            needed, by: try await authorizer(of: identity, exchange))
-        audit?.decided(action.name, decision)
-        guard !decision.isAllowed else { return }
-        let rule = "This request needs an administrator, who is allowed every admin action. "
-        throw S3Error(
-            .accessDenied, (needed == .administer ? rule : "") + "\(action.name) is \(decision).")
     }
 }

@@ -193,6 +193,14 @@ final class S3Application: HTTPApplication {
             if let admin, bucketOfHost == nil, head.path.hasPrefix("/-/") {
                 return try await answerAdmin(admin, exchange, query, &operation, audit)
             }
+            if head.path.utf8.starts(with: "/minio/".utf8), bucketOfHost == nil, let admin,
+                let request = admin.minIORequest(
+                    head, query: query,
+                    hasBucket: !gate.isFresh() || access.hasBucket(named: "minio"))
+            {
+                operation = "Admin"
+                return try await answerMinIOAdmin(request, admin, exchange, query, audit)
+            }
             guard gate.isFresh() else { throw S3Error.noContact }
             if let reply = try await answerUnsigned(exchange, query, &operation, audit) {
                 return reply

@@ -1,0 +1,30 @@
+import Access
+import Audit
+import S3
+
+/// The authenticated sender of an admin request.
+package struct AdminCaller: Sendable {
+    let identity: Authenticator.Identity
+    /// The secret that signed a request to MinIO's admin API; otherwise empty.
+    let secret: String
+    /// With the rights that the caller has now. Throws if its credentials have been revoked.
+    let authorizer: @Sendable () async throws -> Authorizer
+
+    package init(
+        _ identity: Authenticator.Identity, secret: String,
+        authorizer: @escaping @Sendable () async throws -> Authorizer
+    ) {
+        (self.identity, self.secret, self.authorizer) = (identity, secret, authorizer)
+    }
+
+    /// - Throws: `AccessDenied` unless the caller has the right now.
+    package func require(_ needed: AdminAction, audit: RequestAudit? = nil) async throws {
+        if identity.isRoot { return }
+        let (action, decision) = AdminRights.decide(needed, by: try await authorizer())
+        audit?.decided(action.name, decision)
+        guard !decision.isAllowed else { return }
+        let rule = "This request needs an administrator, who is allowed every admin action. "
+        throw S3Error(
+            .accessDenied, (needed == .administer ? rule : "") + "\(action.name) is \(decision).")
+    }
+}

@@ -1,0 +1,49 @@
+import AdminAPI
+import Core
+import HTTPServer
+import MinIO
+import NIOCore
+import ObjectStore
+
+/// The bodies of MinIO's admin API that are encrypted under the caller's secret.
+extension AdminCall {
+    /// - Returns: Also the key, for the response: a second derivation could fail after the change.
+    func decrypted(_ context: AdminContext) async throws -> (body: [UInt8], key: BodyKey) {
+        let body = try EncryptedBody(bytes)
+        let key = try await context.deriveKey(body.scheme, salt: body.salt, secret: caller.secret)
+        let plain = try body.decrypted(with: key)
+        // The right may have been revoked during the wait.
+        if let right = route.operation.right { try await caller.require(right, audit: audit) }
+        return (plain, key)
+    }
+
+    func responseKey(_ context: AdminContext) async throws -> BodyKey {
+        try await context.deriveKey(
+            .argon2AESGCM, salt: Randomness.system.bytes(EncryptedBody.saltBytes),
+            secret: caller.secret)
+    }
+}
+
+extension Reply {
+    static func encrypted(_ plain: [UInt8], with key: BodyKey) throws -> Reply {
+        let bytes = try key.encrypt(plain, nonce: Randomness.system.bytes(SIOStream.nonceBytes))
+        return Reply(
+            200, fields: [.contentType: BinaryBody.mediaType],
+            body: .bytes(ByteBuffer(bytes: bytes)))
+    }
+}
+
+extension AdminContext {
+    private static let derivationThread = DiskThread(name: "key-derivation", jobCountMax: 64)
+
+    fileprivate func deriveKey(_ scheme: EncryptedBody.Scheme, salt: [UInt8], secret: String)
+        async throws -> BodyKey
+    {
+        let turn = try await derivationTurn.reserve(1)
+        let memory = try await objects.reserveMemory(Argon2.memoryBytes)
+        defer { withExtendedLifetime((turn, memory)) {} }
+        return try await Self.derivationThread.run {
+            try BodyKey(scheme, salt: salt, secret: secret, argon2: Argon2.key)
+        }
+    }
+}
