@@ -23,10 +23,25 @@ package struct ReedSolomon: Sendable {
     /// - Parameter sources: Exactly K distinct slots.
     package init(_ profile: ErasureProfile, sources: [Int], targets: [Int]) {
         let count = profile.dataCount
-        precondition(sources.count == count && Set(sources).count == count && !targets.isEmpty)
-        precondition((sources + targets).allSatisfy((0..<profile.width).contains))
+        precondition(sources.count == count)
         var generator = [UInt8](repeating: 0, count: profile.width * count)
         gf_gen_cauchy1_matrix(&generator, Int32(profile.width), Int32(count))
+        self.init(generator: generator, sources: sources, targets: targets)
+    }
+
+    /// For MinIO's code, in which slot `x` is the value at `x` of the polynomial through the data
+    /// slots. Making the matrix systematic would not change how slots follow from each other.
+    package init(vandermondeWidth width: Int, sources: [Int], targets: [Int]) {
+        let generator = (0..<width).flatMap { slot in
+            sequence(first: UInt8(1)) { gf_mul($0, UInt8(slot)) }.prefix(sources.count)
+        }
+        self.init(generator: generator, sources: sources, targets: targets)
+    }
+
+    private init(generator: [UInt8], sources: [Int], targets: [Int]) {
+        let count = sources.count
+        precondition(Set(sources).count == count && !targets.isEmpty)
+        precondition((sources + targets).allSatisfy((0..<generator.count / count).contains))
         var rows = sources.flatMap { generator[$0 * count..<($0 + 1) * count] }
         var inverse = [UInt8](repeating: 0, count: count * count)
         let status = gf_invert_matrix(&rows, &inverse, Int32(count))

@@ -29,6 +29,10 @@ struct ContentExtent {
 extension SourceObject {
     private static let metadataPrefix = "x-amz-meta-"
 
+    package init(minIOHeaders headers: S3Headers) throws(SourceError) {
+        try self.init(headers, from: .minIO)
+    }
+
     /// From the response to a GET or HEAD. Headers, metadata and tags are sorted by name.
     init(_ headers: S3Headers, from product: SourceProduct?) throws(SourceError) {
         guard let etag = headers["etag"],

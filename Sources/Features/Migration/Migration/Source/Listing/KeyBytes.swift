@@ -1,15 +1,15 @@
 extension UInt8 {
-    static let slash = UInt8(ascii: "/")
+    package static let slash = UInt8(ascii: "/")
     static let backslash = UInt8(ascii: "\\")
-    static let dot = UInt8(ascii: ".")
+    package static let dot = UInt8(ascii: ".")
 }
 
 // Keys, prefixes, and positions between them.
 extension [UInt8] {
-    func precedes(_ other: [UInt8]) -> Bool { lexicographicallyPrecedes(other) }
+    package func precedes(_ other: [UInt8]) -> Bool { lexicographicallyPrecedes(other) }
 
     /// The position after all keys with this prefix: UTF-8 has no byte 0xFF.
-    var prefixEnd: [UInt8] { self + [0xFF] }
+    package var prefixEnd: [UInt8] { self + [0xFF] }
 
     /// The position as valid UTF-8.
     var asMarker: [UInt8] { last == 0xFF ? dropLast() + Array("\u{10FFFF}".utf8) : self }

@@ -3,28 +3,28 @@ import ObjectStore
 import S3
 
 /// What a listing covers.
-struct ListingScope {
-    var withVersions: Bool
-    let prefix: [UInt8]
+package struct ListingScope: Sendable {
+    package var withVersions: Bool
+    package let prefix: [UInt8]
     let delimiter: [UInt8]
-    let limit: Int
+    package let limit: Int
 
-    init(_ request: SourceListRequest) {
+    package init(_ request: SourceListRequest) {
         withVersions = request.withVersions
         prefix = request.prefix
         delimiter = request.delimiter
         limit = min(max(request.limit, 1), S3Limits.pageMax)
     }
 
-    func ends(before name: [UInt8]) -> Bool { !name.precedes(prefix.prefixEnd) }
+    package func ends(before name: [UInt8]) -> Bool { !name.precedes(prefix.prefixEnd) }
 
-    func commonPrefix(of name: [UInt8]) -> [UInt8]? {
+    package func commonPrefix(of name: [UInt8]) -> [UInt8]? {
         guard !delimiter.isEmpty, name.starts(with: prefix) else { return nil }
         return name[prefix.count...].firstRange(of: delimiter).map { Array(name[..<$0.upperBound]) }
     }
 
     /// The position after a key, or after the common prefix that it belongs to.
-    func position(after name: [UInt8]) -> [UInt8] { commonPrefix(of: name)?.prefixEnd ?? name }
+    package func position(after name: [UInt8]) -> [UInt8] { commonPrefix(of: name)?.prefixEnd ?? name }
 }
 
 /// The content of a `SourcePage.continuation`.
