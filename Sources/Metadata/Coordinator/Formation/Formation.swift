@@ -292,7 +292,7 @@ package actor Formation {
             return "waiting for coordinators with unique names: NODE_ID '\(label)' is used "
                 + "by \(count) of the \(core.peers.count + 1) found; give each its own"
         }
-        return "waiting for \(core.policy.expectedCount) coordinators that can reach each other, "
+        return "waiting for \(core.policy.neededCount) coordinators that can reach each other, "
             + "\(core.founderCount) found; if this persists, check discovery, the firewall and CLUSTER_SECRET"
     }
 

@@ -22,6 +22,8 @@ package struct FormationCore: Equatable, Sendable {
     package struct Policy: Equatable, Sendable {
         /// Blank coordinators that must see each other: BOOTSTRAP_EXPECT.
         package var expectedCount: Int
+        /// Blank coordinators that the proposer must see, itself included, if that is more.
+        package var presentCountMin: Int
         /// Whether a new cluster may be made (FORM_CLUSTER); joining one is always allowed.
         package var mayForm: Bool
         /// When that ends; `nil`: never.
@@ -30,14 +32,17 @@ package struct FormationCore: Equatable, Sendable {
 
         package init(
             expectedCount: Int, mayForm: Bool, formsUntil: WallTime? = nil,
-            settings: FormationProposal.Settings
+            presentCountMin: Int = 0, settings: FormationProposal.Settings
         ) {
             precondition(expectedCount > 0)
             self.expectedCount = expectedCount
+            self.presentCountMin = presentCountMin
             self.mayForm = mayForm
             self.formsUntil = formsUntil
             self.settings = settings
         }
+
+        var neededCount: Int { max(expectedCount, presentCountMin) }
     }
 
     /// Performed in order; what follows a `persist` may happen only once that is on stable storage.
@@ -209,7 +214,7 @@ package struct FormationCore: Equatable, Sendable {
         guard blank.count == peers.count else { return [] }
         let founders = blank.filter { !$0.joinsOnly }
         let candidates = (founders.map(\.member) + [me]).sorted { $0.node < $1.node }
-        guard candidates.count >= policy.expectedCount || Mutation.isOn(.formWithoutAll)
+        guard candidates.count >= policy.neededCount || Mutation.isOn(.formWithoutAll)
         else { return [] }
         let members = Array(candidates.prefix(policy.expectedCount))
         guard members[0].node == me.node, seeEachOther(members),
