@@ -156,7 +156,8 @@ package final class EncryptionKeyCheck: Sendable {
         guard state.access.ringKey != nil || !current.transitCiphertexts.isEmpty else {
             return "this gateway's ENCRYPTION_KEY (id \(KeyID.names(state.view.valueIDs))) is not "
                 + "the cluster's (id \(KeyID.names(ids))), so it serves no requests: restart it "
-                + "with the value that the other gateways have"
+                + "with the value that the other gateways have, or with the MINIO_KMS_SECRET_KEY "
+                + "that the cluster last used"
         }
         let needed =
             state.view.exists

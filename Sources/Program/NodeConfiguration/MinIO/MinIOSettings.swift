@@ -56,6 +56,8 @@ struct MinIOSettings {
         map(.s3.region, take("SITE_REGION", "REGION", "REGION_NAME"))
         map(.s3.domain, take("DOMAIN"))
         map(.http.console, take("BROWSER"))
+        map(.http.consoleRedirect, take("BROWSER_REDIRECT"))
+        map(.http.metricsAuth, take("PROMETHEUS_AUTH_TYPE"))
         map(.http.corsOrigins, take("API_CORS_ALLOW_ORIGIN"))
         if hasMinIODefaults { setDefault(.http.corsOrigins, "*") }
         translateAddresses(isBitnami: isBitnami)
@@ -63,9 +65,7 @@ struct MinIOSettings {
         translateDataPath(isBitnami: isBitnami)
         translateBuckets()
         for name in unread {
-            let refusal = MinIOVariables.refusal(
-                of: name, in: environment, hasMetricsToken: isSet(.http.metricsToken))
-            if let refusal {
+            if let refusal = MinIOVariables.refusal(of: name, in: environment) {
                 refuse("environment \(name)", refusal.text, refusal.advice)
             } else {
                 warn("environment \(name)", "is ignored", MinIOVariables.advice(for: name))

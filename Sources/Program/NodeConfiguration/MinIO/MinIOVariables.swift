@@ -41,7 +41,7 @@ enum MinIOVariables {
 
     /// Why a node must not start while it ignores the variable; `nil` if it may.
     static func refusal(
-        of name: String, in environment: [String: String], hasMetricsToken: Bool
+        of name: String, in environment: [String: String]
     ) -> (text: String, advice: String)? {
         func refusal(_ feature: String, _ advice: String) -> (String, String) {
             ("asks for \(feature), which is not supported", "remove it; \(advice)")
@@ -51,8 +51,6 @@ enum MinIOVariables {
         switch bare {
         case "API_ROOT_ACCESS" where isOff(value):
             return refusal("a disabled root key", "give the root key a long random secret")
-        case "PROMETHEUS_AUTH_TYPE" where value?.lowercased() != "public" && !hasMetricsToken:
-            return ("asks for authenticated metrics, but /metrics is open", "set METRICS_TOKEN")
         case "CONFIG", "CONFIG_ENV_FILE":
             return refusal("MinIO's settings from a file", "pass them as variables (env_file:)")
         default:

@@ -85,5 +85,7 @@ package struct KMSKeyRules: Equatable, Sendable {
 
 extension S3Error {
     package static let kmsNotConfigured = S3Error(
-        .notImplemented, "SSE-KMS needs Vault. Set KMS_VAULT_URL on the gateways.")
+        .notImplemented,
+        "SSE-KMS needs Vault. Set KMS_VAULT_URL on the gateways. MINIO_KMS_SECRET_KEY provides "
+            + "only SSE-S3 (AES256).")
 }
