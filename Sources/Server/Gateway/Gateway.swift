@@ -53,6 +53,8 @@ package final class Gateway: Service {
         package var audit: AuditLog?
         /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
         package var provisioning = ProvisionSpec()
+        /// `nil` unless this is a MinIO service.
+        package var bucketDrives: BucketDrives?
 
         package init(node: ProtoNode, settings: NodeSettings, encryptionKeys: [[UInt8]]) {
             self.node = node
@@ -123,6 +125,7 @@ package final class Gateway: Service {
     private let keyUses: AccessKeyUseReporter
     private let limiter: AccountLimiter
     private let provisioner: Provisioner
+    private let directories: DirectoryBuckets?
     private let kms: KMSService?
     private let listeners: Listeners
 
@@ -182,11 +185,11 @@ package final class Gateway: Service {
         listeners = Self.listeners(configuration, context, jobs)
         var settings = Self.settings(configuration, traffic, refusals, kms, limiter, follower)
         (settings.delivery, settings.listeners) = (jobs.delivery, listeners)
+        directories = Self.directories(configuration, provisioner, status)
+        settings.directories = directories
         let application = S3Application(
             configuration: settings, objects: objects,
-            authenticator: Authenticator(
-                keys: keys, region: configuration.settings[.s3.region], clocks: base.clocks,
-                allowsVersion2Headers: configuration.settings[.http.signatureV2]),
+            authenticator: Self.authenticator(configuration.settings, keys, base),
             access: access, identityProviders: providers, admin: admin,
             metrics: RequestMetrics(factory: base.metrics), logger: base.logger,
             clocks: base.clocks, isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },
@@ -208,6 +211,22 @@ package final class Gateway: Service {
             seeds: base.seeds,
             mark: HighWaterMark(
                 directory: base.directory, isSaved: base.savesMark, logger: base.logger))
+    }
+
+    private static func authenticator(
+        _ settings: NodeSettings, _ keys: AccessKeys, _ base: Foundation
+    ) -> Authenticator {
+        Authenticator(
+            keys: keys, region: settings[.s3.region], clocks: base.clocks,
+            allowsVersion2Headers: settings[.http.signatureV2])
+    }
+
+    private static func directories(
+        _ configuration: Configuration, _ provisioner: Provisioner, _ status: GatewayStatus
+    ) -> DirectoryBuckets? {
+        configuration.bucketDrives.map {
+            DirectoryBuckets($0, provisioner: provisioner) { status.readiness == .fine }
+        }
     }
 
     private static func listeners(
@@ -367,6 +386,7 @@ package final class Gateway: Service {
             group.addTask { try await self.limiter.reporter.run() }
             group.addTask { try await self.keyUses.run() }
             group.addTask { try await self.kms?.run() }
+            group.addTask { try await self.directories?.run() }
             group.addTask {
                 try await self.status.provisioning.run(self.provisioner) { self.status.hasJoined }
             }

@@ -148,7 +148,12 @@ extension S3Application {
     }
 
     private func bucket(_ name: String, isCurrent: Bool) async throws -> BucketAccess {
-        guard let bucket = try await access.bucket(named: name, isCurrent: isCurrent) else {
+        if let bucket = try await access.bucket(named: name, isCurrent: isCurrent) { return bucket }
+        guard let directories = configuration.directories else {
+            throw ObjectStoreError.noSuchBucket
+        }
+        try await directories.synchronize()
+        guard let bucket = try await access.bucket(named: name, isCurrent: true) else {
             throw ObjectStoreError.noSuchBucket
         }
         return bucket

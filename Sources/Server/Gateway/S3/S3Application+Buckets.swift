@@ -24,6 +24,7 @@ extension S3Application {
             let rest = visible.filter { $0.name.hasPrefix(prefix ?? "") && $0.name > after }
             page = (Array(rest.prefix(limit)), rest.count > limit ? rest[limit - 1].name : nil)
         } else {
+            try await configuration.directories?.synchronize()
             let all = try await objects.listBuckets(
                 owner: user, prefix: prefix ?? "", after: after, limit: limit)
             page = (all.buckets, all.nextAfter)
@@ -134,6 +135,8 @@ extension S3Application {
         if isForced {
             try request.grant.require(.init(.forceDeleteBucket, on: try request.bucketAccess()))
         }
+        // A directory that is first seen after the deletion would create the bucket again.
+        try await configuration.directories?.synchronize()
         do {
             try await objects.deleteBucket(bucket)
         } catch {
@@ -142,6 +145,7 @@ extension S3Application {
             try await purge(request)
             try await objects.deleteBucket(bucket)
         }
+        try await configuration.directories?.synchronize(deleted: bucket.name)
         return Reply(204)
     }
 }

@@ -45,6 +45,7 @@ final class S3Application: HTTPApplication {
         var cluster: @Sendable () -> ClusterID? = { nil }
         var delivery: DeliveryService?
         var listeners: Listeners?
+        var directories: DirectoryBuckets?
 
         /// Keeps the values that every request needs, to save their look-up.
         init(_ settings: NodeSettings) {
