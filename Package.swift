@@ -182,8 +182,8 @@ let groups: KeyValuePairs<String, [Target]> = [
             "Vault", "Wire", "ArgumentParser", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1",
             "NIOPosix", "NIOSSL", "UnixSignals"),
         module(
-            "NodeAssembly", .unoptimized, uses: "AdminAPI", "Audit", "Backup", "BackupJobs",
-            "CAllocator", "CLibCrypto", "CSQLite", "Catalogue", "ChunkStore", "Cloud",
+            "NodeAssembly", .unoptimized, uses: "AdminAPI", "AdminServer", "Audit", "Backup",
+            "BackupJobs", "CAllocator", "CLibCrypto", "CSQLite", "Catalogue", "ChunkStore", "Cloud",
             "ClusterView", "Coordinator", "Core", "Delivery", "DeliveryJobs", "Discovery",
             "Gateway", "HTTPServer", "Messages", "NodeConfiguration", "NodeSettings", "S3",
             "SQLite", "StorageNode", "Telemetry", "Vault", "Wire", "Logging", "NIOCore", "NIOPosix",

@@ -11,6 +11,10 @@ extension ConfigurationSources.Machine {
         machine.serverArguments = Container.serverArguments
         machine.isImage = Container.isImage
         machine.isOnVolume = Container.isOnVolume
+        machine.isOnAnonymousVolume = Container.isOnAnonymousVolume
+        let arguments = ProcessArguments.current
+        let startsNode = arguments.first == "start" || MinIOArguments.words(in: arguments) != nil
+        machine.localHosts = { LocalHosts.among($0, listen: $1, waits: startsNode) }
         return machine
     }
 

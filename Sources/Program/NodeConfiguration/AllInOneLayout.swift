@@ -13,6 +13,24 @@ package struct AllInOneLayout: Sendable {
 
     package var secretsPath: String { "\(path)/\(Self.secretsName)" }
 
+    /// Exists if a MinIO service had no certificate at its last start.
+    package var plainHTTPMarkPath: String { path + "/.plain-http" }
+
+    /// Lists the SHA-256 of each secret that was derived from the root password here.
+    package var derivedMarkPath: String { path + "/.derived-secrets" }
+
+    package static func derivedMark(of secret: [UInt8]) -> String {
+        Hex.encode(Digest.of(secret, .sha256)) + "\n"
+    }
+
+    /// A derived secret counts only once the node has joined with it: the password may be wrong.
+    func isProvisional(_ secret: [UInt8]) -> Bool {
+        guard !holdsData, let marks = FileManager.default.contents(atPath: derivedMarkPath) else {
+            return false
+        }
+        return String(decoding: marks, as: UTF8.self).contains(Self.derivedMark(of: secret))
+    }
+
     package func path(of role: NodeRole) -> String { "\(path)/\(role.rawValue)" }
 
     package func path(of secret: Setting) -> String { "\(secretsPath)/\(secret.credentialName)" }
@@ -39,8 +57,21 @@ package struct AllInOneLayout: Sendable {
         "\(path(of: .coordinator))-\(Hex.encode(UInt32.random(in: .min ... .max).bigEndianBytes))"
     }
 
-    package static func isAddedReplica(_ name: String) -> Bool {
-        let prefix: String = NodeRole.coordinator.rawValue + "-"
+    package static func isAddedReplica(_ name: String) -> Bool { isUnique(name, of: .coordinator) }
+
+    /// Whether a node may create a directory of this name here.
+    package static func isOwnName(_ name: String) -> Bool {
+        NodeRole(rawValue: name) != nil || name == secretsName || isAddedReplica(name)
+            || isUnique(name, of: .storage)
+    }
+
+    /// Whether this is an entry of `DATA_PATHS` that has been used.
+    var hasDiskDirectory: Bool {
+        ((try? DataDirectory.files(in: path)) ?? []).contains { Self.isUnique($0, of: .storage) }
+    }
+
+    private static func isUnique(_ name: String, of role: NodeRole) -> Bool {
+        let prefix: String = role.rawValue + "-"
         return name.hasPrefix(prefix)
             && Hex.decode(String(name.dropFirst(prefix.count)))?.count == 4
     }

@@ -1,3 +1,5 @@
+import Core
+
 /// Where settings come from, strongest first: flags, environment, YAML, for secrets the service
 /// manager's credentials, defaults.
 package struct ConfigurationSources: Sendable {
@@ -12,6 +14,11 @@ package struct ConfigurationSources: Sendable {
         package var isImage = false
         /// Whether a path outlasts that container.
         package var isOnVolume: @Sendable (String) -> Bool = { _ in false }
+        /// Whether a path is on a volume that the container engine created for this container.
+        package var isOnAnonymousVolume: @Sendable (String) -> Bool = { _ in false }
+        /// Those of the hosts that resolve to an address of the listener. May block.
+        package var localHosts: @Sendable ([String], _ listen: HostPort) -> [String] = { _, _ in []
+        }
 
         package init(hostName: String, address: String?) {
             self.hostName = hostName

@@ -34,6 +34,11 @@ package struct DiskSettings: Sendable, Equatable {
         readCapacities(&reader)
     }
 
+    mutating func relocate(_ place: (String) -> String) {
+        paths = paths.map(place)
+        capacityBytes = Dictionary(capacityBytes.map { (place($0), $1) }) { first, _ in first }
+    }
+
     private mutating func readCapacities(_ reader: inout SettingReader) {
         guard let text = reader.text(.node.capacity) else {
             return reader.derive(.node.capacity, "auto", from: .derived("DATA_PATHS"))
@@ -61,7 +66,7 @@ extension NodeConfiguration {
     /// Its name ends in digits of its identity, so disks that swap mount points, or replace each
     /// other, never compete for a name.
     package func configuration(ofDisk path: String, in directory: DataDirectory) -> Self {
-        let allowed = (path.split(separator: "/").last ?? "").filter {
+        let allowed = (MinIOService.drive(of: path).split(separator: "/").last ?? "").filter {
             $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0))
         }
         var own = self

@@ -26,23 +26,30 @@ extension NodeConfiguration {
         return own
     }
 
+    func name(atMost length: Int) -> String { Self.name(label, atMost: length) }
+
     /// A long name ends in its checksum, so that it stays unique.
-    func name(atMost length: Int) -> String {
+    static func name(_ label: String, atMost length: Int) -> String {
         guard label.count > length else { return label }
         let checksum = Hex.encode(CRC32C.of(Array(label.utf8)).bigEndianBytes)
         return "\(label.prefix(length - checksum.count - 1))-\(checksum)"
     }
 
     mutating func completeAllInOne(_ reader: inout SettingReader) {
+        locateDrives(&reader)
         locateCatalogue(&reader)
         let layout = AllInOneLayout(path: dataPath)
         if reader.namesPeers() {
+            completeServers(&reader)
             completeClustered(&reader)
         } else {
             completeStandalone(&reader, isBlank: !layout.holdsData)
         }
         clusterSecrets = secret(.node.clusterSecret, given: clusterSecrets, layout, &reader)
         encryptionKeys = secret(.keys.encryptionKey, given: encryptionKeys, layout, &reader)
+        addStaticKeys(&reader)
+        chooseErasureCoding(&reader)
+        checkEmptyCertificateDirectory(&reader)
         if settings[.node.lifecycle] != .none {
             reader.refuse(
                 .node.lifecycle, "is not supported with NODE_TYPE=all",
@@ -117,13 +124,16 @@ extension NodeConfiguration {
         let path = valid ?? copies.first ?? layout.path(of: setting)
         let isGiven = reader.values[setting] != nil
         guard access(path, F_OK) == 0 || errno == EACCES && layout.hasSecretsDirectory else {
-            let isInVault =
-                setting == .keys.encryptionKey && reader.values[.keys.vaultRingKey] != nil
-            if !isGiven, !isInVault { noteAbsence(of: setting, layout, &reader) }
+            if !isGiven { noteAbsence(of: setting, layout, &reader) }
             return given
         }
         var fileReader = reader
         let stored = fileReader.hexKeys(setting, inFile: path)
+        if minio.serverCount > 1, let key = stored.first, layout.isProvisional(key.value) {
+            provisionalSecrets.insert(setting)
+            if !isGiven { noteAbsence(of: setting, layout, &reader) }
+            return given
+        }
         guard isGiven else {
             reader = fileReader
             storedSecrets[setting] = AllInOneLayout.modificationDate(of: path) ?? .distantPast
@@ -157,6 +167,8 @@ extension NodeConfiguration {
     private func noteAbsence(
         of setting: Setting, _ layout: AllInOneLayout, _ reader: inout SettingReader
     ) {
+        let hasOtherKey = reader.values[.keys.vaultRingKey] != nil || minio.staticKey != nil
+        if setting == .keys.encryptionKey, hasOtherKey { return }
         if layout.holdsData {
             reader.miss(
                 setting,
@@ -164,7 +176,10 @@ extension NodeConfiguration {
                     + "data that was written with it",
                 "put the file back, or set \(setting.name) or \(setting.fileName) to the original"
                     + (setting == .keys.encryptionKey
-                        ? ", or KMS_VAULT_RING_KEY if it used Vault" : ""))
+                        ? ", or KMS_VAULT_RING_KEY if it used Vault, or its MINIO_KMS_SECRET_KEY"
+                        : ""))
+        } else if minio.serverCount > 1, rootKey != nil {
+            return reader.derive(setting, "<derived>", from: .derived("the root password"))
         } else if reader.namesPeers() {
             reader.miss(
                 setting, "is not set, and a node with seeds or discovery never generates it",

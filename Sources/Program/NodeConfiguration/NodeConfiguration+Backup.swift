@@ -21,12 +21,19 @@ extension NodeConfiguration {
 
     /// - Throws: ``ConfigurationProblems`` of these settings alone.
     package static func loadBackupAccess(_ sources: ConfigurationSources) throws -> BackupAccess {
-        var reader = SettingReader(sources)
+        var reader = SettingReader(sources, locatesData: true)
         var keys = reader.encryptionKeys()
-        let layout = AllInOneLayout(path: reader.text(.node.dataPath) ?? "")
-        if reader.values[.keys.encryptionKey] == nil, layout.stores(.keys.encryptionKey) {
+        let drives =
+            [reader.text(.node.dataPath) ?? ""]
+            + (reader.text(.node.dataPaths).flatMap { try? PathList.parse($0) } ?? [])
+        let layouts = drives.flatMap { ["\($0)/\(MinIOService.ownDirectoryName)", $0] }
+            .map(AllInOneLayout.init)
+        if reader.values[.keys.encryptionKey] == nil,
+            let layout = layouts.first(where: { $0.stores(.keys.encryptionKey) })
+        {
             keys = reader.hexKeys(.keys.encryptionKey, inFile: layout.path(of: .keys.encryptionKey))
         }
+        keys += reader.minio.staticKeys.map(\.bytes)
         let access = BackupAccess(
             s3: readS3Target(&reader, sources, isUsed: true), encryptionKeys: keys,
             vault: reader.vault(isUsed: false))

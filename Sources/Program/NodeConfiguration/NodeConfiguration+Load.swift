@@ -7,7 +7,7 @@ extension NodeConfiguration {
     ///
     /// - Throws: ``ConfigurationProblems`` with everything that is wrong, not only the first thing.
     package static func load(_ sources: ConfigurationSources) throws -> LoadedConfiguration {
-        var reader = SettingReader(sources)
+        var reader = SettingReader(sources, locatesData: true)
         let configuration = read(&reader, sources)
         guard reader.problems.isEmpty, let configuration else {
             throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
@@ -170,12 +170,20 @@ extension NodeConfiguration {
     private static func readRootKey(_ reader: inout SettingReader) -> RootKey? {
         let accessKey = reader.text(.keys.rootAccessKey)
         let secretKey = reader.text(.keys.rootSecretKey)
-        // MinIO also takes an e-mail address and a passphrase.
+        // MinIO also takes an e-mail address or Base64, and a passphrase.
         let isMinIO = reader.values[.keys.rootSecretKey]?.origin.isMinIO == true
-        if let accessKey,
-            accessKey.utf8.count < 3
-                || !SettingFormat.isLabel(isMinIO ? accessKey.replacing("@", with: ".") : accessKey)
-        {
+        if let accessKey, isMinIO {
+            // Commas and spaces separate the fields of an Authorization header.
+            if !(3...128).contains(accessKey.utf8.count)
+                || accessKey.unicodeScalars.contains(where: {
+                    $0 == "," || $0 == " " || $0.isInvisible
+                })
+            {
+                reader.refuse(
+                    .keys.rootAccessKey, "'\(accessKey)' is not a valid access key",
+                    "use 3 to 128 characters without commas or spaces")
+            }
+        } else if let accessKey, accessKey.utf8.count < 3 || !SettingFormat.isLabel(accessKey) {
             reader.refuse(
                 .keys.rootAccessKey, "'\(accessKey)' is not a valid access key",
                 "use 3 to 64 letters, digits, dots, hyphens or underscores")

@@ -28,6 +28,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     /// The secrets that an `all` node has read from its own files or has generated, with when
     /// they were written.
     package var storedSecrets: [Setting: Date] = [:]
+    /// Stored secrets that are to be discarded, because no cluster has accepted them.
+    package var provisionalSecrets: Set<Setting> = []
     /// The entry of `DATA_PATHS` whose file system holds ``dataPath``, once known. May be empty.
     package var disk = ""
     /// `nil` unless it is set.

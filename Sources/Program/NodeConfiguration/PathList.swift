@@ -1,8 +1,8 @@
 import Core
 
 /// Parses `DATA_PATHS`. Pure: what is mounted at the paths is checked when the node starts.
-enum PathList {
-    struct Defect: Error, Equatable {
+package enum PathList {
+    package struct Defect: Error, Equatable {
         let text: String
         let advice: String
     }
@@ -12,14 +12,16 @@ enum PathList {
     static let pathBytesMax = 255
 
     /// - Returns: The paths with ranges expanded, and without redundant slashes and dots.
-    static func parse(_ text: String) throws(Defect) -> [String] {
+    package static func parse(_ text: String) throws(Defect) -> [String] {
         var paths: [String] = []
         for entry in text.split(separator: ",", omittingEmptySubsequences: false) {
             // This is what remains of `$A,$B` when one of them is not set.
             guard !entry.listItems.isEmpty else {
                 throw Defect(text: "has an empty entry", advice: "name a disk, or remove the comma")
             }
-            for pattern in entry.listItems { try expand(try normalized(pattern), into: &paths) }
+            for pattern in entry.listItems {
+                try expand(try normalized(pattern), into: &paths, countMax: countMax)
+            }
         }
         for (index, path) in paths.enumerated() {
             if let first = paths.firstIndex(of: path), first < index {
@@ -35,7 +37,7 @@ enum PathList {
         return paths
     }
 
-    private static func normalized(_ path: String) throws(Defect) -> String {
+    static func normalized(_ path: String) throws(Defect) -> String {
         let parts = path.split(separator: "/").filter { $0 != "." }
         guard path.hasPrefix("/"), !parts.isEmpty, !parts.contains(".."),
             !path.unicodeScalars.contains(where: \.isInvisible)
@@ -58,7 +60,9 @@ enum PathList {
     }
 
     /// `{1...4}` as in MinIO, or `{1..4}` as in a shell. `{01...12}` keeps its leading zeros.
-    private static func expand(_ pattern: String, into paths: inout [String]) throws(Defect) {
+    static func expand(
+        _ pattern: String, into paths: inout [String], countMax: Int
+    ) throws(Defect) {
         guard let open = pattern.firstIndex(where: { $0 == "{" || $0 == "}" }) else {
             guard paths.count < countMax else {
                 throw Defect(
@@ -79,7 +83,8 @@ enum PathList {
         for number in first...last {
             let zeros = String(repeating: "0", count: max(0, bounds[0].count - "\(number)".count))
             let rest = pattern[close...].dropFirst()
-            try expand("\(pattern[..<open])\(zeros)\(number)\(rest)", into: &paths)
+            try expand(
+                "\(pattern[..<open])\(zeros)\(number)\(rest)", into: &paths, countMax: countMax)
         }
     }
 }

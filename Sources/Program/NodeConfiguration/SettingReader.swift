@@ -25,7 +25,7 @@ struct SettingReader {
     private(set) var settings = NodeSettings()
     private var visited: Set<Setting> = []
 
-    init(_ sources: ConfigurationSources) {
+    init(_ sources: ConfigurationSources, locatesData: Bool = false) {
         let environment = SettingText.normalized(sources.environment)
         var problems = ForeignVariables.problems(in: environment)
         let refused = Set(problems.map(\.place))
@@ -36,7 +36,9 @@ struct SettingReader {
         document = yamlPath.flatMap { YAMLDocument.read(path: $0, problems: &problems) }
         isFileUnreadable = yamlPath != nil && document == nil
         self.sources = sources
-        let minio = MinIOSettings(sources, environment: environment, yaml: document?.texts ?? [:])
+        let minio = MinIOSettings(
+            sources, environment: environment, yaml: document?.texts ?? [:],
+            locatesData: locatesData)
         translated = minio.origins
         self.minio = minio.service
         problems += minio.problems

@@ -8,10 +8,10 @@ struct ServerCommand: AsyncParsableCommand {
         discussion: """
             The same as `dstnode start` with NODE_TYPE=all and the directory as DATA_PATH. \
             --address is LISTEN_ADDRESS and --console-address is CONSOLE_ADDRESS. --certs-dir (-S) \
-            names a directory with public.crt and private.key, and makes HTTPS required; \
+            names a directory with public.crt and private.key, which make HTTPS required; \
             --config-dir (-C) is searched only for certs/. --json is LOG_FORMAT=json. --quiet, \
             --compat and --no-compat have no effect. Several directories become DATA_PATHS. \
-            Other flags and URLs are refused. \
+            URLs such as http://node{1...4}/data form a cluster. Other flags are refused. \
             The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
             """)
 

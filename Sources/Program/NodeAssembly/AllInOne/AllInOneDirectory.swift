@@ -17,6 +17,9 @@ package enum AllInOneDirectory {
     ) throws -> [NodeRole: DataDirectory] {
         let layout = AllInOneLayout(path: configuration.dataPath)
         try checkContents(of: layout)
+        if configuration.minio.usesOwnDirectories, !layout.exists {
+            try configuration.places.map(MinIOService.drive).forEach(refuseStrayObjects)
+        }
         if configuration.isStandalone, replica == layout.path(of: .coordinator), layout.holdsData,
             !layout.hasJoined(.coordinator)
         {
@@ -43,6 +46,18 @@ package enum AllInOneDirectory {
         return directories
     }
 
+    /// MinIO's objects without its `.minio.sys` cannot be taken over, and must not seem deleted.
+    private static func refuseStrayObjects(on drive: String) throws {
+        guard !BucketDirectories.holdsMinIO(drive), access(drive, R_OK) == 0 else { return }
+        for name in try DataDirectory.files(in: drive)
+        where !name.hasPrefix(".") && BucketDirectories.holdsMinIOObjects("\(drive)/\(name)") {
+            throw Refusal(
+                description: "\(drive)/\(name.printable) holds MinIO's data, but \(drive) is not a "
+                    + "MinIO drive; nothing was changed. Name the directories that MinIO had, or "
+                    + "copy the objects from the running MinIO with `dstnode migrate start`")
+        }
+    }
+
     /// Refuses a directory that belongs to a single role or to other software. Changes nothing.
     package static func checkContents(of layout: AllInOneLayout) throws {
         let path = layout.path
@@ -59,11 +74,9 @@ package enum AllInOneDirectory {
         }
         guard !layout.exists else { return }
         guard access(path, W_OK) == 0 else { throw DataDirectoryError.readOnly(path: path) }
-        let own = NodeRole.allCases.map(\.rawValue) + [AllInOneLayout.secretsName]
         // Hidden files, such as .gitkeep, are common in a directory that is meant to be empty.
         let foreign = try DataDirectory.files(in: path).first {
-            !own.contains($0) && !DataDirectory.isOurs($0) && !$0.hasPrefix(".")
-                && !DiskFacts.isDataDirectory($0) && !AllInOneLayout.isAddedReplica($0)
+            !AllInOneLayout.isOwnName($0) && !DataDirectory.isOurs($0) && !$0.hasPrefix(".")
                 && !BucketDirectories.holdsNoFile("\(path)/\($0)")
         }
         if let foreign { throw DataDirectoryError.foreign(path: path, found: foreign) }

@@ -41,6 +41,7 @@ struct AllInOneNode: NodeProcess {
         var complete = try GeneratedSecrets.completing(configuration, logger: logger)
         complete.disk = disks?.disk(of: complete.dataPath) ?? ""
         node = complete
+        DriveFiles.update(complete, disks: disks, logger: logger)
         // With several disks, discovery must not depend on one of them.
         discovery = try NodeHost(
             complete.configuration(of: .coordinator), group: group,
@@ -105,6 +106,7 @@ struct AllInOneNode: NodeProcess {
         let listener = try await host.listen(port, as: gateway.directory.identity.node)
         do {
             try await ConsolePort.serve(host, http: port.http) {
+                async let _: Void = StartBanner.run(host, checks: shared.checks)
                 try await NodeService.run(services: services, logger: host.logger)
             }
         } catch {

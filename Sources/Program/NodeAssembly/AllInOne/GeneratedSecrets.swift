@@ -14,7 +14,7 @@ enum GeneratedSecrets {
         _ configuration: NodeConfiguration, logger: Logger
     ) throws -> NodeConfiguration {
         let layout = AllInOneLayout(path: configuration.dataPath)
-        var complete = configuration
+        var complete = try DerivedSecrets.completing(configuration, logger: logger)
         if complete.clusterSecrets.isEmpty { complete.storedSecrets[.node.clusterSecret] = Date() }
         if !complete.canWrapKeyRing { complete.storedSecrets[.keys.encryptionKey] = Date() }
         if complete.clusterSecrets.isEmpty {
@@ -39,7 +39,7 @@ enum GeneratedSecrets {
         // Also if an earlier start wrote the files and was killed before it synced their names.
         try DurableFile.syncDirectory(layout.secretsPath)
         try DurableFile.syncDirectory(layout.path)
-        guard layout.stores(.keys.encryptionKey) || complete.vault?.ringKey == nil else {
+        guard layout.stores(.keys.encryptionKey) else {
             logger.notice(
                 "CLUSTER_SECRET is stored beside the data: keep a copy elsewhere for a restore",
                 metadata: ["path": "\(layout.secretsPath)"])
@@ -66,6 +66,15 @@ enum GeneratedSecrets {
     private static func generate(
         _ setting: Setting, in layout: AllInOneLayout, logger: Logger
     ) throws -> Redacted<[UInt8]> {
+        let secret = (0..<secretBytes).map { _ in UInt8.random(in: .min ... .max) }
+        try store(secret, as: setting, in: layout)
+        logger.notice(
+            "secret generated",
+            metadata: ["setting": "\(setting.name)", "path": "\(layout.path(of: setting))"])
+        return Redacted(secret)
+    }
+
+    static func store(_ secret: [UInt8], as setting: Setting, in layout: AllInOneLayout) throws {
         let path = layout.path(of: setting)
         // Another process ran here between reading the settings and taking the locks.
         guard !layout.holdsData, !layout.stores(setting) else {
@@ -76,10 +85,6 @@ enum GeneratedSecrets {
                 path: layout.secretsPath, operation: "mkdir",
                 reason: String(cString: strerror(errno)))
         }
-        let secret = (0..<secretBytes).map { _ in UInt8.random(in: .min ... .max) }
         try DurableFile.replace(path, with: Array((Hex.encode(secret) + "\n").utf8))
-        logger.notice(
-            "secret generated", metadata: ["setting": "\(setting.name)", "path": "\(path)"])
-        return Redacted(secret)
     }
 }

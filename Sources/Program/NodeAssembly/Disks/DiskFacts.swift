@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import NodeConfiguration
 
 /// Why a disk, or the list of disks, cannot be used. The text includes the remedy.
 package struct DiskProblem: Error, Equatable, CustomStringConvertible {
@@ -45,7 +46,8 @@ struct DiskFacts: Sendable, Equatable {
     /// Writes nothing. Blocks, on a hung disk indefinitely.
     static func inspect(_ path: String) -> Inspection {
         var status = stat()
-        guard stat(path, &status) == 0, let resolved = realpath(path, nil) else {
+        let drive = MinIOService.drive(of: path)
+        guard stat(drive, &status) == 0, let resolved = realpath(drive, nil) else {
             return .failure(
                 DiskProblem(
                     errno == ENOENT
@@ -60,11 +62,13 @@ struct DiskFacts: Sendable, Equatable {
         var facts = DiskFacts(
             path: path, realPath: String(cString: resolved), device: UInt64(status.st_dev),
             inode: UInt64(status.st_ino))
-        let size = try? FileManager.default.attributesOfFileSystem(forPath: path)[.systemSize]
+        let size = try? FileManager.default.attributesOfFileSystem(forPath: drive)[.systemSize]
         facts.fitsReplica = !(1..<replicaDiskBytesMin).contains((size as? NSNumber)?.intValue ?? 0)
         let parts = facts.realPath.split(separator: "/")
         let ancestors = parts.indices.map { "/" + parts[..<$0].joined(separator: "/") }
         facts.outerDevices = Set(ancestors.compactMap(Container.device)).subtracting([facts.device])
+        // A new drive gets the node's directory when its storage node starts.
+        if drive != path, access(path, F_OK) != 0, errno == ENOENT { return .success(facts) }
         do {
             facts.directory = try findDirectory(in: path)
             facts.identity = try facts.directory.flatMap { try DataDirectory.read($0) }

@@ -5,13 +5,17 @@ struct DiskRules: Sendable {
     let requiresMounts: Bool
     /// The root file system and, in a container, the host's file system that holds containers.
     let systemDevices: Set<UInt64>
+    /// Without ``requiresMounts``: still requires a mount where the disks in use each have one.
+    var followsOtherDisks = false
 
     private static let trialAdvice = "or set REQUIRE_MOUNTS=false for a trial on plain directories"
 
     /// An empty mount point looks like a blank disk, and differs only in its file system. A
     /// directory that has joined a cluster is evidently there, wherever it is.
     func mountProblem(of disk: DiskFacts, among others: [DiskFacts]) -> DiskProblem? {
-        guard requiresMounts, disk.identity?.cluster == nil else { return nil }
+        let used = Set(others.filter { $0.identity?.cluster != nil }.map(\.device))
+        let expectsMount = followsOtherDisks && !used.isEmpty && !used.contains(disk.device)
+        guard requiresMounts || expectsMount, disk.identity?.cluster == nil else { return nil }
         let isOnSystem = systemDevices.contains(disk.device)
         guard isOnSystem || others.contains(where: { $0.outerDevices.contains(disk.device) }) else {
             return nil

@@ -1,6 +1,7 @@
 import ClusterView
 import Core
 import NIOCore
+import NodeConfiguration
 import StorageNode
 import Synchronization
 import Wire
@@ -81,7 +82,7 @@ final class DiskRun: Sendable {
     // MARK: On the disk's own thread
 
     private func run(in disks: DiskSet) async throws {
-        guard Container.device(of: facts.path) == facts.device else {
+        guard Container.device(of: MinIOService.drive(of: facts.path)) == facts.device else {
             throw DiskProblem("it was unmounted while it was being opened")
         }
         var random = SystemRandomNumberGenerator()

@@ -28,7 +28,8 @@ package struct DiskSurvey: Sendable {
         // passed in as a volume, is usually on the same file system.
         let rules = DiskRules(
             requiresMounts: configuration.settings[.node.requireMounts],
-            systemDevices: Set(["/", "/etc/hosts"].compactMap(Container.device)))
+            systemDevices: Set(["/", "/etc/hosts"].compactMap(Container.device)),
+            followsOtherDisks: configuration.minio.toleratesSharedFileSystem)
         self.rules = rules
         let paths = configuration.disks.paths
         let calls = paths.map { path in BlockingCall { DiskFacts.inspect(path) } }
@@ -76,10 +77,9 @@ package struct DiskSurvey: Sendable {
         guard !rules.requiresMounts, catalogueCluster == nil,
             usable.allSatisfy({ $0.identity == nil })
         else { return false }
-        let missing = disks.filter {
-            $0.inspection != .failure(.unresponsive) && access($0.path, F_OK) != 0
-        }
-        for (path, _) in missing {
+        let missing = disks.filter { $0.inspection != .failure(.unresponsive) }
+            .map { MinIOService.drive(of: $0.path) }.filter { access($0, F_OK) != 0 }
+        for path in missing {
             do {
                 try FileManager.default.createDirectory(
                     atPath: path, withIntermediateDirectories: true)

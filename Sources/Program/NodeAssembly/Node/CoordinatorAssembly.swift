@@ -83,6 +83,7 @@ enum CoordinatorAssembly {
             }
         return FormationCore.Policy(
             expectedCount: configuration.bootstrapExpect, mayForm: mayForm, formsUntil: end,
+            presentCountMin: configuration.minio.serverCount,
             settings: FormationProposal.Settings(
                 clusterName: configuration.clusterName,
                 replicationFactor: configuration.replicationFactor,

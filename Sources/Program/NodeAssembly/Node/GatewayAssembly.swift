@@ -1,4 +1,5 @@
 import AdminAPI
+import AdminServer
 import Backup
 import BackupJobs
 import Core
@@ -22,6 +23,7 @@ enum GatewayAssembly {
         settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
         settings.sealKeys = base.sealKeys
         settings.provisioning = configuration.provisioning.value
+        settings.bucketDrives = bucketDrives(base)
         settings.monitorsBackups = true
         settings.secretsWarning = GeneratedSecrets.backupWarning(configuration)
         settings.http = base.host.httpOptions
@@ -62,6 +64,15 @@ enum GatewayAssembly {
             async let _: Void = LaunchWatch.run(base.host) { gateway.unreadiness }
             try await GatewayMetrics.run(gateway, on: base)
         }
+    }
+
+    private static func bucketDrives(_ base: NodeBase) -> BucketDrives? {
+        let service = base.configuration.minio
+        guard service.isService else { return nil }
+        return BucketDrives(
+            paths: service.drives, recordPath: base.directory.path(of: "bucket-directories"),
+            isBucket: { BucketDirectories.isBucket($0, on: $1, of: service) },
+            mayChange: { !BucketDirectories.holdsMinIO($0) })
     }
 
     private static func node(_ base: NodeBase) -> ProtoNode {

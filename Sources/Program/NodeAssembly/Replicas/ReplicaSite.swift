@@ -76,6 +76,18 @@ struct ReplicaSite: Sendable {
     /// - Parameter replaces: Also secrets that differ. Only once this node's are known to be right.
     func copyNodeFiles(to place: String, replaces: Bool) throws {
         let layout = AllInOneLayout(path: place)
+        try Self.copySecrets(of: node, to: layout, replaces: replaces)
+        guard let gateway = shared.directories[.gateway], gateway.identity.cluster != nil else {
+            return
+        }
+        try Self.write(
+            JSONEncoder().encode(gateway.identity), to: layout.path(of: .gateway) + "/node.json",
+            replaces: false)
+    }
+
+    static func copySecrets(
+        of node: NodeConfiguration, to layout: AllInOneLayout, replaces: Bool
+    ) throws {
         for (setting, keys) in [
             (Setting.node.clusterSecret, node.clusterSecrets),
             (.keys.encryptionKey, node.encryptionKeys),
@@ -89,12 +101,6 @@ struct ReplicaSite: Sendable {
             let text: String = keys.map { Hex.encode($0.value) }.joined(separator: ",") + "\n"
             try write(Data(text.utf8), to: path, replaces: replaces, dated: written)
         }
-        guard let gateway = shared.directories[.gateway], gateway.identity.cluster != nil else {
-            return
-        }
-        try write(
-            JSONEncoder().encode(gateway.identity), to: layout.path(of: .gateway) + "/node.json",
-            replaces: false)
     }
 
     /// Deletes a replica that the cluster has removed. Its identity goes first, so that a crash
@@ -114,7 +120,9 @@ struct ReplicaSite: Sendable {
         }
     }
 
-    private func write(_ content: Data, to path: String, replaces: Bool, dated date: Date = Date())
+    private static func write(
+        _ content: Data, to path: String, replaces: Bool, dated date: Date = Date()
+    )
         throws
     {
         let found: Data? = FileManager.default.contents(atPath: path)

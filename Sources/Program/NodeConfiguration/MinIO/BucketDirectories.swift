@@ -18,6 +18,35 @@ package enum BucketDirectories {
         }
     }
 
+    /// Whether a directory that a running node finds on one of its drives asks for a bucket.
+    package static func isBucket(_ name: String, on drive: String, of service: MinIOService) -> Bool
+    {
+        let path = "\(drive)/\(name)"
+        guard !name.hasPrefix("."), name != "lost+found" else { return false }
+        guard service.usesOwnDirectories else {
+            return !AllInOneLayout.isOwnName(name) && holdsNoFile(path)
+        }
+        guard holdsMinIO(drive) else { return !holdsMinIOObjects(path) }
+        return access("\(drive)/.minio.sys/buckets/\(name)", F_OK) != 0 && holdsNoFile(path)
+    }
+
+    package static func holdsMinIO(_ drive: String) -> Bool {
+        access(drive + "/.minio.sys", F_OK) == 0 || errno != ENOENT
+    }
+
+    /// Looks at the first entries below `path`, depth first.
+    package static func holdsMinIOObjects(_ path: String) -> Bool {
+        var pending = [path]
+        for _ in 0..<4 * entriesMax {
+            guard let next = pending.popLast() else { break }
+            // A file has no entries.
+            let names = (try? DataDirectory.files(in: next)) ?? []
+            if names.contains("xl.meta") || names.contains(".minio.sys") { return true }
+            pending += names.suffix(entriesMax).map { "\(next)/\($0)" }
+        }
+        return false
+    }
+
     /// Whether `path` is a directory with nothing but a few directories below it.
     package static func holdsNoFile(_ path: String) -> Bool {
         var pending = [path]

@@ -1,3 +1,4 @@
+import Foundation
 import NodeSettings
 
 /// The parts of a MinIO service's command and variables that no setting holds.
@@ -7,12 +8,42 @@ package struct MinIOService: Sendable, Equatable {
         package let name: String
         /// 32 bytes.
         package let bytes: Redacted<[UInt8]>
+
+        init?(_ text: String) {
+            let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+            guard parts.count == 2, let key = Data(base64Encoded: String(parts[1])), key.count == 32
+            else { return nil }
+            (name, bytes) = (String(parts[0]), Redacted(Array(key)))
+        }
     }
 
     /// Holds the node's files on a drive that it shares with MinIO's.
     package static let ownDirectoryName = ".dstorage"
 
-    /// This machine's drives as the service names them: absolute, with ranges expanded.
+    /// Whether the node has MinIO's command, root variables or defaults.
+    package var isService = false
+    /// The drives of an `all` node as its settings name them: absolute, with ranges expanded.
     package var drives: [String] = []
-    package var staticKey: StaticKey?
+    /// Whether the node's files are in ``ownDirectoryName`` on each drive.
+    package var usesOwnDirectories = false
+    /// `REQUIRE_MOUNTS` is off only by default, so that the drives may share a file system.
+    package var toleratesSharedFileSystem = false
+    package var printsBanner = false
+    /// Of each server in the URLs; empty unless they name several.
+    var driveCounts: [Int] = []
+    var erasure = ErasureRequest()
+    /// The newest first.
+    var staticKeys: [StaticKey] = []
+    /// `--certs-dir`, if it holds neither a certificate nor a key.
+    var emptyCertificateDirectory: String?
+
+    package var staticKey: StaticKey? { staticKeys.first }
+    /// 0 unless URLs name several servers.
+    package var serverCount: Int { driveCounts.count }
+
+    /// The drive of a data directory, which is the directory itself unless it is hidden on one.
+    package static func drive(of path: String) -> String {
+        path.hasSuffix("/" + ownDirectoryName)
+            ? String(path.dropLast(ownDirectoryName.count + 1)) : path
+    }
 }

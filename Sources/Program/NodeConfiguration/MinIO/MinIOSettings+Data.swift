@@ -9,19 +9,51 @@ extension MinIOSettings {
         ownPath, "/bitnami/minio/data", "/data", "/export", "/minio_data", "/mnt/data", "/storage",
     ]
 
+    /// The usual paths with a volume. The image variant always has one at `/data`, which counts
+    /// only if the service has mounted it.
+    var volumes: [String] {
+        let machine = sources.machine
+        return Self.usualPaths.filter {
+            machine.isImage && machine.isOnVolume($0) && !isImplicitVolume($0)
+        }
+    }
+
+    /// For a service that has neither a command nor a volume.
+    var fallbackPath: String { isImplicitVolume("/data") ? "/data" : "/bitnami/minio/data" }
+
+    private func isImplicitVolume(_ path: String) -> Bool {
+        hasMinIODefaults && (path + "/").hasPrefix("/data/")
+            && sources.machine.isOnAnonymousVolume(path)
+    }
+
     mutating func translateDataPath(isBitnami: Bool) {
         guard arguments?.problems.isEmpty != false else { return }
-        let machine = sources.machine
-        let volumes = machine.isImage ? Self.usualPaths.filter(machine.isOnVolume) : []
+        choosePaths(isBitnami: isBitnami)
+        guard let path = own(.node.dataPaths)?.listItems.first ?? own(.node.dataPath),
+            isImplicitVolume(path)
+        else { return }
+        warn(
+            "DATA_PATH",
+            "\(path) is on an anonymous volume, which a new container does not get",
+            volumes.first.map { "to keep the objects, mount the volume of \($0) at /data" }
+                ?? "to keep the objects, mount a named volume at /data")
+    }
+
+    private mutating func choosePaths(isBitnami: Bool) {
+        let (machine, volumes) = (sources.machine, volumes)
         // As in MinIO, the variable wins over the arguments.
-        let variable = take("VOLUMES") ?? (arguments == nil ? take("DATA_DIR") : nil)
-        let paths = variable?.text.listItems ?? arguments?.directories ?? []
+        let variable =
+            take("VOLUMES", "ENDPOINTS")
+            ?? (arguments == nil ? takeBitnamiServers() ?? take("DATA_DIR") : nil)
+        var paths = variable?.text.listItems ?? arguments?.directories ?? []
         let place = variable?.place ?? "server"
         if paths.contains(where: { $0.contains("://") }) {
-            refuse(
-                place, "'\(paths.joined(separator: " "))' names several servers",
-                "give this machine's directories, and add nodes as in docs/operate/grow.md")
-        } else if paths.count > 1 || paths.contains(where: { $0.contains("{") }) {
+            guard let drives = translateServers(paths.flatMap(\.listItems), place: place) else {
+                return
+            }
+            paths = drives
+        }
+        if paths.count > 1 || paths.contains(where: { $0.contains("{") }) {
             map(.node.dataPaths, (paths.map(absolute).joined(separator: ","), place))
         } else if let path = paths.first.map(absolute) {
             map(.node.dataPath, (path, place))
@@ -39,7 +71,7 @@ extension MinIOSettings {
                 "DATA_PATH", "is not set, and \(volumes.joined(separator: " and ")) are volumes",
                 "set it to the one for the data")
         } else if isBitnami {
-            let path = volumes.first ?? "/bitnami/minio/data"
+            let path = volumes.first ?? fallbackPath
             set(Setting.node.dataPath.name, (path, "default of a MinIO service"))
         }
     }
@@ -67,8 +99,10 @@ extension MinIOSettings {
                 variable.place, ":public allows anonymous downloads, but no uploads as in MinIO",
                 "write :download, or allow uploads with a bucket policy")
         }
+        // The gateway finds other directories itself, but not those named like the node's own.
         if arguments != nil, origins[Setting.node.dataPath.name] != nil || isSet(.node.dataPath),
-            let path = own(.node.dataPath)
+            let path = own(.node.dataPath),
+            !DriveContents([path]).usesOwnDirectories(byDefault: hasMinIODefaults)
         {
             let named = (given + added).map { String($0.prefix { $0 != ":" }) }
             let directories = BucketDirectories.names(in: path).filter { !named.contains($0) }

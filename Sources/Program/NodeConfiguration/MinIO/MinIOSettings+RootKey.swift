@@ -38,6 +38,27 @@ extension MinIOSettings {
         return isGiven
     }
 
+    /// `NAME:BASE64`. During a rotation there are two, the new one first.
+    mutating func translateStaticKey() {
+        guard
+            let given = credential("KMS_SECRET_KEY")
+                ?? (hasMinIODefaults ? defaultSecret("kms_master_key") : nil)
+        else { return }
+        // Every object is encrypted in any case.
+        _ = take("KMS_AUTO_ENCRYPTION")
+        let keys = given.text.split(separator: ",", omittingEmptySubsequences: false)
+            .map { MinIOService.StaticKey($0.trimmed) }
+        guard keys.count <= 2, !keys.contains(nil) else {
+            return refuse(
+                given.place, "is not a name, a colon and 32 bytes in Base64",
+                "`echo my-key:$(openssl rand -base64 32)` generates one")
+        }
+        service.staticKeys = keys.compactMap { $0 }
+        if let key = service.staticKey, Set(key.bytes.value).count < 12 {
+            warn(given.place, "is not random", "rotate to a key from `openssl rand -base64 32`")
+        }
+    }
+
     /// As in MinIO, a file that exists wins, and a bare file name is that of a Docker secret.
     private mutating func credential(_ name: String) -> Given? {
         let variable = MinIOVariables.prefix + name
@@ -48,7 +69,7 @@ extension MinIOSettings {
         return read(path, place: file.place)
     }
 
-    /// MinIO's image reads these two Docker secrets without being told.
+    /// MinIO's image reads these Docker secrets without being told.
     private mutating func defaultSecret(_ name: String) -> Given? {
         let path = Self.secretsDirectory + name
         guard arguments != nil, sources.machine.isImage, access(path, F_OK) == 0 else { return nil }

@@ -23,7 +23,11 @@ struct MinIOSettings {
     private var unread: [String]
 
     /// - Parameter environment: That of `sources`, normalized.
-    init(_ sources: ConfigurationSources, environment: [String: String], yaml: [String: String]) {
+    /// - Parameter locatesData: Whether to find the data directory, which may wait for DNS or disks.
+    init(
+        _ sources: ConfigurationSources, environment: [String: String], yaml: [String: String],
+        locatesData: Bool = false
+    ) {
         self.sources = sources
         self.environment = environment
         self.yaml = yaml
@@ -32,6 +36,8 @@ struct MinIOSettings {
         guard arguments != nil || !unread.isEmpty || hasMinIODefaults else { return }
         let type =
             own(.node.type) ?? (arguments == nil ? environment[NodeType.defaultVariable] : "all")
+        // A tool that reads a backup has no node type.
+        if type == nil, locatesData { translateStaticKey() }
         guard type?.lowercased() == "all" else {
             if arguments != nil {
                 refuse("server", "runs all roles, but NODE_TYPE differs", "use `dstnode start`")
@@ -42,10 +48,10 @@ struct MinIOSettings {
             }
             return
         }
-        translate()
+        translate(locatesData: locatesData)
     }
 
-    private mutating func translate() {
+    private mutating func translate(locatesData: Bool) {
         problems += arguments?.problems ?? []
         let hasRootKey = translateRootKey()
         // Bitnami's image runs without a command, and has defaults of its own.
@@ -62,10 +68,18 @@ struct MinIOSettings {
         if hasMinIODefaults { setDefault(.http.corsOrigins, "*") }
         translateAddresses(isBitnami: isBitnami)
         translateCertificates()
-        translateDataPath(isBitnami: isBitnami)
-        translateBuckets()
+        translateStaticKey()
+        translateRedundancy()
+        if locatesData {
+            translateDataPath(isBitnami: isBitnami || hasMinIODefaults && sources.machine.isImage)
+        }
+        service.isService = arguments != nil || hasRootKey || hasMinIODefaults
+        service.printsBanner = hasMinIODefaults && flag("json") == nil && flag("quiet") == nil
+        if locatesData { translateBuckets() }
         for name in unread {
-            if let refusal = MinIOVariables.refusal(of: name, in: environment) {
+            if let refusal = MinIOVariables.refusal(
+                of: name, in: environment, hasCommand: arguments != nil && service.serverCount == 0)
+            {
                 refuse("environment \(name)", refusal.text, refusal.advice)
             } else {
                 warn("environment \(name)", "is ignored", MinIOVariables.advice(for: name))
@@ -96,33 +110,6 @@ struct MinIOSettings {
         if flag(name) == nil { map(setting, address) } else { set(setting.name, address) }
     }
 
-    /// With a certificate, MinIO serves only HTTPS.
-    private mutating func translateCertificates() {
-        var directory = flag("certs-dir")
-        if let scheme = take("SCHEME"), scheme.text.lowercased() != "http" {
-            if isSet(.http.tlsCertFile) { return requireTLS(scheme.place) }
-            directory = directory ?? take("CERTS_DIR") ?? ("/certs", scheme.place)
-        }
-        if directory == nil, arguments != nil, !isSet(.http.tlsCertFile) {
-            let home = sources.machine.isImage ? "/root" : environment["HOME"]
-            let parent = flag("config-dir")?.text ?? home.map { $0 + "/.minio" }
-            // A mounted directory that this user cannot search may hold a certificate too.
-            if let parent, access(parent, F_OK) == 0,
-                access(parent + "/certs/public.crt", F_OK) == 0 || errno == EACCES
-            {
-                directory = (parent + "/certs", "MinIO's certificate directory")
-            }
-        }
-        guard let directory else { return }
-        map(.http.tlsCertFile, (absolute(directory.text) + "/public.crt", directory.place))
-        map(.http.tlsKeyFile, (absolute(directory.text) + "/private.key", directory.place))
-        requireTLS(directory.place)
-    }
-
-    private mutating func requireTLS(_ place: String) {
-        if own(.http.tlsRequired) == nil { set(Setting.http.tlsRequired.name, ("true", place)) }
-    }
-
     // MARK: Reading and recording
 
     var hasMinIODefaults: Bool { own(.node.defaultsProfile)?.lowercased() == "minio" }
@@ -140,7 +127,7 @@ struct MinIOSettings {
         own(setting).map { $0 != setting.defaultText } ?? (own(key: setting.fileKey) != nil)
     }
 
-    private func flag(_ name: String) -> Given? {
+    func flag(_ name: String) -> Given? {
         arguments?.flags[name].map { ($0, "flag --\(name)") }
     }
 

@@ -3,9 +3,8 @@ enum MinIOVariables {
     static let prefix = "MINIO_"
 
     private static let encryption =
-        "objects are always encrypted with ENCRYPTION_KEY, so set that to keep the key off the "
-        + "data volume; SSE-KMS needs KMS_VAULT_URL"
-    private static let redundancy = "one node keeps one copy, and docs/operate/grow.md adds more"
+        "objects are always encrypted: set MINIO_KMS_SECRET_KEY or ENCRYPTION_KEY to keep the key "
+        + "off the data volume; SSE-KMS needs KMS_VAULT_URL"
     private static let signIn = "register an OIDC provider with `dstnode iam provider create`"
     private static let access = "use `dstnode user` and policies"
 
@@ -17,10 +16,6 @@ enum MinIOVariables {
         (["AUDIT_"], "MinIO's audit log", "set AUDIT_LOG"),
         (["WORM"], "write-once storage", "create buckets with Object Lock"),
         (["CERT_PASSWD"], "an encrypted TLS key", "decrypt the key with `openssl pkey`"),
-        (
-            ["STORAGE_CLASS_STANDARD", "STORAGE_CLASS_RRS", "ERASURE_", "DISTRIBUTED_"],
-            "MinIO's erasure coding", redundancy
-        ),
     ]
 
     /// The sorted names of all `MINIO_` variables but those that Kubernetes and Docker's links set
@@ -41,7 +36,7 @@ enum MinIOVariables {
 
     /// Why a node must not start while it ignores the variable; `nil` if it may.
     static func refusal(
-        of name: String, in environment: [String: String]
+        of name: String, in environment: [String: String], hasCommand: Bool
     ) -> (text: String, advice: String)? {
         func refusal(_ feature: String, _ advice: String) -> (String, String) {
             ("asks for \(feature), which is not supported", "remove it; \(advice)")
@@ -51,6 +46,8 @@ enum MinIOVariables {
         switch bare {
         case "API_ROOT_ACCESS" where isOff(value):
             return refusal("a disabled root key", "give the root key a long random secret")
+        case "DISTRIBUTED_MODE_ENABLED" where !isOff(value) && hasCommand:
+            return refusal("Bitnami's distributed mode with `server`", "give the servers as URLs")
         case "CONFIG", "CONFIG_ENV_FILE":
             return refusal("MinIO's settings from a file", "pass them as variables (env_file:)")
         default:
@@ -72,6 +69,9 @@ enum MinIOVariables {
     /// What to do about a variable that is ignored.
     static func advice(for name: String) -> String {
         if name.hasPrefix("MINIO_NOTIFY_") { return "add the target with `dstnode target add`" }
+        if name.hasPrefix("MINIO_STORAGE_CLASS_") {
+            return "ERASURE_CODING and REPLICATION_FACTOR apply to every storage class"
+        }
         return "docs/deploy/minio.md lists the variables that are read"
     }
 }

@@ -1,0 +1,76 @@
+import CLibCrypto
+import Core
+import Foundation
+import Logging
+import NodeConfiguration
+import NodeSettings
+
+/// The secrets of nodes that share only server URLs and a root password (decision 68).
+enum DerivedSecrets {
+    /// Derives and stores the missing secrets. The caller holds the directory's locks.
+    static func completing(
+        _ configuration: NodeConfiguration, logger: Logger
+    ) throws -> NodeConfiguration {
+        guard configuration.minio.serverCount > 1, let root = configuration.rootKey else {
+            return configuration
+        }
+        try discardProvisional(configuration)
+        var missing: [Setting] = configuration.clusterSecrets.isEmpty ? [.node.clusterSecret] : []
+        if !configuration.canWrapKeyRing { missing.append(.keys.encryptionKey) }
+        guard !missing.isEmpty else { return configuration }
+        let master = try stretch(root)
+        let secrets = missing.map { HMACSHA256.derive(from: master, info: $0.name) }
+        let layout = AllInOneLayout(path: configuration.dataPath)
+        try DurableFile.replace(
+            layout.derivedMarkPath,
+            with: Array(secrets.map(AllInOneLayout.derivedMark).joined().utf8))
+        var complete = configuration
+        for (setting, secret) in zip(missing, secrets) {
+            try GeneratedSecrets.store(secret, as: setting, in: layout)
+            complete.storedSecrets[setting] = AllInOneLayout.modificationDate(
+                of: layout.path(of: setting))
+            if setting == .node.clusterSecret {
+                complete.clusterSecrets = [Redacted(secret)]
+            } else {
+                complete.encryptionKeys = [Redacted(secret)]
+            }
+        }
+        logger.warning(
+            """
+            secrets derived from the root password: they are stored, so the password can change, \
+            but this password yields them until they are rotated. After a change, give a node with \
+            an empty volume a copy of them
+            """,
+            metadata: [
+                "settings": "\(missing.map(\.name).joined(separator: ", "))",
+                "path": "\(layout.secretsPath)",
+            ])
+        return complete
+    }
+
+    /// scrypt with 32 MiB. Nodes of every release must get the same result: change nothing here.
+    private static func stretch(_ root: NodeConfiguration.RootKey) throws -> [UInt8] {
+        let password = root.secretKey.value
+        let salt = Array("dstorage cluster secrets 1 \(root.accessKey)".utf8)
+        var key = [UInt8](repeating: 0, count: 32)
+        let result = EVP_PBE_scrypt(
+            password, password.utf8.count, salt, salt.count, 1 << 15, 8, 4, 64 << 20, &key,
+            key.count)
+        guard result == 1 else {
+            throw AllInOneDirectory.Refusal(
+                description: "cannot derive secrets from the root password, because libcrypto's "
+                    + "scrypt failed: set CLUSTER_SECRET and ENCRYPTION_KEY")
+        }
+        return key
+    }
+
+    private static func discardProvisional(_ configuration: NodeConfiguration) throws {
+        for layout in configuration.places.map(AllInOneLayout.init) {
+            for setting in configuration.provisionalSecrets where layout.stores(setting) {
+                try FileManager.default.removeItem(atPath: layout.path(of: setting))
+                try ShadowCopy.synchronize(layout.path(of: setting))
+                try DurableFile.syncDirectory(layout.secretsPath)
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+import Foundation
+import NodeSettings
+
+extension MinIOSettings {
+    /// With a certificate, MinIO serves only HTTPS.
+    mutating func translateCertificates() {
+        var directory = flag("certs-dir")
+        let scheme = take("SCHEME")
+        if let scheme, scheme.text.lowercased() != "http" {
+            if isSet(.http.tlsCertFile) { return requireTLS(scheme.place) }
+            directory = directory ?? take("CERTS_DIR") ?? ("/certs", scheme.place)
+        } else if let given = directory, Self.lacksCertificate(absolute(given.text)) {
+            if isSet(.http.tlsCertFile) { return requireTLS(given.place) }
+            if scheme != nil { return }
+            if own(.http.tlsRequired).map(MinIOVariables.isOff) != false {
+                service.emptyCertificateDirectory = absolute(given.text)
+                return
+            }
+        }
+        guard let directory = directory ?? defaultCertificateDirectory else { return }
+        map(.http.tlsCertFile, (absolute(directory.text) + "/public.crt", directory.place))
+        map(.http.tlsKeyFile, (absolute(directory.text) + "/private.key", directory.place))
+        requireTLS(directory.place)
+    }
+
+    private var defaultCertificateDirectory: Given? {
+        guard arguments != nil, !isSet(.http.tlsCertFile) else { return nil }
+        let home = sources.machine.isImage ? "/root" : environment["HOME"]
+        let parent = flag("config-dir")?.text ?? home.map { $0 + "/.minio" }
+        // A mounted directory that this user cannot search may hold a certificate too.
+        guard let parent, access(parent, F_OK) == 0,
+            access(parent + "/certs/public.crt", F_OK) == 0 || errno == EACCES
+        else { return nil }
+        return (parent + "/certs", "MinIO's certificate directory")
+    }
+
+    /// Half a pair, a broken link and an unreadable directory all mean that HTTPS is wanted.
+    private static func lacksCertificate(_ directory: String) -> Bool {
+        ["public.crt", "private.key"].allSatisfy { name in
+            var status = stat()
+            return lstat("\(directory)/\(name)", &status) != 0 && errno == ENOENT
+        }
+    }
+
+    private mutating func requireTLS(_ place: String) {
+        setDefault(.http.tlsRequired, "true", place: place)
+    }
+}
