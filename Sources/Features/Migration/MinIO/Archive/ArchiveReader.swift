@@ -50,16 +50,17 @@ struct ArchiveReader {
     ) throws(FormatError) -> [String: [String]] {
         try read(
             name, isRequired: isRequired, atMost: MinIOLimits.mappingsMax,
-            weight: { (names: [String]) in names.count }
-        ) {
-            let limit = MinIOLimits.mappedPoliciesMax
-            let names = try $0.required("policy").text().split(separator: ",", maxSplits: limit)
-            try Self.check(names.count, "policies in a mapping", limit)
-            return Set(names.map(String.init)).sorted()
-        }
+            weight: { (names: [String]) in names.count }, Self.policyNames)
     }
 
-    private static func check(_ count: Int, _ things: String, _ limit: Int) throws(FormatError) {
+    static func policyNames(_ mapping: JSONValue) throws -> [String] {
+        let limit = MinIOLimits.mappedPoliciesMax
+        let names = try mapping.required("policy").text().split(separator: ",", maxSplits: limit)
+        try check(names.count, "policies in a mapping", limit)
+        return Set(names.map(String.init)).sorted()
+    }
+
+    static func check(_ count: Int, _ things: String, _ limit: Int) throws(FormatError) {
         guard count <= limit else {
             throw FormatError("it exceeds the limit of \(limit) \(things)")
         }

@@ -1,7 +1,7 @@
 import Core
 import S3
 
-/// The content of the zip file of `mc admin cluster iam export`.
+/// The content of the zip file of `mc admin cluster iam export`, or of ``IAMFiles``.
 package struct IAMArchive: Sendable {
     /// A user, whose name is its access key, or a service account.
     struct Credential: Sendable {
@@ -10,6 +10,7 @@ package struct IAMArchive: Sendable {
         /// Of a service account.
         var parent: String?
         var name = ""
+        var summary = ""
         /// `nil`: it has all rights of its parent.
         var policy: SourcePolicy?
         /// 0: never.
@@ -45,12 +46,12 @@ extension IAMArchive {
         self.init()
         policies = try reader.read("policies") { try SourcePolicy($0) }
         users = try reader.read("users", atMost: MinIOLimits.accessKeysMax, Self.credential)
-        groups = try reader.read("groups") {
-            Group(
-                isEnabled: try $0.required("status").choice(Self.states),
-                members: try $0.required("members").texts())
+        groups = try reader.read("groups", Self.group)
+        serviceAccounts = try reader.read("svcaccts") {
+            try Self.serviceAccount(
+                $0, parent: $0.required("parent"), claims: $0["claims"], policy: $0["sessionPolicy"]
+            )
         }
-        serviceAccounts = try reader.read("svcaccts", Self.serviceAccount)
         userPolicies = try reader.mappings("user_mappings")
         groupPolicies = try reader.mappings("group_mappings")
         externalPolicies = try reader.mappings("stsuser_mappings", isRequired: false)
@@ -59,19 +60,27 @@ extension IAMArchive {
         }
     }
 
-    private static func credential(_ value: JSONValue) throws -> Credential {
+    static func group(_ value: JSONValue) throws -> Group {
+        Group(
+            isEnabled: try value.required("status").choice(states),
+            members: try value.required("members").texts())
+    }
+
+    static func credential(_ value: JSONValue) throws -> Credential {
         Credential(
             secret: try value.required("secretKey").text(),
             isEnabled: try value.required("status").choice(states))
     }
 
-    private static func serviceAccount(_ value: JSONValue) throws -> Credential {
+    static func serviceAccount(
+        _ value: JSONValue, parent: JSONValue, claims: JSONValue?, policy: JSONValue?
+    ) throws -> Credential {
         var account = try credential(value)
-        account.parent = try value.required("parent").text()
+        account.parent = try parent.text()
         account.name = try value["name"]?.text() ?? ""
-        let claims = value["claims"]
+        account.summary = try (value["description"] ?? value["comment"])?.text() ?? ""
         account.isExternal = externalClaims.contains { claims?[$0] != nil }
-        if let policy = value["sessionPolicy"] {
+        if let policy {
             // MinIO takes a policy without a version, an id and statements for none.
             let header = try ["Version", "ID"].compactMap { try policy[$0]?.text() }.joined()
             let parsed = try SourcePolicy(policy)
