@@ -5,6 +5,12 @@ import Foundation
 enum Terminal {
     static var isOutputInteractive: Bool { isatty(STDOUT_FILENO) == 1 }
 
+    /// Standard output is a pipe whose reader has exited.
+    static var isOutputClosed: Bool {
+        var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
+        return poll(&output, 1, 0) > 0
+    }
+
     static func say(_ text: String) { write(inert(text) + "\n", to: STDOUT_FILENO) }
 
     static func complain(_ text: String) { write(inert(text) + "\n", to: STDERR_FILENO) }
