@@ -53,6 +53,7 @@ struct StatusService: Sendable {
             .with {
                 $0.node = node.data
                 $0.notes = entry.report.notes
+                $0.uptimeMs = entry.report.uptimeMilliseconds
                 $0.repairDelayMs = entry.report.repairDelayMilliseconds
                 if let skew = node == me ? 0 : entry.clockSkew.milliseconds {
                     $0.clockSkewMs = skew

@@ -28,6 +28,8 @@ package struct Liveness: Equatable, Sendable {
         package var repairDelayMilliseconds: Int64 = 0
         /// The heartbeat's time minus the leader's on arrival; `nil` from release 0.1.0.
         package var clockOffsetMilliseconds: Int64?
+        /// 0 from release 0.1.0.
+        package var uptimeMilliseconds: UInt64 = 0
         package var epoch: UInt64
         package var problems: [String]
         package var notes: [String] = []

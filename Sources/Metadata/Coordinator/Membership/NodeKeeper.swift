@@ -133,6 +133,7 @@ actor NodeKeeper {
 
     private func report(in request: ProtoHeartbeatRequest, of role: NodeRole) -> Liveness.Report {
         var report = Liveness.Report(request)
+        report.uptimeMilliseconds = request.uptimeMs
         if request.timeMs > 0 {
             report.clockOffsetMilliseconds = request.timeMs - max(0, clocks.wall.milliseconds)
         }

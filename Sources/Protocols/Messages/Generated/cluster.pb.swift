@@ -997,6 +997,9 @@ package nonisolated struct ProtoNodeDetail: Sendable {
 
   package var notes: [String] = []
 
+  /// at its last heartbeat; 0: not known
+  package var uptimeMs: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -2456,7 +2459,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeDetail"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}clock_skew_ms\0\u{3}repair_delay_ms\0\u{1}notes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}clock_skew_ms\0\u{3}repair_delay_ms\0\u{1}notes\0\u{3}uptime_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2468,6 +2471,7 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 2: try { try decoder.decodeSingularSInt64Field(value: &self._clockSkewMs) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.repairDelayMs) }()
       case 4: try { try decoder.decodeRepeatedStringField(value: &self.notes) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.uptimeMs) }()
       default: break
       }
     }
@@ -2490,6 +2494,9 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.notes.isEmpty {
       try visitor.visitRepeatedStringField(value: self.notes, fieldNumber: 4)
     }
+    if self.uptimeMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.uptimeMs, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2498,6 +2505,7 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs._clockSkewMs != rhs._clockSkewMs {return false}
     if lhs.repairDelayMs != rhs.repairDelayMs {return false}
     if lhs.notes != rhs.notes {return false}
+    if lhs.uptimeMs != rhs.uptimeMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
