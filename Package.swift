@@ -143,8 +143,8 @@ let groups: KeyValuePairs<String, [Target]> = [
             "BackupJobs", "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs",
             "EventSinks", "HTTPServer", "IAM", "IAMAPI", "Jobs", "Maintenance", "Messages",
             "Migration", "MigrationJobs", "MinIO", "ObjectStore", "Placement", "Provisioning",
-            "Replication", "S3", "Vault", "Wire", "HTTPTypes", "Logging", "NIOCore", "SwiftProtobuf"
-        ),
+            "Replication", "RequestTrace", "S3", "Vault", "Wire", "HTTPTypes", "Logging", "NIOCore",
+            "SwiftProtobuf"),
         module(
             "Audit", uses: "Access", "AdminAPI", "Core", "HTTPServer", "IAM", "Messages", "S3",
             "Logging", "NIOCore"),
@@ -153,11 +153,15 @@ let groups: KeyValuePairs<String, [Target]> = [
             "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs", "HTTPServer",
             "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "MinIO",
             "NodeSettings", "Notifications", "OIDC", "ObjectStore", "Placement", "Provisioning",
-            "Replication", "S3", "S3Lifecycle", "Vault", "Wire", "HTTPTypes", "Logging", "Metrics",
-            "NIOCore", "NIOHTTP1", "ServiceLifecycle"),
+            "Replication", "RequestTrace", "S3", "S3Lifecycle", "Vault", "Wire", "HTTPTypes",
+            "Logging", "Metrics", "NIOCore", "NIOHTTP1", "ServiceLifecycle"),
         module(
-            "HTTPServer", uses: "Access", "Core", "ObjectStore", "S3", "Wire", "HTTPTypes",
-            "HummingbirdCore", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOHTTPTypes"),
+            "HTTPServer", uses: "Access", "Core", "NodeSettings", "ObjectStore", "S3", "Wire",
+            "HTTPTypes", "HummingbirdCore", "Logging", "Metrics", "NIOCore", "NIOHTTP1",
+            "NIOHTTPTypes"),
+        module(
+            "RequestTrace", uses: "Access", "AdminAPI", "Audit", "ClusterView", "Core",
+            "HTTPServer", "Messages", "S3", "Wire", "HTTPTypes", "NIOCore"),
     ],
     "Simulation": [
         module(
@@ -281,11 +285,12 @@ let unitTests: [Target] = [
 
 /// The imports of Tests/Fuzz.
 let fuzzed: [Target.Dependency] = [
-    "Catalogue", "ChunkStore", "Cloud", "Coordinator", "Core", "Discovery", "EventSinks",
-    "HTTPTransport", "IAM", "IAMAPI", "Messages", "Migration", "MinIO", "NodeConfiguration",
-    "NodeSettings", "Notifications", "OIDC", "ObjectStore", "Provisioning", "Raft", "RaftLog",
-    "Replication", "S3", "S3Client", "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore",
-    "NIOEmbedded", "NIOTLS", "SwiftProtobuf",
+    "AdminAPI", "AdminServer", "Catalogue", "ChunkStore", "Cloud", "Coordinator", "Core",
+    "Discovery", "EventSinks", "Gateway", "HTTPTransport", "IAM", "IAMAPI", "Messages", "Migration",
+    "MinIO", "NodeConfiguration", "NodeSettings", "Notifications", "OIDC", "ObjectStore",
+    "Provisioning", "Raft", "RaftLog", "Replication", "RequestTrace", "S3", "S3Client",
+    "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore", "NIOEmbedded", "NIOTLS",
+    "SwiftProtobuf",
 ]
 
 // MARK: Libraries

@@ -16,11 +16,9 @@ extension Authenticator {
         entry.lastUse?.milliseconds.store(clocks.wall.milliseconds, ordering: .relaxed)
         return identity
     }
+}
 
+extension Authenticator.Identity {
     /// For a response without an end, which must not outlast temporary credentials.
-    package func checkUnexpired(_ identity: Identity) throws(S3Error) {
-        if let session = identity.session, clocks.wall >= session.expires {
-            throw S3Error(.expiredToken)
-        }
-    }
+    package func hasExpired(at now: WallTime) -> Bool { session.map { now >= $0.expires } ?? false }
 }

@@ -36,6 +36,12 @@ extension IAMDirectory {
             principal: principal, policies: IdentityPolicies(policies), policyCount: policies.count)
     }
 
+    /// The texts of the policies that apply to a principal.
+    package func documents(of subject: IAMSubject) -> [String] {
+        var documents = PolicyDocuments(account: self[account: subject.account])
+        return principal(subject, adding: &documents) == nil ? [] : documents.list.map(\.text)
+    }
+
     private func principal(
         _ subject: IAMSubject, adding documents: inout PolicyDocuments
     ) -> IAMPrincipal? {

@@ -17,7 +17,8 @@ struct Dstnode: AsyncParsableCommand {
                     DiscoverCommand.self, SecretCommand.self, VersionCommand.self,
                 ]),
             CommandGroup(
-                name: "Monitoring", subcommands: [StatusCommand.self, HealthCommand.self]),
+                name: "Monitoring",
+                subcommands: [StatusCommand.self, HealthCommand.self, TraceCommand.self]),
             CommandGroup(
                 name: "Access",
                 subcommands: [

@@ -1,6 +1,6 @@
 package struct TraceRoutes: Sendable {
     package let stream = AdminRoute<NoBody, JSONLinesBody>(
-        "GET /trace", .serverTrace, "Stream the requests of all gateways",
+        "GET /trace", .serverTrace, "Stream the requests of all gateways", .duringOutage,
         query: [.flag("all"), .flag("errors"), .text("threshold"), .text("bucket")])
 }
 
@@ -56,7 +56,7 @@ package struct TraceRecord: Codable, Sendable, Equatable {
     package var receivedBytes = 0
     package var sentBytes = 0
     package var nanoseconds: Int64 = 0
-    /// Until the response began.
+    /// Until the response began; 0 if that was before the trace.
     package var firstByteNanoseconds: Int64 = 0
 
     package init() {}

@@ -99,10 +99,16 @@ extension AdminRouter {
             AdminQueues(kind: .replication, context: context, monitor: monitor),
             AdminUsers(context: context, keys: keys),
             AdminTraffic(context: context, counters: traffic),
+            AdminTrace(context: context, tracer: traffic.tracer), MinIOInfo(context: context),
+            MinIOQuotas(buckets: AdminBuckets(context: context)),
+            MinIOAccountInfo(context: context, monitor: monitor),
+            MinIORemoteTargets(context: context, targets: targets),
+            MinIOServiceControl(logger: context.logger),
             AdminIAMImport(
                 context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey),
             AdminProvision(provisioner: provisioner),
         ])
+        minIOMetrics = MinIOMetrics(context)
         on(adminAPI.cluster.status) { _ in
             var report = await StatusReport.ask(context.pool, follower)
             StatusReport.add(localProblems(), of: traffic.current.id, to: &report)

@@ -13,6 +13,10 @@ enum AdminLimits {
     /// How long a migration's dry run waits for nodes that have just started to report their space.
     static let spaceReportTimeout = Duration.seconds(5)
     static let targetProbeTimeout = Duration.seconds(20)
+    /// A target that takes longer is offline for `mc replicate status`.
+    static let linkProbeTimeout = Duration.seconds(5)
+    /// How long scrapes at MinIO's paths share one survey of the cluster.
+    static let scrapeReuseMilliseconds: UInt64 = 2_000
     /// Of a definition, which leaves space for its revision and for pausing it.
     static let targetBytesMax = ChangeLogLimits.targetBytesMax - 1_024
     /// Replication destinations that are confirmed at once.

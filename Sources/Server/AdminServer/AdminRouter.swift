@@ -38,6 +38,7 @@ package struct AdminRouter: Sendable {
             @Sendable (AdminRequest, [UInt8], Exchange, AdminCaller, RequestAudit?) async throws ->
             Reply] = [:]
     private(set) var operations: [String: AdminOperation] = [:]
+    package internal(set) var minIOMetrics: MinIOMetrics?
 
     init(_ groups: [any AdminHandlers]) { for group in groups { group.register(in: &self) } }
 
@@ -49,7 +50,7 @@ package struct AdminRouter: Sendable {
     {
         guard let name = request.operation?.name, let handler = handlers[name] else {
             throw request.isMinIO
-                ? S3Error.notImplemented("MinIO's admin API") : request.noSuchRoute
+                ? MinIOUnsupported.error(path: request.head.path) : request.noSuchRoute
         }
         return try await handler(request, body, exchange, caller, audit)
     }

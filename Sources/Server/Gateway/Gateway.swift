@@ -20,6 +20,7 @@ import OIDC
 import ObjectStore
 import Placement
 import Provisioning
+import RequestTrace
 import ServiceLifecycle
 import Synchronization
 import Vault
@@ -344,6 +345,7 @@ package final class Gateway: Service {
                 await self.heartbeats.leave()
                 await self.service.waitForNotice()
                 self.listeners.stop()
+                self.traffic.tracer.stop()
                 await self.finishRequests()
                 await self.keyUses.flush()
                 await released

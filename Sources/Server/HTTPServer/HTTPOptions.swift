@@ -1,4 +1,5 @@
 import Core
+import NodeSettings
 import Wire
 
 /// How a node's HTTP service treats its clients.
@@ -9,6 +10,8 @@ package struct HTTPOptions: Sendable {
     package var trustedProxies: [IPRange] = []
     /// `METRICS_TOKEN`; `nil`: `/metrics` is open.
     package var metricsToken: BearerToken?
+    /// `METRICS_AUTH`.
+    package var metricsAuth: HTTPDeclarations.MetricsAuth?
     /// Of `CONSOLE_ADDRESS`.
     package var consolePort: Int?
     /// `/minio/health/live` fails until the node has been ready: compose files start clients on it.

@@ -19,6 +19,12 @@ package protocol HTTPApplication: Sendable {
     /// The redirect, if any, for a request that arrived on `CONSOLE_ADDRESS`.
     func redirect(onConsolePort head: S3RequestHead) -> Reply?
 
+    /// Whether an access key has signed the request's bearer token. Throws if it may not scrape.
+    func admitsScrape(_ exchange: Exchange) async throws(S3Error) -> Bool
+
+    /// In Prometheus' text format.
+    func minIOMetrics(_ scope: Scrape.Scope) async -> String
+
     /// Adds the CORS headers that do not depend on a bucket.
     func applyServerCORS(to exchange: Exchange)
 }
@@ -125,7 +131,12 @@ package final class HTTPService: Sendable {
         defer { state.withLock { _ = $0.exchanges.removeValue(forKey: key) } }
         await exchange.stopReadingIfLast()
         let head = exchange.head
-        if NodeEndpoints.serves(head), application?.isBucketHost(head) != true {
+        if let scrape = Scrape(head, options: options), application?.isBucketHost(head) != true {
+            let reply = await offEventLoop {
+                await scrape.reply(to: exchange, from: endpoints, application)
+            }
+            try await exchange.send(reply)
+        } else if NodeEndpoints.serves(head), application?.isBucketHost(head) != true {
             let reply = await offEventLoop {
                 await endpoints.reply(to: head, metricsToken: options.metricsToken)
             }

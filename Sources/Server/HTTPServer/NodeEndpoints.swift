@@ -72,15 +72,22 @@ package struct NodeEndpoints: Sendable {
         case _ where Self.asksForRedundancy(head): reply = Self.reply(await redundancy())
         case "/ready": reply = Self.reply(await readiness())
         case _ where metricsToken?.accepts(authorization: authorization) == false:
-            reply = .text(401, "/metrics requires METRICS_TOKEN as a bearer token.\n")
-            reply.fields.append(
-                HTTPField(name: .wwwAuthenticate, value: "Bearer realm=\"metrics\""))
-        default:
-            reply = Reply(200, body: .bytes(ByteBuffer(string: metrics())))
-            let type = "text/plain; version=0.0.4; charset=utf-8"
-            reply.fields.append(HTTPField(name: .contentType, value: type))
+            reply = Self.unauthorized("/metrics requires METRICS_TOKEN as a bearer token.")
+        default: reply = metricsReply()
         }
         if head.method == "HEAD" { reply.body = .omitted(length: reply.contentLength ?? 0) }
+        return reply
+    }
+
+    func metricsReply(adding more: String = "") -> Reply {
+        Reply(
+            200, fields: [.contentType: "text/plain; version=0.0.4; charset=utf-8"],
+            body: .bytes(ByteBuffer(string: metrics() + more)))
+    }
+
+    static func unauthorized(_ message: String) -> Reply {
+        var reply = Reply.text(401, message + "\n")
+        reply.fields.append(HTTPField(name: .wwwAuthenticate, value: "Bearer realm=\"metrics\""))
         return reply
     }
 

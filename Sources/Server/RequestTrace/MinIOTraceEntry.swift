@@ -59,7 +59,7 @@ package struct MinIOTraceEntry: Encodable {
         (type, nodename) = (record.isAdmin ? .admin : .s3, record.gateway)
         funcname =
             record.isAdmin
-            ? "admin." + record.operation.trimmingPrefix("Admin ")
+            ? "admin." + record.operation
             : "s3." + (Self.operationNames[record.operation] ?? record.operation)
         time = ISODate.formatPrecise(WallTime(milliseconds: record.startedMilliseconds))
         (path, error, dur) = (record.path, record.error, record.nanoseconds)

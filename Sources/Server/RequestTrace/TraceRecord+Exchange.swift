@@ -31,12 +31,12 @@ extension TraceRecord {
         let (head, reply) = (exchange.head, outcome.reply)
         // It also names the operation of a request that was refused before its dispatch.
         let request = AuditedRequest(head, domain: domain)
-        let isNamed = outcome.operation != "Unknown" && outcome.operation != "Admin"
-        operation = TraceRedaction.text(isNamed ? outcome.operation : request.operation)
-        isAdmin = request.operation.hasPrefix("Admin") || operation == "IAM"
+        let name = outcome.operation == "Unknown" ? request.operation : outcome.operation
+        isAdmin = name.hasPrefix("Admin") || name == "IAM" || name == "SignIn"
+        operation = name.hasPrefix("Admin") ? "Admin" : TraceRedaction.text(name)
         (requestId, clientAddress) = (exchange.id, TraceRedaction.text(exchange.clientAddress))
         accessKey = exchange.grant?.identity.map { TraceRedaction.text($0.proof.accessKey) }
-        (method, bucket) = (head.method, request.bucket.map(TraceRedaction.text))
+        (method, bucket) = (head.method, isAdmin ? nil : request.bucket.map(TraceRedaction.text))
         (path, query) = (TraceRedaction.path(head.path), TraceRedaction.query(head.query))
         // An identifier that names nothing may be a secret that was pasted into the wrong place.
         if outcome.isError, let resource = request.resource {

@@ -14,7 +14,7 @@ struct FuzzTarget: Sendable {
         wireTargets + raftTargets + chunkTargets + catalogueTargets + s3Targets + aclTargets
         + lifecycleTargets
         + configurationTargets + cloudTargets + formTargets + browserTargets + policyTargets
-        + iamTargets
+        + iamTargets + operationsTargets
         + encryptionTargets
         + lockAndTagTargets + identityTokenTargets + foreignTargets
     private static let foreignTargets: [FuzzTarget] = minIOTargets + siteTargets + serviceTargets

@@ -54,6 +54,11 @@ package struct ReplicationConfiguration: Sendable {
         (document, self.rules, self.destinations) = (xml.bytes, rules, destinations)
     }
 
+    /// How the first rule with this destination spells it.
+    package func arn(target: String, bucket: String) -> String? {
+        rules.first { ($0.destination.target, $0.destination.bucket) == (target, bucket) }?.arn
+    }
+
     package func sendsKMSObjects(to destination: DestinationName) -> Bool {
         rules.contains { $0.destination == destination && $0.options.kmsKeyID != nil }
     }

@@ -12,6 +12,8 @@ struct ReplicationRule: Equatable, Sendable {
     private(set) var prefix = ""
     private(set) var tags = TagSet.empty
     let destination: DestinationName
+    /// The destination as it was written.
+    let arn: String
     private(set) var options = DestinationOptions()
     let includesExisting: Bool
     let includesMarkers: Bool
@@ -35,6 +37,7 @@ struct ReplicationRule: Equatable, Sendable {
             throw S3Error(.malformedXML, "A Rule needs a Status and a Destination with a Bucket.")
         }
         isEnabled = status
+        self.arn = arn
         hasFilter = rule.child("Filter") != nil
         var isMirror = false
         destination = try DestinationName(arn: arn, role: role, isMirror: &isMirror)

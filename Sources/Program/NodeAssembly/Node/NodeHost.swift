@@ -147,6 +147,7 @@ package struct NodeHost: Sendable {
         options.requiresTLS = hasGateway && configuration.settings[.http.tlsRequired]
         options.trustedProxies = configuration.http.trustedProxies
         options.metricsToken = configuration.http.metricsToken.map { BearerToken($0.value) }
+        options.metricsAuth = configuration.settings[.http.metricsAuth]
         options.consolePort = configuration.http.consoleAddress?.port
         options.isLiveOnlyOnceReady = configuration.isStandalone
         return options

@@ -11,30 +11,49 @@ struct AdminBuckets: AdminHandlers {
     let context: AdminContext
 
     func register(in router: inout AdminRouter) {
-        router.on(adminAPI.buckets.list) { try await list($0.query()) }
-        router.on(adminAPI.buckets.show) { try await reports(of: [bucket($0.name)])[0] }
-        router.on(adminAPI.buckets.setQuota) { call in
-            let quota = try Self.quota(in: call.bytes)
-            let bucket = try await bucket(call.name)
-            try await context.objects.setQuota(quota, of: bucket)
-            context.logger.notice(
-                "bucket quota changed",
-                metadata: [
-                    "bucket": "\(call.name)", "bytes": quota.hasBytes ? "\(quota.bytes)" : "none",
-                    "objects": quota.hasObjects ? "\(quota.objects)" : "none",
-                ])
-            return try await reports(of: [bucket])[0]
+        router.on(adminAPI.buckets.list) {
+            try await list(owner: $0.query()["owner"], after: $0.query()["after"] ?? "")
+        }
+        router.on(adminAPI.buckets.show) { try await report(of: $0.name) }
+        router.on(adminAPI.buckets.setQuota) {
+            try await setQuota(Self.quota(in: $0.bytes), of: $0.name)
         }
     }
 
-    private func list(_ query: S3Query) async throws -> BucketList {
+    func report(of name: String) async throws -> BucketReport {
+        try await reports(of: [bucket(name)])[0]
+    }
+
+    func setQuota(_ quota: ProtoQuota, of name: String) async throws -> BucketReport {
+        let bucket = try await bucket(name)
+        try await context.objects.setQuota(quota, of: bucket)
+        context.logger.notice(
+            "bucket quota changed",
+            metadata: [
+                "bucket": "\(name)", "bytes": quota.hasBytes ? "\(quota.bytes)" : "none",
+                "objects": quota.hasObjects ? "\(quota.objects)" : "none",
+            ])
+        return try await reports(of: [bucket])[0]
+    }
+
+    /// Every page. The catalogue limits the number of buckets.
+    func all(owner: String? = nil) async throws -> [BucketReport] {
+        var all = BucketList(buckets: [], next: "")
+        while let after = all.next {
+            let page = try await list(owner: owner, after: after)
+            all.buckets += page.buckets
+            all.next = page.next
+        }
+        return all.buckets
+    }
+
+    private func list(owner: String?, after: String) async throws -> BucketList {
         try await requireUsage()
-        let owner = query["owner"]
         if let owner, !context.access.userExists(owner) {
             throw S3Error(.invalidRequest, "There is no user '\(owner.printable)'.")
         }
         let page = try await context.objects.listBuckets(
-            owner: owner, after: query["after"] ?? "", limit: ObjectStoreLimits.pageEntriesMax)
+            owner: owner, after: after, limit: ObjectStoreLimits.pageEntriesMax)
         return BucketList(buckets: try await reports(of: page.buckets), next: page.nextAfter)
     }
 

@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import Messages
 import NIOCore
+import RequestTrace
 import Wire
 
 /// Reports the traffic of all gateways by asking each, so that the response does not depend on the
@@ -59,6 +60,7 @@ package struct AdminTraffic: AdminHandlers {
         routes.on(.status) { call in
             call.run { $0.reply(ByteBuffer(bytes: try JSONEncoder().encode(counters.current))) }
         }
+        counters.tracer.addRoute(to: &routes)
         return routes
     }
 }

@@ -2,18 +2,22 @@ import HTTPServer
 import AdminAPI
 import Core
 import Messages
+import RequestTrace
 import Synchronization
 
 /// This gateway's share of a `TrafficReport`. Any thread.
 package final class TrafficCounters: Sendable {
     private static let boundsNanoseconds = TrafficReport.latencyBounds.map { Int64($0 * 1e6) }
 
+    /// The single requests, while a listener wants them.
+    package let tracer: RequestTracer
     private let totals: Mutex<TrafficReport.Gateway>
     private let started: MonotonicTime
     private let clocks: any Clocks
 
     package init(node: ProtoNode, clocks: any Clocks) {
         self.clocks = clocks
+        tracer = RequestTracer(node: node, clocks: clocks)
         started = clocks.monotonic
         totals = Mutex(
             TrafficReport.Gateway(

@@ -98,7 +98,7 @@ struct AdminTargets: AdminHandlers {
 
     // MARK: Changes
 
-    private func add(_ name: String, _ change: TargetChange) async throws -> TargetReport {
+    func add(_ name: String, _ change: TargetChange) async throws -> TargetReport {
         try await context.require(FeatureVersion.interoperability, for: "A target")
         let exists = S3Error(
             .invalidRequest, "The target exists already. Change it with `dstnode target update`.")
@@ -112,7 +112,7 @@ struct AdminTargets: AdminHandlers {
         return report
     }
 
-    private func update(_ name: String, _ change: TargetChange) async throws -> TargetReport {
+    func update(_ name: String, _ change: TargetChange) async throws -> TargetReport {
         var secret: String?
         var oldURL = ""
         let target = try await edit(name, request: "update") {
@@ -163,19 +163,22 @@ struct AdminTargets: AdminHandlers {
     /// Throws if the definition is invalid.
     ///
     /// - Returns: Why the target does not work.
-    private func check(_ definition: TargetDefinition, connects: Bool) async throws -> String? {
+    func check(
+        _ definition: TargetDefinition, connects: Bool,
+        within timeout: Duration = AdminLimits.targetProbeTimeout
+    ) async throws -> String? {
         let handler = try monitor.delivery.handler(for: definition)
-        let failure = connects ? await probe(handler) : nil
+        let failure = connects ? await probe(handler, within: timeout) : nil
         await handler.close()
         return failure?.printable
     }
 
-    private func probe(_ handler: any ChangeHandler) async -> String? {
+    private func probe(_ handler: any ChangeHandler, within timeout: Duration) async -> String? {
         await withTaskGroup(of: String?.self) { group in
             group.addTask { await handler.probe() }
             group.addTask {
-                try? await context.clocks.sleep(for: AdminLimits.targetProbeTimeout)
-                return "no response within \(DurationText.format(AdminLimits.targetProbeTimeout))"
+                try? await context.clocks.sleep(for: timeout)
+                return "no response within \(DurationText.format(timeout))"
             }
             defer { group.cancelAll() }
             return await group.next().flatMap { $0 }
@@ -205,7 +208,7 @@ struct AdminTargets: AdminHandlers {
         return true
     }
 
-    private func remove(_ name: String, force: Bool) async throws {
+    func remove(_ name: String, force: Bool) async throws {
         _ = try await stored(name)
         let users = try await monitor.survey().consumers.filter { $0.spec.target == name }
         let open = users.filter { !$0.progress.isClosed }

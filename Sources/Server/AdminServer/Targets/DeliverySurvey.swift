@@ -168,6 +168,7 @@ extension ProtoTarget {
 
 extension ProtoConsumer {
     var deliveryKind: DeliveryKind { spec.kind == .replication ? .replication : .notification }
+    var isReplicating: Bool { spec.kind == .replication && !progress.isClosed }
     var needsReview: Bool { !spec.isAuthorized && !progress.isClosed }
 }
 

@@ -49,6 +49,7 @@ extension S3Application {
         case .getBucketSetting(let setting): try getBucketSetting(setting, request)
         case .putBucketSetting(let setting): try await putBucketSetting(setting, request)
         case .getBucketReplication: try await getBucketReplication(request)
+        case .getReplicationMetrics: try await getReplicationMetrics(request)
         case .putBucketReplication: try await putBucketReplication(request)
         case .deleteBucketReplication: try await deleteBucketReplication(request)
         case .getBucketPolicy: try await getBucketPolicy(request)

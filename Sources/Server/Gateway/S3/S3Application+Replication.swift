@@ -1,4 +1,5 @@
 import Access
+import AdminServer
 import Core
 import Delivery
 import DeliveryJobs
@@ -17,6 +18,17 @@ extension S3Application {
             throw S3Error(.replicationConfigurationNotFound, details: [("BucketName", bucket.name)])
         }
         return .xml(200, document)
+    }
+
+    func getReplicationMetrics(_ request: S3Request) async throws -> Reply {
+        let bucket = try request.bucketAccess().info
+        guard try await replicationDocument(of: bucket) != nil,
+            let delivery = configuration.delivery
+        else {
+            throw S3Error(.replicationConfigurationNotFound, details: [("BucketName", bucket.name)])
+        }
+        return try await BucketRemotes(of: bucket, objects, delivery, now: clocks.wall)
+            .metrics(isVersion2: request.query["replication-metrics"] == "2")
     }
 
     func putBucketReplication(_ request: S3Request) async throws -> Reply {

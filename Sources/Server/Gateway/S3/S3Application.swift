@@ -13,6 +13,7 @@ import NodeSettings
 import Notifications
 import OIDC
 import ObjectStore
+import RequestTrace
 import S3
 import Synchronization
 
@@ -67,11 +68,12 @@ final class S3Application: HTTPApplication {
     let identityProviders: IdentityProviders
     /// Requests whose body is being read to authenticate them.
     let unauthenticatedReads = Atomic<Int>(0)
-    private let admin: AdminRouter?
+    let admin: AdminRouter?
     private let iam: IAMService?
     /// Why this gateway's encryption key keeps it from serving.
     private let keyRefusal: @Sendable () -> String?
     private let metrics: RequestMetrics
+    private let tracer: RequestTracer?
     let logger: Logger
     let clocks: any Clocks
 
@@ -89,6 +91,7 @@ final class S3Application: HTTPApplication {
         self.admin = admin
         self.iam = iam
         self.metrics = metrics
+        tracer = configuration.traffic?.tracer
         self.logger = logger
         self.clocks = clocks
         self.keyRefusal = keyRefusal
@@ -96,6 +99,7 @@ final class S3Application: HTTPApplication {
 
     var authenticator: Authenticator { gate.authenticator }
     var access: AccessStore { gate.access }
+    private var activeTracer: RequestTracer? { tracer?.isActive == true ? tracer : nil }
 
     func respond(to exchange: Exchange) async throws {
         let isOwnHost = self.isOwnHost(exchange.head)
@@ -127,7 +131,7 @@ final class S3Application: HTTPApplication {
             await audit?.willSend(reply)
         }
         if isOwnHost, configuration.servesConsole { ContentSandbox.apply(to: &reply.fields) }
-        let end = reply.isEndless ? ContinuousClock.now : nil
+        let begun = reply.isEndless || activeTracer != nil ? ContinuousClock.now : nil
         var failure: (any Error)?
         do {
             try await offEventLoop(if: reply.isStreamed) { try await exchange.send(reply) }
@@ -136,8 +140,7 @@ final class S3Application: HTTPApplication {
         }
         exchange.returnTicket()
         let isOverLimit = exchange.exceededLimit != nil
-        let elapsed = ((end ?? .now) - start).components
-        let nanoseconds = elapsed.seconds * 1_000_000_000 + elapsed.attoseconds / 1_000_000_000
+        let nanoseconds = (((reply.isEndless ? begun : nil) ?? .now) - start).wholeNanoseconds
         let isBroken = failure != nil && !(failure is AnswerBegunInVain) && !reply.isEndless
         let code = isBroken ? "ConnectionBroken" : reply.code
         metrics.record(
@@ -150,6 +153,12 @@ final class S3Application: HTTPApplication {
             )
         }
         audit?.finish(reply, failure: failure, nanoseconds: nanoseconds)
+        if let activeTracer {
+            let outcome = TraceOutcome(
+                operation: operation, reply: reply, code: code, nanoseconds: nanoseconds,
+                firstByteNanoseconds: ((begun ?? start) - start).wholeNanoseconds)
+            activeTracer.record(exchange, outcome, domain: configuration.domain)
+        }
         log(exchange, operation, reply, code, nanoseconds, failure)
         if let failure { throw failure }
     }
