@@ -12,7 +12,29 @@ let serviceTargets = [
     FuzzTarget(name: "service-replies", runCount: 4_000, seeds: replySeeds, run: feedServiceReply),
     FuzzTarget(name: "provision", runCount: 3_000, seeds: provisionSeeds, run: feedProvision),
     FuzzTarget(name: "config-foreign", runCount: 6_000, seeds: foreignSeeds, run: feedForeign),
+    FuzzTarget(name: "server-urls", runCount: 1_500, seeds: serverSeeds, run: feedServers),
 ]
+
+@Sendable private func serverSeeds() -> [[UInt8]] {
+    [
+        "http://node{1...4}/data{1...2}", "https://m-{08...10}.svc:900{0...1}/a https://[::1]/b",
+        "http://10.0.0.{1..3}:9000/mnt/./d/", "key:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=",
+    ].map { Array($0.utf8) }
+}
+
+private func feedServers(_ input: [UInt8]) {
+    let text = String(decoding: input, as: UTF8.self)
+    check(MinIOService.StaticKey(text)?.bytes.value.count ?? 32 == 32, "a key of another size")
+    guard let list = try? ServerList(text.listItems, defaultPort: 9000) else { return }
+    let addresses = list.servers.map(\.address)
+    check(addresses.count <= ServerList.serversMax, "too many servers")
+    check(Set(addresses).count == addresses.count, "a server twice")
+    for server in list.servers {
+        check(HostPort("\(server.address)") == server.address, "a seed cannot be read back")
+        check((1...PathList.countMax).contains(server.drives.count), "no drive, or too many")
+        check(Set(server.drives).count == server.drives.count, "a drive twice")
+    }
+}
 
 @Sendable private func replySeeds() -> [[UInt8]] {
     [

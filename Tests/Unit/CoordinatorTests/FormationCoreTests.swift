@@ -42,6 +42,20 @@ import Testing
         return cores
     }
 
+    @Test func `a proposer waits for all expected servers, and three of them found`() {
+        var first = FormationCore(
+            me: member(1), record: FormationRecord(),
+            policy: .init(
+                expectedCount: 3, mayForm: true, presentCountMin: 4, settings: Self.settings),
+            seed: 1, now: 0)
+        for other in trio().dropFirst() { _ = first.seen(peer(of: other), now: 0) }
+        _ = first.tick(now: 0)
+        #expect(first.record.phase == .blank)
+        _ = first.seen(peer(of: core(4)), now: 0)
+        _ = first.tick(now: 0)
+        #expect(first.record.proposal?.members == [member(1), member(2), member(3)])
+    }
+
     @Test func `a proposal gets more time after a slow save, and after a timeout`() {
         var core: FormationCore = trio()[0]
         _ = core.tick(now: 0)

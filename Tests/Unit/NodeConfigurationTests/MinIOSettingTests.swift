@@ -9,7 +9,8 @@ struct MinIOSettingTests {
 
     /// In the image. `variables` are `NAME=value` words; an empty value unsets.
     private func load(
-        _ command: String? = "server /data", _ variables: String = "", volumes: [String] = []
+        _ command: String? = "server /data", _ variables: String = "", volumes: [String] = [],
+        isDataAnonymous: Bool = false
     ) throws -> LoadedConfiguration {
         var environment = [
             "DEFAULT_NODE_TYPE": "all", "DATA_PATH": "/var/lib/dstorage",
@@ -24,6 +25,8 @@ struct MinIOSettingTests {
         machine.serverArguments = command.flatMap { MinIOArguments.words(in: $0.listItems) }
         machine.isImage = true
         machine.isOnVolume = { path in volumes.contains { path.hasPrefix($0) } }
+        machine.isOnAnonymousVolume = { isDataAnonymous && $0.hasPrefix("/data") }
+        machine.localHosts = { hosts, _ in hosts.filter { ["n1", "n09"].contains($0) } }
         return try NodeConfiguration.load(
             ConfigurationSources(
                 flags: [:], environment: environment, yamlPath: nil, machine: machine))
@@ -61,12 +64,15 @@ struct MinIOSettingTests {
 
     @Test(arguments: [
         ("server", "has no directory"), ("server /a /a", "twice"),
-        ("server /data{4...1}", "no valid range"), ("server http://a/data", "several servers"),
+        ("server /data{4...1}", "no valid range"), ("server http://a/data", "none of its servers"),
+        ("server http://host/a /b", "only URLs"), ("server http://host", "and a directory"),
+        ("server http://host/a http://host:9000/a", "twice"),
+        ("server http://n{1...32}/a", "more than 31 servers"),
+        ("server https://host/a https://b/a", "no certificate"),
         ("server /data --sftp=address=:22", "--sftp: is not supported"),
         ("server /data --address", "--address: has no value"),
         ("server /data --address :70000", "is not an address"),
         ("server /data --console-address :9000", "the same port"),
-        ("server /data -S /absent", "/absent/public.crt"),
     ]) func `a command that cannot work is refused`(command: String, reason: String) {
         #expect(refusal { try load(command) }.contains(reason))
     }
@@ -76,7 +82,8 @@ struct MinIOSettingTests {
         "MINIO_IDENTITY_LDAP_SERVER_ADDR=hidden", "MINIO_AUDIT_WEBHOOK_ENABLE_A=on",
         "MINIO_POLICY_PLUGIN_URL=hidden", "MINIO_API_ROOT_ACCESS=off", "MINIO_SCHEME=https",
         "MINIO_STORAGE_CLASS_STANDARD=EC:2", "MINIO_DISTRIBUTED_MODE_ENABLED=yes",
-        "MINIO_PROMETHEUS_AUTH_TYPE=jwt", "MINIO_CONFIG_ENV_FILE=/a", "MINIO_ROOT_PASSWORD=hidden",
+        "MINIO_PROMETHEUS_AUTH_TYPE=basic", "MINIO_ROOT_USER=a,b", "MINIO_CONFIG_ENV_FILE=/a",
+        "MINIO_ROOT_PASSWORD=hidden",
         "MINIO_ROOT_USER= MINIO_ROOT_PASSWORD=", "MINIO_ROOT_USER_FILE=/absent MINIO_ROOT_USER=",
         "ROOT_SECRET_KEY=hidden-too", "DATA_PATH=/other", "NODE_TYPE=storage",
         "S3_REGION=a MINIO_REGION=b", "MINIO_DEFAULT_BUCKETS=Bad_Name",
@@ -87,12 +94,82 @@ struct MinIOSettingTests {
     }
 
     @Test(arguments: [
-        "MINIO_UPDATE=off", "MINIO_KMS_AUTO_ENCRYPTION=off", "MINIO_PROMETHEUS_AUTH_TYPE=public",
+        "MINIO_UPDATE=off", "MINIO_KMS_AUTO_ENCRYPTION=off", "MINIO_STORAGE_CLASS_RRS=EC:1",
         "MINIO_AUDIT_WEBHOOK_ENDPOINT_A=a MINIO_AUDIT_WEBHOOK_ENABLE_A=off", "MINIO_ACCESS_KEY=app",
         "MINIO_ROOT_PASSWORD=minioadmin", "MINIO_DEFAULT_BUCKETS=site:public",
     ]) func `other variables get a warning`(variables: String) throws {
         let place = "environment \(variables.prefix { $0 != "=" })"
         #expect(try load("server /data", variables).warnings.map(\.place).contains(place))
+    }
+
+    @Test(arguments: [
+        ("server http://n{1...4}/d{1...2}", "", "n1", 4, ["/d1", "/d2"]),
+        ("server http://n{08...10}:9000/d", "", "n09", 3, ["/d"]),
+        ("server http://a.svc/a http://host.svc/b http://c.svc/c", "", "host.svc", 3, ["/b"]),
+        ("server --address :2 http://n1:1/a http://n1:2/b", "", "n1-2", 2, ["/b"]),
+        ("server http://m{1...4}/a http://n{1...4}/b", "", "n1", 8, ["/b"]),
+        ("server http://m{1...4}/d", "ADVERTISE_ADDRESS=m3", "m3", 4, ["/d"]),
+        ("server", "MINIO_VOLUMES=http://n{1...4}/d", "n1", 4, ["/d"]),
+        ("server http://n1/d{1...2}", "", "host", 0, ["/d1", "/d2"]),
+        (
+            "start", "MINIO_DISTRIBUTED_MODE_ENABLED=yes MINIO_DISTRIBUTED_NODES=n1,n2,n3", "n1", 3,
+            ["/bitnami/minio/data"]
+        ),
+    ]) func `server URLs give the name, the seeds and the drives`(
+        command: String, variables: String, name: String, servers: Int, drives: [String]
+    ) throws {
+        let node = try load(command, variables).configuration
+        #expect(node.label == name && node.minio.drives == drives)
+        #expect(node.seeds.count == servers && node.minio.serverCount == servers)
+        #expect(node.isStandalone == (servers == 0) && node.erasureCoding == nil)
+    }
+
+    @Test(arguments: [
+        ("/d", "", "off"), ("/d{1...2}", "", "off"), ("/d{1...3}", "", "2+1"),
+        ("/d{1...4}", "", "2+2"), ("/d{1...6}", "", "4+2"), ("/d{1...32}", "", "12+4"),
+        ("http://n{1...4}/d", "", "2+2"), ("http://n{1...4}/d{1...2}", "", "4+4"),
+        ("http://n{1...3}/d{1...8}", "", "8+4"), ("/d{1...4}", "ERASURE_CODING=off", "off"),
+        ("/d{1...4}", "MINIO_STORAGE_CLASS_STANDARD=EC:1", "3+1"),
+        ("/d{1...8}", "MINIO_STORAGE_CLASS_STANDARD=EC:3", "4+4"),
+        ("http://n{1...4}/d{1...2}", "MINIO_STORAGE_CLASS_STANDARD=EC:2", "6+2"),
+        ("/d{1...16}", "MINIO_ERASURE_SET_DRIVE_COUNT=4", "2+2"),
+    ]) func `MinIO's defaults choose a profile`(
+        drives: String, variables: String, profile: String
+    ) throws {
+        let node = try load("server \(drives)", "DEFAULTS_PROFILE=minio \(variables)").configuration
+        #expect("\(node.erasureCoding ?? .off)" == profile)
+        #expect(node.dataPath.hasSuffix("/.dstorage") && node.settings[.http.corsOrigins] == ["*"])
+    }
+
+    @Test func `the variant's own volume gives way to a mounted one`() throws {
+        for (volumes, drive) in [(["/data"], "/data"), (["/data", "/export"], "/export")] {
+            let loaded = try load(
+                nil, "DEFAULTS_PROFILE=minio", volumes: volumes, isDataAnonymous: true)
+            #expect(loaded.configuration.minio.drives == [drive])
+            #expect("\(loaded.warnings)".contains("anonymous volume") == (drive == "/data"))
+        }
+    }
+
+    @Test func `only a directory without any part of a certificate means HTTP`() throws {
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let command = "server /data -S \(directory.path)"
+        #expect(try "\(load(command).warnings)".contains("unencrypted HTTP"))
+        #expect(refusal { try load(command, "TLS_REQUIRED=true") }.contains("public.crt"))
+        _ = try directory.file("private.key", "")
+        #expect(refusal { try load(command) }.contains("public.crt"))
+    }
+
+    @Test func `ENCRYPTION_KEY comes before the static key`() throws {
+        let bytes = [UInt8](0..<32)
+        let variables =
+            "MINIO_KMS_AUTO_ENCRYPTION=on MINIO_KMS_SECRET_KEY=a:\(Data(bytes).base64EncodedString())"
+        let alone = try load("server /data", variables)
+        #expect(alone.configuration.encryptionKeys == [Redacted(bytes)] && alone.warnings.isEmpty)
+        let own = "ff112233445566778899aabbccddeeff0123456789abcdeffedcba9876543210"
+        let both = try load("server /data", "\(variables) ENCRYPTION_KEY=\(own)")
+        #expect(both.configuration.encryptionKeys.map(\.value[0]) == [0xFF, 0])
+        #expect("\(both.warnings)".contains("in place of MINIO_KMS_SECRET_KEY"))
     }
 
     @Test func `service links are passed over`() throws {

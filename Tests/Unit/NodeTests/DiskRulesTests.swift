@@ -16,6 +16,14 @@ struct DiskRulesTests {
                 role: .storage))
     }
 
+    @Test func `a MinIO service needs a mount only beside mounted drives`() {
+        let rules = DiskRules(requiresMounts: false, systemDevices: [1], followsOtherDisks: true)
+        let blank = disk(1, on: 1)
+        #expect(rules.mountProblem(of: blank, among: [disk(2, on: 1)]) == nil)
+        #expect(rules.mountProblem(of: blank, among: [disk(2, on: 1, cluster: 7)]) == nil)
+        #expect(rules.mountProblem(of: blank, among: [disk(2, on: 2, cluster: 7)]) != nil)
+    }
+
     @Test func `an empty mount point is not a blank disk`() {
         #expect(rules.mountProblem(of: disk(1, on: 1), among: []) != nil)
         #expect(trial.mountProblem(of: disk(1, on: 1), among: []) == nil)
