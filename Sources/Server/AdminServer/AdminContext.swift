@@ -71,6 +71,8 @@ extension AdminRouter {
         let follower = context.follower
         let monitor = DeliveryMonitor(jobs.delivery, follower: follower, clocks: context.clocks)
         let targets = AdminTargets(context: context, monitor: monitor)
+        let identities = MinIOIdentityStore(
+            context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey)
         self.init([
             AdminKeys(
                 door: context.system, keys: keys, clocks: context.clocks, logger: context.logger,
@@ -97,6 +99,8 @@ extension AdminRouter {
             AdminMigration(context: context, migration: jobs.migration),
             targets, AdminQueues(kind: .notification, context: context, monitor: monitor),
             AdminQueues(kind: .replication, context: context, monitor: monitor),
+            MinIOUsers(store: identities), MinIOPolicies(store: identities),
+            MinIOServiceAccounts(store: identities),
             AdminUsers(context: context, keys: keys),
             AdminTraffic(context: context, counters: traffic),
             AdminTrace(context: context, tracer: traffic.tracer), MinIOInfo(context: context),

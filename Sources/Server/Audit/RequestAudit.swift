@@ -37,6 +37,7 @@ package final class RequestAudit {
     private var principal: String?
     private var webIdentity: (issuer: String?, subject: String?, isVerified: Bool)?
     private var target: (entity: String, related: String?)?
+    private var adminRelated: String?
     /// Of an admin, IAM or STS action.
     private var decision: (action: String, result: AccessDecision)?
     /// The operation was allowed to start.
@@ -110,7 +111,10 @@ package final class RequestAudit {
     package func names(_ request: AdminRequest) { record.request.read(request) }
 
     /// What an admin request names only in its body. Call ``admit()`` again afterwards.
-    package func names(resource: String) { record.request.resource = resource }
+    package func names(resource: String, related: String) {
+        record.request.resource = resource
+        adminRelated = related
+    }
 
     /// The ARN of the caller, or of the session that a web identity token is exchanged for.
     package func names(principal arn: String) { principal = arn }
@@ -293,7 +297,7 @@ package final class RequestAudit {
         }
         record.principal = principal ?? identity?.subject.map(lastKnownName)
         if webIdentity == nil { findWebIdentity(in: access.loadedDirectory) }
-        (record.entity, record.related) = (target?.entity, target?.related)
+        (record.entity, record.related) = (target?.entity, target?.related ?? adminRelated)
         if let webIdentity {
             (record.issuer, record.subject) = (webIdentity.issuer, webIdentity.subject)
             if webIdentity.isVerified { record.isAuthenticated = true }
@@ -351,6 +355,9 @@ package final class RequestAudit {
         }
         if record.result.outcome != .success {
             record.request.resource = record.request.resource.map(redacted)
+            record.related = adminRelated.map {
+                $0.split(separator: " ").map { redacted(String($0)) }.joined(separator: " ")
+            }
         } else if isWrite, case .bytes(let body) = reply.body,
             body.readableBytes <= AuditLimits.adminResponseBytesMax
         {

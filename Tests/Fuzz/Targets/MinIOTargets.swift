@@ -9,6 +9,10 @@ let minIOTargets = [
     FuzzTarget(
         name: "minio-policy", runCount: 3_000, seeds: { [Array(policySeed.utf8)] },
         run: feedBucketPolicy),
+    FuzzTarget(name: "minio-admin", runCount: 1_000, seeds: { adminSeeds }, run: feedAdminBody),
+    FuzzTarget(
+        name: "minio-encrypted", runCount: 1_000, seeds: { [[UInt8](repeating: 1, count: 80)] },
+        run: feedEncryptedBody),
 ]
 
 private let fileNames = [
@@ -35,8 +39,9 @@ private func feedArchive(_ input: [UInt8]) {
     let files = input.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     var bytes = zipped(zip(fileNames, files).map { ("iam-assets/\($0).json", Array($1)) })
     if let archive = try? IAMArchive(zip: bytes) {
-        let target = ImportTarget(
+        var target = ImportTarget(
             account: "tenant", directory: IAMDirectory(), now: WallTime(milliseconds: 0))
+        target.hasAdminAPI = input.count.isMultiple(of: 2)
         let plan = try? ImportPlan(archive, target: target)
         for key in plan?.keysToCreate ?? [] {
             let id = key.record.id
@@ -60,6 +65,42 @@ private func feedBucketPolicy(_ input: [UInt8]) {
     policy.set(.public, prefix: "a")
     let stored = try? AnonymousPolicy(policy.document, bucket: "bucket")
     check(stored?.level(prefix: "a") == .public, "anonymous access does not read back")
+}
+
+private let adminSeeds: [[UInt8]] = [
+    policySeed, #"{"secretKey":"12345678","status":"enabled"}"#,
+    #"{"Version":"2012-10-17","Statement":{"Effect":"Deny","Action":["admin:Create*","sts:*"]}}"#,
+    #"{"group":"g","members":[],"isRemove":false}"#, #"{"policies":["readonly"],"user":"alice"}"#,
+    #"{"accessKey":"job","secretKey":"12345678","expiration":"2030-01-01T00:00:00Z","#
+        + #""name":"n","policy":\#(policySeed)}"#,
+].map { Array($0.utf8) }
+
+private func feedAdminBody(_ input: [UInt8]) {
+    var directory = MinIODirectory(
+        IAMDirectory(), keys: [:], rootName: "root", now: WallTime(milliseconds: 0))
+    try? directory.putUser("alice", UserBody(input), oldSecret: nil)
+    try? directory.updateMembers(MembersBody(input))
+    try? directory.setPolicies(AttachmentBody(input))
+    try? directory.putPolicy("policy", document: input)
+    _ = try? directory.addServiceAccount(
+        ServiceAccountBody(input, isUpdate: false), caller: nil, isSelfService: false)
+    let policies = (try? IAMDirectory().validate(directory.change, of: UserName.builtIn)) ?? []
+    check(!policies.contains(where: \.allowsAdminActions), "a policy grants admin rights")
+    for text in [directory.userList, directory.groupList, directory.policyList] {
+        check(
+            (try? JSONValue(parsing: Array(text.utf8), depthMax: 64)) != nil,
+            "a response is not JSON")
+    }
+}
+
+private func feedEncryptedBody(_ input: [UInt8]) {
+    let salt = [UInt8](repeating: 7, count: EncryptedBody.saltBytes)
+    let scheme: EncryptedBody.Scheme =
+        input.count.isMultiple(of: 2) ? .argon2AESGCM : .argon2ChaCha20
+    let key = BodyKey(scheme, salt: salt, secret: "") { $1 }
+    check((try? EncryptedBody(input).decrypted(with: key)) == nil, "a forged body is accepted")
+    let bytes = (try? key.encrypt(input, nonce: Array(salt.prefix(SIOStream.nonceBytes)))) ?? []
+    check((try? EncryptedBody(bytes).decrypted(with: key)) == input, "a body does not read back")
 }
 
 /// Without compression.

@@ -35,6 +35,15 @@ package enum MinIOLimits {
     static let entityBytes = 512...(256 << 10)
     static let accountBytesMax = 8 << 20
     static let clusterBytesMax = 64 << 20
+    /// A policy whose text is kept beside its translation, without white space.
+    static let sourceBytesMax = 20 << 10
+    static let sourceWeightMax = 2_000
+    /// Of a service account, as in MinIO.
+    static let keyPolicyBytesMax = 4_096
+    static let keyNameBytesMax = 32
+    static let keySummaryBytesMax = 256
+    /// Beyond this only an administrator creates keys for a user.
+    static let selfServiceKeysMax = 100
     /// Names that one message lists.
     static let namesShownMax = 5
 }

@@ -25,8 +25,9 @@ extension AdminCall {
 }
 
 extension Reply {
-    static func encrypted(_ plain: [UInt8], with key: BodyKey) throws -> Reply {
-        let bytes = try key.encrypt(plain, nonce: Randomness.system.bytes(SIOStream.nonceBytes))
+    static func encrypted(_ json: String, with key: BodyKey) throws -> Reply {
+        let bytes = try key.encrypt(
+            Array(json.utf8), nonce: Randomness.system.bytes(SIOStream.nonceBytes))
         return Reply(
             200, fields: [.contentType: BinaryBody.mediaType],
             body: .bytes(ByteBuffer(bytes: bytes)))

@@ -1,6 +1,7 @@
 import AdminAPI
 import HTTPServer
 import MinIO
+import NIOCore
 import S3
 
 /// MinIO's bodies are not plain `Codable` JSON, so its handlers read and write their own.
@@ -41,6 +42,18 @@ extension AdminRouter {
     }
 }
 
+extension AdminCall {
+    /// Those of a query parameter that may be repeated.
+    func values(of name: String) throws -> [String] {
+        try query().parameters.filter { $0.name == name }.map(\.value)
+    }
+
+    /// - Throws: `NotImplemented` if the query has the parameter.
+    func refuse(parameter name: String) throws {
+        if try query()[name]?.isEmpty == false { throw S3Error.notImplemented(name) }
+    }
+}
+
 extension AdminRequest {
     /// A newer client repeats its request with version 3 after this error.
     package func checkMinIOVersion() throws {
@@ -54,6 +67,12 @@ extension AdminRequest {
 }
 
 extension Reply {
+    static func json(text: String) -> Reply {
+        Reply(
+            200, fields: [.contentType: DocumentBody.mediaType],
+            body: .bytes(ByteBuffer(string: text)))
+    }
+
     package static func minIO(_ error: MinIOError, in exchange: Exchange) throws -> Reply {
         let document: [String: String] = [
             "Code": error.code, "Message": error.message, "RequestId": exchange.id,

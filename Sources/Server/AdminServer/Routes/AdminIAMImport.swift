@@ -98,6 +98,7 @@ struct AdminIAMImport: AdminHandlers {
             account: account, directory: try await context.access.directory(),
             now: context.clocks.wall)
         target.rootAccessKey = rootAccessKey
+        target.hasAdminAPI = cluster.featureVersion >= FeatureVersion.integrity
         target.buckets = Array(cluster.bucketsByName.values)
         for (id, record) in cluster.accessKeys {
             var key = ImportKey(record)

@@ -20,6 +20,12 @@ package struct ImportPlan: Sendable {
         _ archive: IAMArchive, target: ImportTarget, rootUser: String? = nil,
         allowedBuckets: [String] = []
     ) throws(S3Error) {
+        if let entity = target.entityOfAdminAPI(namedIn: archive) {
+            throw S3Error(
+                .invalidRequest,
+                "The archive would replace the \(entity.title), which was created here with "
+                    + "`mc admin`. Nothing was changed. Remove it and import again.")
+        }
         var planner = ImportPlanner(
             archive, target: target, rootUser: rootUser, allowedBuckets: allowedBuckets)
         if let limit = planner.exceededLimit {
@@ -116,7 +122,7 @@ extension ImportPlanner {
     fileprivate mutating func removeObsoleteEntities() -> [String] {
         let current = Set(entities.map(\.id))
         let remaining = ProtoEntityKind.allCases.flatMap(account.all)
-            .filter { !$0.isImported || current.contains($0.id) }
+            .filter { !$0.isFromArchive || current.contains($0.id) }
         var used = Set(remaining.flatMap(\.references))
         used.formUnion(
             target.keys.values.map(\.record).filter { !target.isImported($0) }.map(\.iamUser))
@@ -129,7 +135,7 @@ extension ImportPlanner {
                 report.entities.append(.init(kind, entity.name, .removed, reasons: []))
                 continue
             }
-            let kept = kind == .user ? Self.withoutImportedRights(entity) : entity
+            let kept = kind == .user ? withoutImportedRights(entity) : entity
             used.formUnion(kept.references)
             let reason = "it is not in the archive, but a key or an entity created here uses it"
             record(kind, entity.name, isChanged: put(kept), losses: [reason], remarks: [])

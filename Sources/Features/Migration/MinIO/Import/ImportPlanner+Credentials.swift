@@ -88,7 +88,10 @@ extension ImportPlanner {
             .flatMap { archive.groupPolicies[$0] ?? [] }
         let all = Set(own + inherited).sorted()
         attachmentCount += own.count + inherited.count
-        if owner.caller != .user, !policiesWithUserName.isDisjoint(with: all) {
+        if target.hasAdminAPI, archive.users[name]?.isEnabled == false {
+            user.disable(byArchive: true)
+        }
+        if !target.hasAdminAPI, owner.caller != .user, !policiesWithUserName.isDisjoint(with: all) {
             let sources = all.compactMap { archive.policies[$0] }
             let merged = SourcePolicy(statements: sources.flatMap(\.statements))
             owner.losses = inline(merged, for: owner.caller, in: &user)
@@ -104,6 +107,7 @@ extension ImportPlanner {
 
     private mutating func addRoot(_ name: String) -> Owner {
         var user = entity(.user, for: "minio", variant: "-root")
+        if target.hasAdminAPI { (user.minio.name, user.minio.isRoot) = (user.name, true) }
         var owner = Owner(
             id: user.id, caller: .renamed(name), remarks: Self.remarks(on: user, named: name))
         owner.losses = ["only the S3 rights of MinIO's root user are imported"]
@@ -134,16 +138,26 @@ extension ImportPlanner {
         var key = ImportKey(.with { ($0.id, $0.iamUser) = (id, owner.id) })
         if let policy = source.policy {
             var translation = PolicyTranslation(policy, for: owner.caller)
-            let documents = translation.documents()
-            guard documents.count <= 1 else {
+            if target.hasAdminAPI { translation.addOtherDenials(of: policy) }
+            guard
+                let document = translation.keyDocument(
+                    source: target.hasAdminAPI ? policy.text : "")
+            else {
                 let reason = "its policy needs more than \(PolicyLimits.keyBytesMax) bytes here"
                 return skip(id, source, because: reason + "; shorten it and export again")
             }
-            key.policy = Array(
-                (documents.first ?? Statement.document([Statement.denyAll.json])).utf8)
+            key.policy = document
             losses += translation.losses
         }
-        let suspension = owner.suspension ?? (source.isEnabled ? nil : "it is disabled in MinIO")
+        var inherited = owner.suspension
+        if target.hasAdminAPI {
+            // The user or its group has a Deny instead, which `enable` lifts for all keys.
+            if let reason = inherited.take() { remarks.append("it has no rights: " + reason) }
+            key.record.name = String(source.name.unicodeScalars.prefix(MinIOLimits.keyNameBytesMax))
+            key.record.summary = String(
+                source.summary.unicodeScalars.prefix(MinIOLimits.keySummaryBytesMax))
+        }
+        let suspension = inherited ?? (source.isEnabled ? nil : "it is disabled in MinIO")
         if let suspension { remarks.append("the key is disabled: " + suspension) }
         if hasExpired(source) { remarks.append("the key has expired") }
         let old = target.keys[id]

@@ -15,11 +15,6 @@ struct ImportPlanner {
     /// Starts the name of each inline policy that an import manages.
     static let inlinePrefix = "minio-import-"
 
-    /// A policy needs a statement. No request has this action.
-    private static let emptyPolicy: String = Statement.document([
-        #"{"Effect":"Allow","Action":"minio:Nothing","Resource":"*"}"#
-    ])
-
     let archive: IAMArchive
     let target: ImportTarget
     let protectedBuckets: [String]
@@ -91,20 +86,13 @@ struct ImportPlanner {
     ///
     /// - Parameter variant: Tells apart several entities for one name in MinIO.
     func entity(_ kind: ProtoEntityKind, for name: String, variant: String = "") -> IAMEntity {
-        let (id, digest) = account.importedID(kind, named: name, variant: variant)
-        if let existing = target.account[id: id] { return Self.withoutImportedRights(existing) }
-        let plain = String(name.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
-        let free = [name + variant, "minio-" + name + variant].first { candidate in
-            (try? IAMSyntax.check(name: candidate, of: kind)) != nil
-                && account.entity(kind, named: candidate) == nil
-                && (kind != .policy || BuiltInPolicies.named(candidate) == nil)
-                && (candidate == name || !isNameInUse(candidate))
-        }
-        return .with {
-            ($0.id, $0.kind, $0.account, $0.path) = (id, kind, account.name, "/")
-            $0.name = free ?? "minio-\(plain.prefix(32))-\(digest.prefix(10))"
-            $0.createdMs = target.now.milliseconds
-        }
+        let id = account.importedID(kind, named: name, variant: variant).id
+        var entity =
+            target.account[id: id].map(withoutImportedRights)
+            ?? account.newEntity(
+                kind, forMinIO: name, variant: variant, now: target.now, isReserved: isNameInUse)
+        if target.hasAdminAPI { entity.minio = .with { $0.name = name } }
+        return entity
     }
 
     private func isNameInUse(_ name: String) -> Bool {
@@ -113,11 +101,11 @@ struct ImportPlanner {
             || target.keys[name] != nil || name == target.rootAccessKey
     }
 
-    static func withoutImportedRights(_ entity: IAMEntity) -> IAMEntity {
+    func withoutImportedRights(_ entity: IAMEntity) -> IAMEntity {
         var entity = entity
-        entity.attachedPolicies.removeAll(where: IAMPrincipal.isImported)
-        entity.groups.removeAll(where: IAMPrincipal.isImported)
-        entity.inlinePolicies.removeAll { $0.name.hasPrefix(inlinePrefix) }
+        entity.attachedPolicies.removeAll { account[id: $0]?.isFromArchive == true }
+        entity.groups.removeAll { account[id: $0]?.isFromArchive == true }
+        entity.inlinePolicies.removeAll { $0.name.hasPrefix(Self.inlinePrefix) }
         return entity
     }
 
@@ -150,6 +138,7 @@ struct ImportPlanner {
     func translation(of policy: SourcePolicy, for caller: Caller) -> PolicyTranslation {
         var translation = PolicyTranslation(policy, for: caller)
         translation.confine(to: account.name, protecting: protectedBuckets)
+        if target.hasAdminAPI { translation.addOtherDenials(of: policy) }
         return translation
     }
 
@@ -166,12 +155,13 @@ struct ImportPlanner {
             var translation = translation(of: policy, for: .user)
             named.formUnion(translation.named(among: protected))
             let documents = translation.documents()
+            let source = target.hasAdminAPI ? policy.text : ""
             var parts: [IAMEntity] = []
             var isChanged = false
             for (index, document) in documents.enumerated() {
                 let variant = documents.count > 1 ? IAMAccount.partVariant(index + 1) : ""
                 var part = entity(.policy, for: name, variant: variant)
-                set(document, of: &part)
+                part.setDocument(document, source: index == 0 ? source : "", now: target.now)
                 isChanged = put(part) || isChanged
                 parts.append(part)
             }
@@ -180,7 +170,7 @@ struct ImportPlanner {
                 losses: translation.losses.isEmpty ? [] : ["policy \(name) grants less here"])
             let names = parts.map(\.name)
             if parts.isEmpty {
-                reserve(policyName: name)
+                reserve(policyName: name, source: source)
                 let reasons = ["none of its statements applies here"] + translation.losses
                 report.entities.append(.init(.policy, name, .skipped, reasons: reasons))
             } else {
@@ -199,31 +189,28 @@ struct ImportPlanner {
                 + named.sorted().abridged)
     }
 
-    /// Keeps a token's claim from selecting another policy in place of one that grants nothing.
-    private mutating func reserve(policyName name: String) {
-        guard account.policy(named: name)?.isImported == false else { return }
+    /// Stores a policy that grants nothing, so that the admin API finds it, and a token's claim
+    /// selects no other in its place.
+    private mutating func reserve(policyName name: String, source: String) {
+        guard target.hasAdminAPI || account.policy(named: name)?.isImported == false else { return }
         var placeholder = entity(.policy, for: name)
-        set(Self.emptyPolicy, of: &placeholder)
+        placeholder.setDocument(Statement.emptyPolicy, source: source, now: target.now)
         _ = put(placeholder)
-    }
-
-    private func set(_ document: String, of policy: inout IAMEntity) {
-        guard policy.defaultDocument?.utf8.elementsEqual(document.utf8) != true else { return }
-        var version = ProtoPolicyVersion()
-        (version.number, version.document) = (policy.lastVersion + 1, document)
-        version.createdMs = target.now.milliseconds
-        policy.versions = [version]
-        (policy.defaultVersion, policy.lastVersion) = (version.number, version.number)
+        if target.hasAdminAPI { policies[name]?.policyIDs = [placeholder.id] }
     }
 
     private mutating func addGroups() {
         for (name, source) in archive.groups.sorted(by: { $0.key < $1.key }) where !isOverLimit {
             var group = entity(.group, for: name)
             var remarks = Self.remarks(on: group, named: name)
-            if !source.isEnabled {
+            let hasPolicies = source.isEnabled || target.hasAdminAPI
+            if !source.isEnabled, hasPolicies {
+                group.disable(byArchive: true)
+                remarks.append("it is disabled in MinIO, so its members are denied everything")
+            } else if !hasPolicies {
                 remarks.append("it is disabled in MinIO, so it gets no policies")
             }
-            let rights = rights(of: source.isEnabled ? archive.groupPolicies[name] ?? [] : [])
+            let rights = rights(of: hasPolicies ? archive.groupPolicies[name] ?? [] : [])
             group.attachedPolicies += rights.policyIDs
             groupIDs[name] = group.id
             for member in Set(source.members) { groupsByMember[member, default: []].append(name) }

@@ -24,6 +24,7 @@ package struct ImportKey: Equatable, Sendable {
         return secret.utf8.elementsEqual(other.secret.utf8) && policy == other.policy
             && (left.iamUser, left.label, left.isEnabled, left.expiresMs)
                 == (right.iamUser, right.label, right.isEnabled, right.expiresMs)
+            && (left.name, left.summary) == (right.name, right.summary)
     }
 }
 
@@ -35,6 +36,8 @@ package struct ImportTarget: Sendable {
     /// All of the cluster. Only those that are ``isImported(_:)`` need their secret and policy.
     package var keys: [String: ImportKey] = [:]
     package var rootAccessKey: String?
+    /// Whether feature version 5 is active, so that entities can hold what the admin API needs.
+    package var hasAdminAPI = false
     /// All of the cluster.
     package var buckets: [ProtoBucket] = []
 
@@ -50,7 +53,14 @@ package struct ImportTarget: Sendable {
     }
 
     var importedEntities: [IAMEntity] {
-        [.user, .group, .policy].flatMap(account.all).filter(\.isImported)
+        [.user, .group, .policy].flatMap(account.all).filter(\.isFromArchive)
+    }
+
+    /// It has the id that the archive's would get, and its users would get other rights.
+    func entityOfAdminAPI(namedIn archive: IAMArchive) -> IAMEntity? {
+        let groups = account.all(.group).filter { archive.groups[$0.minio.name] != nil }
+        let policies = account.all(.policy).filter { archive.policies[$0.minio.name] != nil }
+        return (groups + policies).first { $0.minio.origin == .adminApi }
     }
 
     /// The account's buckets that no migration copied and that precede the first import. Imported
@@ -82,7 +92,7 @@ package struct ImportTarget: Sendable {
                 + "\(UserName.user(ofOwner: key.record.user)); delete it and import again"
         }
         // Policies that name that user would also match the key.
-        guard let user = account.entity(.user, named: id), !user.isImported else { return nil }
+        guard let user = account.entity(.user, named: id), !user.isFromArchive else { return nil }
         return "the IAM user \(user.name) exists already; rename or delete it and import again"
     }
 }

@@ -85,7 +85,7 @@ extension SourcePolicy.Statement {
     }
 
     /// Names are case-sensitive, and `s3:GetObjectVersion` includes `s3:GetObject`.
-    private static func matcher(_ list: [String]) -> (String) -> Bool {
+    static func matcher(_ list: [String]) -> (String) -> Bool {
         let names = Set(list + (list.contains("s3:GetObjectVersion") ? ["s3:GetObject"] : []))
         let patterns = list.map { Pattern($0) }.filter(\.hasWildcards)
         return { name in

@@ -10,7 +10,14 @@ enum CannedPolicies {
                 "admin:BandwidthMonitor", "admin:ConsoleLog", "admin:OBDInfo", "admin:Profiling",
                 "admin:Prometheus", "admin:ServerInfo", "admin:ServerTrace", "admin:TopLocksInfo")
         ],
-    ].mapValues { SourcePolicy(statements: $0) }
+    ].mapValues { SourcePolicy(statements: $0, text: Statement.document($0.map(json))) }
+
+    private static func json(_ statement: SourcePolicy.Statement) -> String {
+        JSONText.object([
+            ("Effect", JSONText.string("Allow")), ("Action", JSONText.list(statement.actions)),
+            ("Resource", statement.resources.isEmpty ? nil : JSONText.list(statement.resources)),
+        ])
+    }
 
     private static func allow(_ actions: String...) -> SourcePolicy.Statement {
         .init(actions: actions, resources: ["arn:aws:s3:::*"])

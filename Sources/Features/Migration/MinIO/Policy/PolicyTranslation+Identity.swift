@@ -28,6 +28,49 @@ extension PolicyTranslation {
         note("its wildcards exclude buckets that did not come from MinIO: \(names.abridged)")
     }
 
+    /// Keeps each `Deny` of what a user can do without an `Allow` in this policy: self-service, STS,
+    /// and the admin actions of another policy.
+    mutating func addOtherDenials(of policy: SourcePolicy) {
+        for source in policy.statements where source.isDeny {
+            let named = source.actions.filter { $0.hasPrefix("admin:") || $0.hasPrefix("sts:") }
+            let isUnscoped =
+                source.resources.isEmpty
+                || source.resources.contains {
+                    $0 == "*" || $0 == Statement.arnPrefix + "*"
+                }
+            guard isUnscoped || !named.isEmpty else { continue }
+            let included = SourcePolicy.Statement.matcher(source.actions)
+            let excluded = SourcePolicy.Statement.matcher(source.notActions)
+            var actions = SelfService.allCases.filter {
+                let name = "admin:" + $0.rawValue
+                return (source.actions.isEmpty || included(name)) && !excluded(name)
+            }.map(\.action)
+            if named.isEmpty, !actions.isEmpty { actions.append("admin:*") }
+            actions += Set(
+                named.map { SourcePolicy.problem(withAction: $0) == nil ? $0 : "admin:*" }
+            ).sorted()
+            guard !actions.isEmpty, let conditions = conditions(of: source, tags: .request) else {
+                continue
+            }
+            statements.append(
+                Statement(
+                    isDeny: true, actions: [], resources: [], conditions: conditions,
+                    otherActions: actions))
+        }
+    }
+
+    /// The policy of an access key, whose `Id` is the source if that fits.
+    ///
+    /// - Returns: `nil` if it is too large.
+    mutating func keyDocument(source: String) -> [UInt8]? {
+        let documents = documents()
+        guard documents.count <= 1 else { return nil }
+        let plain = documents.first ?? Statement.document([Statement.denyAll.json])
+        let full = #"{"Id":\#(JSONText.string(source)),\#(plain.dropFirst())"#
+        return Array(
+            (source.isEmpty || full.utf8.count > PolicyLimits.keyBytesMax ? plain : full).utf8)
+    }
+
     /// Those of the buckets that an `Allow` spells out.
     func named(among buckets: Set<String>) -> Set<String> {
         let patterns = statements.filter { !$0.isDeny && !$0.isNotResource }.flatMap(\.resources)
@@ -45,7 +88,9 @@ extension PolicyTranslation {
                     unsupported: "a statement of more than \(Self.contentBytesMax) bytes",
                     isDeny: statement.isDeny)
                 var widened = Statement.denyAll
-                widened.actions = statement.actions
+                (widened.actions, widened.otherActions) = (
+                    statement.actions, statement.otherActions
+                )
                 if statement.isDeny { pieces = [widened.json] }
             }
             for piece in pieces ?? [] {

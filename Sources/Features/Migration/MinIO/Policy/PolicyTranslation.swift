@@ -8,6 +8,8 @@ struct PolicyTranslation: Sendable {
     private let bucket: String?
     var statements: [Statement] = []
     private(set) var losses: [String] = []
+    /// The first element that has no equivalent.
+    private(set) var unsupported: String?
 
     init(_ policy: SourcePolicy, for caller: Caller, bucket: String? = nil) {
         self.caller = caller
@@ -21,6 +23,7 @@ struct PolicyTranslation: Sendable {
     }
 
     mutating func note(unsupported element: String, isDeny: Bool) {
+        unsupported = unsupported ?? element
         note("\(isDeny ? "a Deny is widened" : "an Allow is dropped"): \(element) is not supported")
     }
 
@@ -71,7 +74,7 @@ struct PolicyTranslation: Sendable {
     }
 
     /// - Returns: `nil` if the statement is to be left out.
-    private mutating func conditions(
+    mutating func conditions(
         of source: SourcePolicy.Statement, tags: Condition.TagSource
     ) -> [Condition]? {
         var result: [Condition] = []

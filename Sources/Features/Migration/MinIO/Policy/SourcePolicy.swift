@@ -15,6 +15,8 @@ struct SourcePolicy: Sendable {
     }
 
     var statements: [Statement]
+    /// What the admin API returns for it. If empty, that is its translation.
+    var text = ""
 
     static let fullAccess = SourcePolicy(statements: [.init(actions: ["s3:*"], resources: ["*"])])
 
@@ -47,6 +49,9 @@ extension SourcePolicy {
         for element in try value.required("Statement").elements {
             statements.append(try Statement(element))
         }
+        guard weight <= MinIOLimits.sourceWeightMax else { return }
+        let compact = JSONText.compact(value, sortsLists: true)
+        if compact.utf8.count <= MinIOLimits.sourceBytesMax { text = compact }
     }
 }
 

@@ -1,6 +1,6 @@
 import S3
 
-/// A statement of a translated policy. It can name only S3 actions.
+/// A statement of a translated policy. It can allow only S3 actions.
 struct Statement: Sendable {
     static let arnPrefix = "arn:aws:s3:::"
     static let denyAll = Statement(
@@ -13,6 +13,13 @@ struct Statement: Sendable {
     var conditions: [Condition] = []
     /// In a bucket policy.
     var hasPrincipal = false
+    /// Of a `Deny` that has no S3 actions.
+    var otherActions: [String] = []
+
+    /// A policy needs a statement. No request has this action.
+    static let emptyPolicy: String = document([
+        #"{"Effect":"Allow","Action":"minio:Nothing","Resource":"*"}"#
+    ])
 
     static func document(_ statements: [String]) -> String {
         #"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"#
@@ -20,23 +27,16 @@ struct Statement: Sendable {
 
     var json: String {
         let names = actions.count == PolicyAction.allCases.count ? ["s3:*"] : actions.map(\.name)
-        let arns = resources.sorted().map { Self.arnPrefix + $0.text }
+        let arns =
+            otherActions.isEmpty ? resources.sorted().map { Self.arnPrefix + $0.text } : ["*"]
         var fields = [("Effect", JSONValue.quoted(isDeny ? "Deny" : "Allow"))]
         if hasPrincipal { fields.append(("Principal", #"{"AWS":["*"]}"#)) }
-        fields.append(("Action", Self.list(names.sorted())))
-        fields.append((isNotResource ? "NotResource" : "Resource", Self.list(arns)))
+        fields.append(("Action", JSONText.list(names.sorted() + otherActions)))
+        fields.append((isNotResource ? "NotResource" : "Resource", JSONText.list(arns)))
         let tests = Dictionary(grouping: conditions, by: \.test).sorted { $0.key < $1.key }
-            .map { ($0.key, Self.object($0.value.map { ($0.key, Self.list($0.values)) })) }
-        if !tests.isEmpty { fields.append(("Condition", Self.object(tests))) }
-        return Self.object(fields)
-    }
-
-    private static func list(_ texts: [String]) -> String {
-        "[" + texts.map(JSONValue.quoted).joined(separator: ",") + "]"
-    }
-
-    private static func object(_ fields: [(String, String)]) -> String {
-        "{" + fields.map { JSONValue.quoted($0) + ":" + $1 }.joined(separator: ",") + "}"
+            .map { ($0.key, JSONText.object($0.value.map { ($0.key, JSONText.list($0.values)) })) }
+        if !tests.isEmpty { fields.append(("Condition", JSONText.object(tests))) }
+        return JSONText.object(fields)
     }
 
     /// Divides its resources among statements of at most that size; `nil` if that is impossible.

@@ -1,0 +1,164 @@
+import Core
+import IAM
+import Messages
+import S3
+
+/// Changes to policies and their attachments.
+extension MinIODirectory {
+    /// The stored policy of that name, or all its parts.
+    func storedPolicy(_ name: String) -> [IAMEntity] {
+        let parts = account.importedPolicies(named: name)
+        return parts.isEmpty ? find(.policy, name).map { [$0] } ?? [] : parts
+    }
+
+    /// Also one of the cluster's built-in policies, unless MinIO has one of that name.
+    func policy(_ name: String) -> [IAMEntity] {
+        let stored = storedPolicy(name)
+        guard stored.isEmpty, CannedPolicies.all[name] == nil else { return stored }
+        return BuiltInPolicies.all.filter { $0.name == name }
+    }
+
+    package mutating func putPolicy(_ name: String, document: [UInt8]) throws {
+        let value: JSONValue
+        do { value = try JSONValue.read(document) } catch {
+            throw MinIOError.malformedPolicy(error.description)
+        }
+        try store(
+            SourcePolicy(validating: value, bytesMax: MinIOLimits.sourceBytesMax), as: name,
+            origin: .adminApi)
+    }
+
+    /// As in MinIO, a missing one is no error.
+    package mutating func removePolicy(_ name: String) throws {
+        let parts = policy(name)
+        if parts.first.map({ $0.isBuiltIn || $0.minio.origin == .canned })
+            ?? (CannedPolicies.all[name] != nil)
+        {
+            throw MinIOError.invalidArgument("The built-in policy \(name) cannot be removed.")
+        }
+        guard holders(of: parts.map(\.id)).isEmpty else {
+            throw MinIOError(
+                400, "XMinioIAMPolicyInUse", "The policy cannot be removed, as it is in use")
+        }
+        delete(parts.map(\.id))
+    }
+
+    /// Replaces all attached policies.
+    package mutating func setPolicies(_ body: AttachmentBody) throws {
+        var holder = try holder(body)
+        holder.attachedPolicies = try body.policies.flatMap { try idsToAttach($0) }
+        put(holder)
+    }
+
+    /// - Returns: The response.
+    package mutating func changePolicies(_ body: AttachmentBody, attaches: Bool) throws -> String {
+        var holder = try holder(body)
+        if body.isGroup, holder.isDisabled {
+            throw MinIOError(400, "XMinioAdminGroupDisabled", "The specified group is disabled.")
+        }
+        var changed: [String] = []
+        for name in body.policies {
+            let old = holder.attachedPolicies
+            if attaches {
+                holder.attachedPolicies += try idsToAttach(name).filter { !old.contains($0) }
+            } else {
+                let ids = policy(name).map(\.id)
+                holder.attachedPolicies.removeAll {
+                    ids.contains($0) || account[id: $0]?.minIOName == name
+                }
+            }
+            if holder.attachedPolicies != old { changed.append(name) }
+        }
+        guard !changed.isEmpty else { throw MinIOError.alreadyApplied }
+        put(holder)
+        return JSONText.object([
+            (attaches ? "policiesAttached" : "policiesDetached", JSONText.list(changed)),
+            ("updatedAt", JSONText.time(now.milliseconds)),
+        ])
+    }
+
+    mutating func documents(of policy: SourcePolicy) throws -> [String] {
+        var translation = PolicyTranslation(policy, for: .user)
+        translation.confine(to: account.name, protecting: [])
+        translation.addOtherDenials(of: policy)
+        let documents = translation.documents()
+        try accept(translation)
+        return documents.isEmpty ? [Statement.emptyPolicy] : documents
+    }
+
+    /// An import reports an element that has no equivalent. This API can only refuse it.
+    mutating func accept(_ translation: PolicyTranslation) throws {
+        if let element = translation.unsupported {
+            throw MinIOError.malformedPolicy("\(element) is not supported")
+        }
+        losses += translation.losses.map(\.shortened)
+    }
+
+    private func holder(_ body: AttachmentBody) throws -> IAMEntity {
+        if body.isGroup { return try group(body.holder) }
+        guard body.holder != rootName else { throw MinIOError.notAllowed("that is the root user") }
+        let user = try user(body.holder)
+        // Detaching would leave these copies of its policies in force.
+        guard
+            user.hasMinio
+                || !user.inlinePolicies.contains(where: {
+                    $0.name.hasPrefix(ImportPlanner.inlinePrefix)
+                })
+        else {
+            throw MinIOError.notAllowed(
+                "an earlier release imported this user's policies inline; import again")
+        }
+        return user
+    }
+
+    private func holders(of ids: [String]) -> [IAMEntity] {
+        ProtoEntityKind.allCases.flatMap(account.all).filter {
+            $0.references.contains(where: ids.contains)
+        }
+    }
+
+    private mutating func idsToAttach(_ name: String) throws -> [String] {
+        if policy(name).isEmpty {
+            guard let canned = CannedPolicies.all[name] else { throw MinIOError.noSuchPolicy }
+            try store(canned, as: name, origin: .canned)
+        }
+        return policy(name).map(\.id)
+    }
+
+    /// Everything that has the policy gets all its new parts in the same change.
+    private mutating func store(
+        _ policy: SourcePolicy, as name: String, origin: ProtoMinIOEntity.Origin
+    ) throws {
+        let (old, documents) = (storedPolicy(name), try documents(of: policy))
+        var parts = old
+        if old.count != documents.count {
+            parts = try documents.indices.map { index in
+                var part = try newEntity(
+                    .policy, name,
+                    variant: documents.count > 1 ? IAMAccount.partVariant(index + 1) : "")
+                part.minio.origin = old.first?.isFromArchive == true ? .archive : origin
+                return account[id: part.id] ?? part
+            }
+        }
+        for (index, var part) in parts.enumerated() {
+            if part.minio.origin == .canned { part.minio.origin = origin }
+            part.setDocument(documents[index], source: index == 0 ? policy.text : "", now: now)
+            put(part)
+        }
+        let (oldIDs, newIDs) = (old.map(\.id), parts.map(\.id))
+        guard !old.isEmpty, oldIDs != newIDs else { return }
+        func update(_ ids: inout [String]) {
+            if ids.contains(where: oldIDs.contains) {
+                ids = ids.filter { !oldIDs.contains($0) } + newIDs
+            }
+        }
+        for var holder in holders(of: oldIDs) {
+            update(&holder.attachedPolicies)
+            for index in holder.provider.mappings.indices {
+                update(&holder.provider.mappings[index].policies)
+            }
+            put(holder)
+        }
+        delete(oldIDs.filter { !newIDs.contains($0) })
+    }
+}
