@@ -17,7 +17,8 @@ struct FuzzTarget: Sendable {
         + iamTargets + operationsTargets
         + encryptionTargets
         + lockAndTagTargets + identityTokenTargets + foreignTargets
-    private static let foreignTargets: [FuzzTarget] = minIOTargets + siteTargets + serviceTargets
+    private static let foreignTargets: [FuzzTarget] =
+        minIOTargets + minIOVolumeTargets + siteTargets + serviceTargets
 }
 
 /// What an input says to do: its bytes, taken from the front. Zeros follow the last.
