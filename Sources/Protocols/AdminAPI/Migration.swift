@@ -13,6 +13,10 @@ package struct MigrationRoutes: Sendable {
         "POST /migration/finish", .administer, "End the migration after a last pass", .optionalBody)
     package let cancel = AdminRoute<NoBody, MigrationStatus>(
         "POST /migration/cancel", .administer, "Cancel the migration")
+    package let reclaim = AdminRoute<ReclaimRequest, ReclaimStatus>(
+        "POST /migration/reclaim", .administer, "Start to delete MinIO's verified files")
+    package let showReclaim = AdminRoute<NoBody, ReclaimStatus>(
+        "GET /migration/reclaim", .administer, "Show the running or last reclaim")
 }
 
 /// Starts a migration. With the URL of the running one, it replaces the credentials and the options

@@ -34,6 +34,8 @@ struct MigratedKey {
 
     let name: String
     var source: [Version] = []
+    /// The source no longer serves its versions. Clients must not notice.
+    var isReclaimed = false
     var local: [Version] = []
     var overridden: Set<VersionID?> = []
     /// The source's versions that a delete here has made current. They stay if it deletes them.

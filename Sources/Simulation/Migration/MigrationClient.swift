@@ -24,10 +24,10 @@ final class MigrationClient: @unchecked Sendable {
         let key = anyKey()
         do {
             switch draw(0...19) {
-            case 0..<9: changeSource(key)
+            case 0..<9 where !workload.reclaims: changeSource(key)
             case 9..<11: try await put(key, gateway)
             case 11..<14: try await delete(key, gateway)
-            case 14..<18: try await read(key, version: nil, in: bucket, gateway)
+            case 0..<5, 14..<18: try await read(key, version: nil, in: bucket, gateway)
             default: _ = try await list(key, in: bucket, gateway)
             }
         } catch {
@@ -61,6 +61,9 @@ final class MigrationClient: @unchecked Sendable {
         var version = MigratedKey.Version(content, partSizes: parts ?? [])
         version.id = isVersioned ? VersionID(anyText: "v-\(workload.time.random.next())") : .null
         version.modifiedMs = SimulatedClocks.trueWall(at: workload.time).milliseconds
+        if workload.reclaims, let newest = versions.first?.modifiedMs {
+            version.modifiedMs = newest + 1
+        }
         source.keys[key].source = [version] + (isVersioned ? versions : [])
     }
 
@@ -158,6 +161,8 @@ final class MigrationClient: @unchecked Sendable {
             .filter { source.keys[$0].alternative == nil }
         if !active.isEmpty, draw(0...9) > 0 { return active[draw(0...active.count - 1)] }
         source.keys.append(MigratedKey(name: "key-\(100_000 + source.keys.count)"))
+        // A stopped source has each key's history from the beginning.
+        if workload.reclaims { for _ in 0...draw(0...3) { changeSource(source.keys.count - 1) } }
         return source.keys.count - 1
     }
 

@@ -13,6 +13,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
     let clocks: SimulatedClocks
     let watch: ClusterWatch
     let door: OperatorDoor
+    let reclaims: Bool
     var runningCount = 0
     var localChangeCount = 0
     private var clients: [MigrationClient] = []
@@ -20,7 +21,8 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
     private var isStopped = false
     private var isLastPass = false
 
-    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch) {
+    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch, reclaims: Bool) {
+        self.reclaims = reclaims
         (self.time, self.watch) = (time, watch)
         clocks = SimulatedClocks(time)
         door = OperatorDoor(nodes: nodes)
@@ -29,6 +31,8 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
     var summary: String {
         "imported: \(counts.copiedVersions), removed: \(counts.removedVersions), "
             + "local changes: \(localChangeCount)"
+            + (reclaims
+                ? ", reclaimed: \(clients.flatMap(\.source.keys).count(where: \.isReclaimed))" : "")
     }
 
     func prepare() async {
@@ -57,6 +61,8 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
                 // A pass that a fault ends is made up for by the last one.
                 repeatUntilStopped(pausing: 100...4_000) { try? await self.pass(client, $0) }
             }
+            guard reclaims else { continue }
+            repeatUntilStopped(pausing: 100...2_000) { try? await self.reclaim(client, $0) }
         }
     }
 
@@ -66,6 +72,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
         isLastPass = true
         for client in clients {
             await insist("the last pass") { try await pass(client, $0) }
+            if reclaims { await insist("the last reclaim") { try await reclaim(client, $0) } }
             await insist("ending the import") {
                 try await $0.endImport(client.bucket.id, migration: Self.migration)
             }
@@ -87,6 +94,29 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
                 gateway.attach(imports: self)
                 await body(gateway)
             }
+        }
+    }
+
+    /// The passes here copy deletions, so only the reclaim's own steps protect the copies.
+    private func reclaim(_ client: MigrationClient, _ gateway: ObjectService) async throws {
+        try await BucketReclaim(
+            objects: gateway, files: Files(source: client.source, workload: self)
+        )
+        .run(BucketImport(bucket: client.bucket, migration: Self.migration, source: client.source))
+    }
+
+    private struct Files: ReclaimedSource {
+        let source: SimulatedSource
+        let workload: MigrationWorkload
+
+        /// The migration is active, so each deletion has its override.
+        func confirmsDeletion(_ key: ObjectKey, _ history: Migration.KeyHistory) -> Bool { true }
+
+        func remove(_ key: ObjectKey) async throws { try await source.reclaim(key) }
+
+        func record(_ verdict: BucketReclaim.Verdict, of history: Migration.KeyHistory) {
+            guard workload.isLastPass, verdict != .reclaimable else { return }
+            workload.watch.failed("the last reclaim leaves a key: \(verdict)")
         }
     }
 

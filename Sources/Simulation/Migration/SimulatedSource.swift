@@ -29,7 +29,7 @@ final class SimulatedSource: ObjectSource, @unchecked Sendable {
             case .after(let key), .continuing(let key): key
             }
         let found = keys.filter {
-            $0.name.utf8.starts(with: request.prefix)
+            !$0.isReclaimed && $0.name.utf8.starts(with: request.prefix)
                 && after.lexicographicallyPrecedes($0.name.utf8)
         }
         var page = SourcePage()
@@ -76,7 +76,7 @@ final class SimulatedSource: ObjectSource, @unchecked Sendable {
     private func find(
         _ key: ObjectKey, _ id: VersionID?
     ) async throws(SourceError) -> MigratedKey.Version {
-        let versions = keys.first { $0.name == key.description }?.source
+        let versions = keys.first { $0.name == key.description && !$0.isReclaimed }?.source
         try await delay()
         guard let found = versions?.first(where: { id == nil || $0.id == id }) else {
             throw .notFound
@@ -84,6 +84,13 @@ final class SimulatedSource: ObjectSource, @unchecked Sendable {
         guard found.content == nil else { return found }
         let modified = WallTime(milliseconds: Self.head(of: found).modifiedMs)
         throw .deleteMarker(found.id ?? .null, modified: modified)
+    }
+
+    func reclaim(_ key: ObjectKey) async throws {
+        try await delay()
+        for index in keys.indices where keys[index].name == key.description {
+            keys[index].isReclaimed = true
+        }
     }
 
     private func delay() async throws(SourceError) {

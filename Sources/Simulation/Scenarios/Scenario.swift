@@ -75,6 +75,8 @@ package struct Scenario: Sendable {
         package var versionSizes = [40, 40, 3_000, 20_000]
         /// Whether a ``MigrationWorkload`` runs beside them.
         package var migrates = false
+        /// The source of that migration is stopped, and its verified keys are deleted.
+        package var reclaims = false
         /// Whether one more has a bucket alone.
         package var hasSole = true
         /// Whether it asks at once what has become of new metadata, and of an upload that was not

@@ -4,7 +4,7 @@ extension Scenario {
     /// All of them; a world whose scenario is not said has the one of its seed, in turn.
     package static let all =
         ofClusters + ofCoordinators + ofMoves + ofAmbushes + ofSwarms + ofRecovery + ofVersions
-        + ofErasure + [migration, delivery]
+        + ofErasure + [migration, reclaim, delivery]
 
     /// What clients ask for, and what may happen to any node, its disk and its clock.
     private static let ofClusters: [Scenario] = [

@@ -9,7 +9,7 @@ extension ClusterWorld {
         if scenario.settings.deliversChanges {
             workload = DeliveryWorkload(time, nodes, watch)
         } else if scenario.clients.migrates {
-            workload = MigrationWorkload(time, nodes, watch)
+            workload = MigrationWorkload(time, nodes, watch, reclaims: scenario.clients.reclaims)
         } else if scenario.clients.usesVersions {
             workload = VersionWorkload(time, nodes, watch, sizes: scenario.clients.versionSizes)
         } else {

@@ -5,7 +5,7 @@ import Synchronization
 
 /// One pass over a bucket: copies what differs between the source and the imported versions.
 package struct BucketPass: Sendable {
-    package struct Options: Equatable, Sendable {
+    package struct Options: Sendable {
         /// Versions and parts in flight.
         package var concurrency: Int
         /// Read the metadata of each version whose listing has no fingerprint.
@@ -14,6 +14,7 @@ package struct BucketPass: Sendable {
         package var failsSuspects = false
         /// By key, the ids of stored versions that have lost their data.
         package var unreadable: [[UInt8]: Set<Data>] = [:]
+        package var takeover: TakeoverPass?
 
         package init(concurrency: Int = 32, isThorough: Bool = false) {
             (self.concurrency, self.isThorough) = (concurrency, isThorough)
@@ -69,6 +70,7 @@ package struct BucketPass: Sendable {
                 try await observer.charge(bytes: 0)
                 let isUpToDate =
                     options.unreadable[history.key] == nil
+                    && options.takeover?.verifies(history.key) != true
                     && KeyCopy.isUpToDate(history, isThorough: options.isThorough)
                 if !isUpToDate { await lanes.acquire() }
                 while collected < ended.value.withLock({ $0 })
@@ -119,7 +121,7 @@ package struct BucketPass: Sendable {
 
     private func copy(_ history: KeyHistory, _ context: ImportContext) async throws -> PassCounts {
         let sum = Shared(PassCounts())
-        try await KeyCopy(context, isThorough: options.isThorough) { outcome in
+        @Sendable func report(_ outcome: ImportOutcome) async throws {
             if case .failed(let version, let reason) = outcome {
                 try await observer.failed(
                     ObjectFailure(key: history.key, version: version, reason: reason))
@@ -127,7 +129,17 @@ package struct BucketPass: Sendable {
             let counts = PassCounts(outcome)
             sum.value.withLock { $0 += counts }
             observer.count(counts)
-        }.run(history, unreadable: options.unreadable[history.key] ?? [])
+        }
+        func copy(_ history: KeyHistory) async throws -> Bool {
+            try await KeyCopy(context, isThorough: options.isThorough, report: report)
+                .run(history, unreadable: options.unreadable[history.key] ?? [])
+            return sum.value.withLock { $0.failedVersions == 0 }
+        }
+        if options.takeover == nil {
+            _ = try await copy(history)
+        } else if let failure = try await options.takeover?.run(history, context, copy: copy) {
+            try await report(.failed(version: failure.version, reason: failure.reason))
+        }
         return sum.value.withLock { $0 } + countListed(history)
     }
 }

@@ -68,6 +68,12 @@ package struct SourceSettings: Sendable {
                 found[setting] = .denied(reason)
             }
         }
+        // A take-over sets the quota at its end.
+        if store.url.hasPrefix(MigrationStatus.volumeScheme), case .found = found[.quota],
+            try await store.quotaBytes(of: bucket) != nil
+        {
+            found[.quota] = nil
+        }
         return try SourceSettings(found, bucket: bucket, isMinIO: store.isMinIO, for: target)
     }
 

@@ -53,13 +53,25 @@ enum UnsupportedSetting {
             + "Grant that access with a policy."
     }
 
-    private static func quota(_ document: [UInt8], bucket: String) throws(S3Error) -> String? {
+    fileprivate static func quotaBytes(_ document: [UInt8]) throws(S3Error) -> UInt64? {
         guard let quota = try? JSONDecoder().decode(Quota.self, from: Data(document)) else {
             throw S3Error(.invalidRequest, "The quota is not in MinIO's JSON format.")
         }
         let bytes = max(quota.quota ?? 0, quota.size ?? 0)
-        guard bytes > 0 else { return nil }
+        return bytes > 0 ? bytes : nil
+    }
+
+    private static func quota(_ document: [UInt8], bucket: String) throws(S3Error) -> String? {
+        guard let bytes = try quotaBytes(document) else { return nil }
         return "The quota is not copied, because it could stop the migration. Afterwards, run "
             + "`dstnode bucket quota \(bucket) --size \(bytes)`."
+    }
+}
+
+extension SourceStore {
+    /// - Returns: `nil` also for an invalid quota, which ``SourceSettings`` reports.
+    package func quotaBytes(of bucket: String) async throws(SourceError) -> UInt64? {
+        guard case .found(let document) = try await minIOQuota(of: bucket) else { return nil }
+        return try? UnsupportedSetting.quotaBytes(document)
     }
 }

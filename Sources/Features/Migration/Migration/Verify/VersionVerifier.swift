@@ -134,7 +134,7 @@ struct VersionVerifier: Sendable {
         return !stored.contains { $0.version == pair.id && $0.hasOrigin }
     }
 
-    private func compare(
+    func compare(
         _ pair: VersionPair, _ local: ProtoListedVersion
     ) async throws -> VersionComparison {
         var result = VersionComparison()
@@ -189,7 +189,7 @@ struct VersionVerifier: Sendable {
     }
 
     /// - Returns: How many bytes at the start of the range are equal.
-    private func equalBytes(of pair: VersionPair, etag: String, in range: Range<Int>) async throws
+    func equalBytes(of pair: VersionPair, etag: String, in range: Range<Int>) async throws
         -> Int
     {
         let (key, version) = try pair.name()

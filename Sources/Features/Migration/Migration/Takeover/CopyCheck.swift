@@ -1,0 +1,79 @@
+import Core
+import Foundation
+import Messages
+import ObjectStore
+
+/// Reads the copies of one key back, and compares them with a source that no longer changes.
+struct CopyCheck: Sendable {
+    enum Result: Equatable {
+        case equal
+        /// A client or a reclaim has changed the key meanwhile.
+        case changed
+        case differs(ObjectFailure)
+    }
+
+    let objects: ObjectService
+    let target: BucketImport
+
+    /// Leaves out the versions that have no copy.
+    func run(_ history: KeyHistory) async throws -> Result {
+        let slice = BucketSlice(clocks: objects.clocks)
+        for pair in VersionPair.all(of: history) {
+            guard let copy = pair.copy else { continue }
+            let reason: String?
+            do {
+                reason = try await difference(of: pair, copy, slice)
+            } catch {
+                if case ObjectStoreError.slowDown = error { throw error }
+                reason = try await BucketSlice.reason(for: error, at: target.source)
+            }
+            guard let reason else { continue }
+            if try await hasChanged(pair, copy) { return .changed }
+            return .differs(
+                ObjectFailure(
+                    key: pair.key, version: VersionID(bytes: pair.id),
+                    reason: "its copy fails verification: \(reason)"))
+        }
+        return .equal
+    }
+
+    private func difference(
+        of pair: VersionPair, _ copy: ProtoListedVersion, _ slice: BucketSlice
+    ) async throws -> String? {
+        let verifier = VersionVerifier(objects, target.bucket, source: target.source, slice: slice)
+        // After the migration, nothing records that a client has edited tags or locks.
+        if target.migration != 0, !pair.isOverridden {
+            let comparison = try await slice.attempt { try await verifier.compare(pair, copy) }
+            if let first = comparison.differences.first { return first.detail }
+        }
+        for offset in stride(from: 0, to: Int(copy.size), by: slice.stepBytes) {
+            let range = offset..<min(Int(copy.size), offset + slice.stepBytes)
+            let equal = try await slice.attempt {
+                try await verifier.equalBytes(of: pair, etag: copy.etag, in: range)
+            }
+            if equal < range.count { return "the content differs at byte \(offset + equal)" }
+        }
+        return nil
+    }
+
+    private func hasChanged(_ pair: VersionPair, _ copy: ProtoListedVersion) async throws -> Bool {
+        let stored = try await objects.storedVersions(of: pair.key, in: target.bucket.id).versions
+        guard let now = stored.first(where: { $0.version == pair.id }), now.origin == copy.origin
+        else { return true }
+        let (key, version) = try pair.name()
+        do {
+            _ = try await target.source.head(key, version: version)
+            return false
+        } catch {
+            return error == .notFound
+        }
+    }
+}
+
+extension VersionPair {
+    /// The stored version, if it is the source's write.
+    var copy: ProtoListedVersion? {
+        guard let source, let local, local.isSameWrite(as: source) else { return nil }
+        return local
+    }
+}

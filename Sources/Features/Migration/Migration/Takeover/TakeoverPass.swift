@@ -1,0 +1,103 @@
+import Core
+import Foundation
+import Messages
+import ObjectStore
+
+/// What a pass does in addition when its source is the volume of a stopped MinIO.
+package struct TakeoverPass: Sendable {
+    package typealias Admission =
+        @Sendable (_ bytes: Int, _ copy: () async throws -> Void)
+        async throws -> Void
+
+    /// The source got any later version during a rollback, so clients here may not have seen it.
+    package var seenUntilMs = Int64.max
+    /// Whether a copy stays although the source lacks its version.
+    package var keepsCopies: @Sendable () -> Bool = { true }
+    /// Whether the copies of a key are read back.
+    package var verifies: @Sendable ([UInt8]) -> Bool = { _ in false }
+    /// Runs a copy once there is space for it.
+    package var admit: Admission = { try await $1() }
+
+    package init() {}
+
+    /// - Parameter copy: Brings the key up to date, and returns whether nothing failed.
+    /// - Returns: A failure that `copy` has not reported.
+    func run(
+        _ listed: KeyHistory, _ context: ImportContext, copy: (KeyHistory) async throws -> Bool
+    ) async throws -> ObjectFailure? {
+        let (objects, target) = (context.objects, context.target)
+        var history = listed
+        if case let orphans = history.orphans, !orphans.isEmpty, keepsCopies() {
+            try await objects.detach(orphans, in: target)
+            history = try await objects.refreshed(history, in: target)
+        }
+        let uncopied = VersionPair.all(of: history).filter { $0.copy == nil && !$0.isOverridden }
+        let bytes = uncopied.compactMap(\.source).reduce(0) {
+            $0 + max(1, min(Int(clamping: $1.size), Limits.objectBytesMax))
+        }
+        var isCopied = false
+        try await admit(bytes) { isCopied = try await copy(history) }
+        guard isCopied else { return nil }
+        if let conflict = history.conflict(after: seenUntilMs) { return conflict }
+        guard verifies(history.key) else { return nil }
+        if !uncopied.isEmpty { history = try await objects.refreshed(history, in: target) }
+        let result = try await CopyCheck(objects: objects, target: target).run(history)
+        if case .differs(let failure) = result { return failure }
+        return nil
+    }
+}
+
+extension KeyHistory {
+    /// Copies that follow a version which the source lacks.
+    var orphans: [ProtoListedVersion] {
+        let listed = Set(source.lazy.map(\.version))
+        return local.filter { $0.hasOrigin && !$0.origin.isEdited && !listed.contains($0.version) }
+    }
+
+    /// A write to MinIO during a rollback that a change here hides. A later write here resolves it.
+    func conflict(after seenUntilMs: Int64) -> ObjectFailure? {
+        guard source.contains(where: { $0.modifiedMs > seenUntilMs }) else { return nil }
+        let written = local.first { !$0.hasOrigin }
+        let hidden = VersionPair.all(of: self).first { pair in
+            guard let time = pair.source?.modifiedMs, time > seenUntilMs else { return false }
+            return written.map { $0.modifiedMs < time } ?? (pair.isOverridden && pair.copy == nil)
+        }
+        return hidden.map {
+            ObjectFailure(
+                key: key, version: VersionID(bytes: $0.id),
+                reason: "MinIO wrote it after the take-over began, and a change made here hides "
+                    + "it. Upload the content that the key should have, or accept the failure")
+        }
+    }
+}
+
+extension ObjectService {
+    /// Passes and read-through then keep these copies, whatever the source has.
+    func detach(_ copies: [ProtoListedVersion], in target: BucketImport) async throws {
+        let step = ImportBounds.overridesPerQueryMax
+        for start in stride(from: 0, to: copies.count, by: step) {
+            try await adopt(copies[start...].prefix(step).map(\.name), in: target, isLast: false)
+        }
+    }
+
+    /// Detaches each copy of the bucket that the source lacks.
+    package func detachOrphans(in target: BucketImport) async throws {
+        var histories = KeyHistories(self, target, after: [])
+        var orphans: [ProtoListedVersion] = []
+        while let history = try await histories.next() {
+            orphans += history.orphans
+            guard orphans.count >= ImportBounds.overridesPerQueryMax else { continue }
+            try await detach(orphans, in: target)
+            orphans = []
+        }
+        try await detach(orphans, in: target)
+    }
+
+    /// Reads the local side again.
+    func refreshed(_ history: KeyHistory, in target: BucketImport) async throws -> KeyHistory {
+        let stored = try await storedVersions(of: history.key, in: target.bucket.id)
+        var fresh = KeyHistory(key: history.key, source: history.source, local: stored.versions)
+        fresh.isTruncated = history.isTruncated || stored.isTruncated
+        return try await withOverrides([fresh], in: target.bucket.id)[0]
+    }
+}

@@ -1,0 +1,37 @@
+package struct ReclaimRequest: Codable, Sendable, Equatable {
+    package var isDryRun: Bool
+
+    package init(isDryRun: Bool) { self.isDryRun = isDryRun }
+}
+
+/// The running or last deletion of MinIO's files since the node started.
+package struct ReclaimStatus: Codable, Sendable, Equatable {
+    /// `nil` if there has been none.
+    package var id: String?
+    package var isDryRun = false
+    package var isRunning = false
+    /// None of MinIO's files are left.
+    package var isComplete = false
+    /// Deleted; in a dry run, verified and ready for that.
+    package var reclaimed = MigrationStatus.Size()
+    /// Not copied yet.
+    package var pending = MigrationStatus.Size()
+    /// Keys and directories that must stay. The list has up to 1,000.
+    package var keptCount: UInt64 = 0
+    package var kept: [MigrationFailureList.Failure] = []
+    /// Why the run ended early.
+    package var error: String?
+
+    package init() {}
+}
+
+extension MigrationStatus {
+    /// Begins the ``source`` of a take-over.
+    package static let volumeScheme = "minio-volume://"
+    /// A ``waitingReason``.
+    package static let lacksSpace =
+        "the disk is too full to hold both MinIO's files and their copies: run "
+        + "`dstnode migrate reclaim --wait`, or add space"
+
+    package var isTakeover: Bool { source?.hasPrefix(Self.volumeScheme) == true }
+}
