@@ -114,10 +114,14 @@ let groups: KeyValuePairs<String, [Target]> = [
             "NIOSSL"),
         module(
             "Migration/MigrationJobs", .unoptimized, uses: "Access", "AdminAPI", "ClusterClient",
-            "ClusterView", "Core", "Jobs", "Messages", "Migration", "ObjectStore", "S3", "Logging"),
+            "ClusterView", "Core", "Jobs", "Messages", "Migration", "MinIO", "MinIOVolume",
+            "ObjectStore", "S3", "Logging"),
         module(
             "Migration/MinIO", .unoptimized, uses: "AdminAPI", "CZlib", "Core", "IAM", "Messages",
             "S3", "Crypto"),
+        module(
+            "Migration/MinIOVolume", uses: "Access", "Core", "ErasureCoding", "Messages",
+            "Migration", "MinIO", "ObjectStore", "S3", "NIOCore"),
         .target(name: "Notifications/CKafka"),
         module(
             "Notifications/EventSinks", uses: "CKafka", "Core", "Delivery", "HTTPTransport",
@@ -151,10 +155,10 @@ let groups: KeyValuePairs<String, [Target]> = [
         module(
             "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "BackupJobs", "CConsole",
             "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs", "HTTPServer",
-            "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "MinIO",
-            "NodeSettings", "Notifications", "OIDC", "ObjectStore", "Placement", "Provisioning",
-            "Replication", "RequestTrace", "S3", "S3Lifecycle", "Vault", "Wire", "HTTPTypes",
-            "Logging", "Metrics", "NIOCore", "NIOHTTP1", "ServiceLifecycle"),
+            "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "MigrationJobs",
+            "MinIO", "NodeSettings", "Notifications", "OIDC", "ObjectStore", "Placement",
+            "Provisioning", "Replication", "RequestTrace", "S3", "S3Lifecycle", "Vault", "Wire",
+            "HTTPTypes", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "ServiceLifecycle"),
         module(
             "HTTPServer", uses: "Access", "Core", "NodeSettings", "ObjectStore", "S3", "Wire",
             "HTTPTypes", "HummingbirdCore", "Logging", "Metrics", "NIOCore", "NIOHTTP1",
@@ -189,9 +193,10 @@ let groups: KeyValuePairs<String, [Target]> = [
             "NodeAssembly", .unoptimized, uses: "AdminAPI", "AdminServer", "Audit", "Backup",
             "BackupJobs", "CAllocator", "CLibCrypto", "CSQLite", "Catalogue", "ChunkStore", "Cloud",
             "ClusterView", "Coordinator", "Core", "Delivery", "DeliveryJobs", "Discovery",
-            "Gateway", "HTTPServer", "Messages", "NodeConfiguration", "NodeSettings", "S3",
-            "SQLite", "StorageNode", "Telemetry", "Vault", "Wire", "Logging", "NIOCore", "NIOPosix",
-            "NIOSSL", "ServiceLifecycle", "UnixSignals"),
+            "Gateway", "HTTPServer", "Messages", "MigrationJobs", "MinIOVolume",
+            "NodeConfiguration", "NodeSettings", "S3", "SQLite", "StorageNode", "Telemetry",
+            "Vault", "Wire", "Logging", "NIOCore", "NIOPosix", "NIOSSL", "ServiceLifecycle",
+            "UnixSignals"),
         module(
             "NodeConfiguration", .unoptimized, uses: "Backup", "Cloud", "Core", "HTTPTransport",
             "NodeSettings", "Provisioning", "Vault", "Wire", "Yams"),
@@ -248,6 +253,9 @@ let unitTests: [Target] = [
         "ObjectStore", "Placement", "S3", "S3Client", "S3Lifecycle"),
     tests("MinIO", uses: "AdminAPI", "Catalogue", "Core", "IAM", "Messages", "MinIO", "S3"),
     tests(
+        "MinIOVolume", uses: "Core", "ErasureCoding", "Migration", "MinIOVolume", "ObjectStore",
+        "NIOCore"),
+    tests(
         "Node", uses: "AdminAPI", "Benchmark", "CLI", "ChunkStore", "Cloud", "ClusterView",
         "Coordinator", "Core", "Discovery", "NodeAssembly", "NodeConfiguration", "NodeSettings",
         "RaftLog", "S3", "Telemetry", "Wire", "ArgumentParser", "CoreMetrics", "Logging", "NIOCore",
@@ -287,10 +295,10 @@ let unitTests: [Target] = [
 let fuzzed: [Target.Dependency] = [
     "AdminAPI", "AdminServer", "Catalogue", "ChunkStore", "Cloud", "Coordinator", "Core",
     "Discovery", "EventSinks", "Gateway", "HTTPTransport", "IAM", "IAMAPI", "Messages", "Migration",
-    "MinIO", "NodeConfiguration", "NodeSettings", "Notifications", "OIDC", "ObjectStore",
-    "Provisioning", "Raft", "RaftLog", "Replication", "RequestTrace", "S3", "S3Client",
-    "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore", "NIOEmbedded", "NIOTLS",
-    "SwiftProtobuf",
+    "MinIO", "MinIOVolume", "NodeConfiguration", "NodeSettings", "Notifications", "OIDC",
+    "ObjectStore", "Provisioning", "Raft", "RaftLog", "Replication", "RequestTrace", "S3",
+    "S3Client", "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore", "NIOEmbedded",
+    "NIOTLS", "SwiftProtobuf",
 ]
 
 // MARK: Libraries

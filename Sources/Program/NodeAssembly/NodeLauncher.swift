@@ -53,13 +53,15 @@ package enum NodeLauncher {
     {
         let (configuration, group) = (loaded.configuration, MultiThreadedEventLoopGroup.singleton)
         try UnsupportedLibrary.check()
+        let volume = try TakeoverCheck.run(configuration, logger: logger)
         let disks = try DiskSurvey.forStart(configuration)
         if disks == nil || configuration.isAllInOne && disks?.home == configuration.dataPath {
             try DataPathCheck.run(loaded, logger: logger)
         }
         try MissingNetwork.check(loaded)
         if configuration.isAllInOne {
-            return try AllInOneNode(configuration, disks: disks, group: group, logger: logger)
+            return try AllInOneNode(
+                configuration, disks: disks, volume: volume, group: group, logger: logger)
         }
         guard let disks else { return try NodeBase(configuration, group: group) }
         return try StorageProcess(configuration, survey: disks, group: group)

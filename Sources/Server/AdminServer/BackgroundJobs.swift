@@ -21,13 +21,15 @@ package struct BackgroundJobs: Sendable {
     /// - Parameter version: The version of this binary.
     package init(
         _ context: any JobContext, version: String, backupSchedule: BackupSchedule?,
-        keyCheck: EncryptionKeyCheck, keys: AccessKeys, kmsRules: KMSKeyRules?
+        keyCheck: EncryptionKeyCheck, keys: AccessKeys, kmsRules: KMSKeyRules?,
+        volume: TakeoverVolume?
     ) {
         backups = BackupService(context, version: version, schedule: backupSchedule, keys: keys)
         backupStarter = BackupStarter(backups: backups)
         salvage = SalvageService(context)
         conversion = ConversionService(context, keyCheck: keyCheck)
-        migration = MigrationService(context, keys: keys, kms: kmsRules, keyCheck: keyCheck)
+        migration = MigrationService(
+            context, keys: keys, kms: kmsRules, keyCheck: keyCheck, volume: volume)
         delivery = DeliveryService(context, keys: keys, keyCheck: keyCheck)
         let workers: [(any Worker)?] = [
             BackupScheduler(backups: backups, keyCheck: keyCheck), backupStarter, conversion,

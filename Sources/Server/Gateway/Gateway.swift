@@ -13,6 +13,7 @@ import Logging
 import Messages
 import Metrics
 import Migration
+import MigrationJobs
 import NIOCore
 import NodeSettings
 import Notifications
@@ -54,6 +55,8 @@ package final class Gateway: Service {
         package var audit: AuditLog?
         /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
         package var provisioning = ProvisionSpec()
+        /// The MinIO volume that the node was started on.
+        package var volume: TakeoverVolume?
         /// `nil` unless this is a MinIO service.
         package var bucketDrives: BucketDrives?
 
@@ -162,8 +165,6 @@ package final class Gateway: Service {
         self.objects = objects
         heartbeats = Self.heartbeats(configuration.node, base, follower, objects, keyRing, refusals)
         limiter = AccountLimiter(configuration, base, follower: follower, objects: objects)
-        status = GatewayStatus(
-            follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup)
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
@@ -173,7 +174,10 @@ package final class Gateway: Service {
         jobs = BackgroundJobs(
             context, version: configuration.node.version,
             backupSchedule: configuration.backupSchedule, keyCheck: keyCheck, keys: keys,
-            kmsRules: kms?.rules)
+            kmsRules: kms?.rules, volume: configuration.volume)
+        status = GatewayStatus(
+            follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup,
+            takeover: jobs.migration.gate)
         objects.attach(imports: jobs.migration.directory, kms: kms?.importKeys)
         traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
@@ -187,7 +191,7 @@ package final class Gateway: Service {
         var settings = Self.settings(configuration, traffic, refusals, kms, limiter, follower)
         (settings.delivery, settings.listeners) = (jobs.delivery, listeners)
         directories = Self.directories(configuration, provisioner, status)
-        settings.directories = directories
+        (settings.directories, settings.takeover) = (directories, jobs.migration.gate)
         let application = S3Application(
             configuration: settings, objects: objects,
             authenticator: Self.authenticator(configuration.settings, keys, base),
@@ -390,7 +394,14 @@ package final class Gateway: Service {
             group.addTask { try await self.kms?.run() }
             group.addTask { try await self.directories?.run() }
             group.addTask {
-                try await self.status.provisioning.run(self.provisioner) { self.status.hasJoined }
+                try await self.status.provisioning.run(self.provisioner) {
+                    self.status.canProvision
+                }
+            }
+            group.addTask { [status, jobs, provisioner] in
+                try await jobs.migration.takeOver(importer: TakeoverIdentities(provisioner)) {
+                    status.hasJoined
+                }
             }
             if configuration.monitorsBackups {
                 group.addTask { try await self.jobs.backups.monitor() }

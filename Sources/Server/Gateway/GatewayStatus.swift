@@ -2,6 +2,7 @@ import AdminServer
 import ClusterClient
 import ClusterView
 import HTTPServer
+import MigrationJobs
 import Placement
 import Synchronization
 
@@ -17,12 +18,14 @@ final class GatewayStatus: Sendable {
     private let heartbeats: Heartbeats
     private let keyCheck: EncryptionKeyCheck
     let provisioning: StartupProvisioning
+    private let takeover: TakeoverGate
     private let state = Mutex(State())
 
     init(
         follower: ClusterFollower, heartbeats: Heartbeats, keyCheck: EncryptionKeyCheck,
-        provisioning: StartupProvisioning
+        provisioning: StartupProvisioning, takeover: TakeoverGate
     ) {
+        self.takeover = takeover
         self.provisioning = provisioning
         self.follower = follower
         self.heartbeats = heartbeats
@@ -37,6 +40,9 @@ final class GatewayStatus: Sendable {
 
     /// The cluster has accepted this process and its ENCRYPTION_KEY.
     var hasJoined: Bool { follower.isFresh && heartbeats.isAccepted && keyCheck.refusal == nil }
+
+    /// MinIO's buckets and users come first, with their settings.
+    var canProvision: Bool { hasJoined && takeover.unreadiness == nil }
 
     var health: NodeEndpoints.Verdict {
         if let refusal = state.withLock({ $0.refusal }) {
@@ -68,6 +74,7 @@ final class GatewayStatus: Sendable {
         guard heartbeats.isAccepted else {
             return .problem("the cluster has not accepted this process yet")
         }
-        return NodeEndpoints.Verdict(problem: keyCheck.refusal ?? provisioning.unreadiness)
+        return NodeEndpoints.Verdict(
+            problem: keyCheck.refusal ?? takeover.unreadiness ?? provisioning.unreadiness)
     }
 }

@@ -30,6 +30,10 @@ struct EarlierMigration {
         // A bucket that was emptied after the end is meant for a new copy.
         let isUntouched = settings.pastMigration.changesLeft == ImportBounds.laterChangesMax
         if !isEmpty || isUntouched { resumes = try await Self.matches(bucket, origin, source) }
+        // No operator has asked a take-over for that.
+        if origin.url == source.store.url, origin.url == context.sources.volume?.store.url {
+            resumes = true
+        }
         guard resumes else {
             if !isEmpty { throw MigrationPreflight.holdsData(bucket.name, from: "another source") }
             notice = "The bucket was empty, so what was deleted here is copied again."

@@ -18,11 +18,12 @@ struct MigrationContext: Sendable {
     let catalogue: MigrationCatalogue
     let sources: MigrationSources
 
-    init(_ base: any JobContext, keys: AccessKeys, kms: KMSKeyRules?) {
+    init(_ base: any JobContext, keys: AccessKeys, kms: KMSKeyRules?, volume: TakeoverVolume?) {
         self.base = base
         self.kms = kms
         catalogue = MigrationCatalogue(system: base.system)
-        sources = MigrationSources(catalogue: catalogue, follower: base.follower, keys: keys)
+        sources = MigrationSources(
+            catalogue: catalogue, follower: base.follower, keys: keys, volume: volume)
     }
 
     var objects: ObjectService { base.objects }

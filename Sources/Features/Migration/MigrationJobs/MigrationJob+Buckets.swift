@@ -14,6 +14,7 @@ extension MigrationJob {
     /// Returns once every gateway reads through. A bucket that fails is tried again by each pass.
     func openBuckets(_ source: SourceBuckets) async throws {
         try await context.each(of: journal.ledger.names { $0.stage == .planned }) { name in
+            if migration.isTakeover, name == TakeoverRecord.systemRow { return }
             do {
                 _ = try await prepare(name, source)
             } catch {
@@ -123,7 +124,11 @@ extension MigrationJob {
         let target = BucketImport(
             bucket: bucket, migration: migration.id, source: source.store.bucket(bucket.name),
             hidden: try await context.sources.hiddenNames(in: bucket))
-        try await BucketAdoption(objects: objects, target, finishedMs: past.finishedMs).run()
+        // A take-over also knows that time after accepted failures.
+        let copiedMs = volume?.record.copiedUntilMs ?? 0
+        try await BucketAdoption(
+            objects: objects, target, finishedMs: copiedMs != 0 ? copiedMs : past.finishedMs
+        ).run()
     }
 
     private func origin(of name: String, applied: Data) -> ProtoMigrationOrigin {
@@ -177,7 +182,7 @@ extension MigrationJob {
         let wasReplaced = try await context.sources.migration().detachedBuckets.contains(row.id)
         var isReplaced = wasReplaced && created == 0
         if created != 0, created != row.sourceCreatedMs {
-            if row.stage == .open, row.sourceCreatedMs != 0 {
+            if row.stage == .open, row.sourceCreatedMs != 0, volume?.keepsCopies != true {
                 isReplaced = try await source.hasAnyCopiedVersion(of: row) == false
             }
             if !isReplaced { journal.update { $0[name].sourceCreatedMs = created } }

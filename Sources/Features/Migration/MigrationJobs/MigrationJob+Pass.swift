@@ -84,6 +84,7 @@ extension MigrationJob {
 
     private func copy(_ name: String, _ source: SourceBuckets) async throws {
         let start = journal.update { $0.begin(name) }
+        if let volume, name == TakeoverRecord.systemRow { return reportProblems(of: volume.record) }
         let bucket = try await prepare(name, source)
         if start.stage == .planned { try await waitForGateways() }
         let checked = CheckedSource(base: source.store.bucket(name)) {
@@ -96,6 +97,7 @@ extension MigrationJob {
         var options = BucketPass.Options(
             concurrency: migration.effectiveConcurrency, isThorough: migration.phase == .lastPass)
         options.failsSuspects = migration.phase == .lastPass && !migration.acceptsHiddenKeys
+        options.takeover = try await takeoverPass(of: name)
         let unreadable: [ProtoDamagedObject] = try await unreadableVersions(in: bucket.id)
         for lost in unreadable {
             options.unreadable[Array(lost.address.key), default: []].insert(lost.address.version)

@@ -59,6 +59,9 @@ struct MigrationJob: Sendable {
             let progress = journal.ledger.progress
             if !progress.hasPass, progress.lastPass.request == migration.request {
                 if migration.phase == .lastPass { return try await conclude(progress.lastPass) }
+                if migration.isTakeover, progress.lastPass.failures == 0 {
+                    return try await change { try $0.finish(acceptingFailures: false) }
+                }
                 journal.update { $0.proceed() }
                 let interval = Int64(migration.intervalSeconds) * 1000
                 let elapsed = context.clocks.wall.milliseconds - progress.lastPass.finishedMs
@@ -76,13 +79,14 @@ struct MigrationJob: Sendable {
     }
 
     /// Changes the record, unless a request has overtaken this job.
-    func change(adding buckets: [String] = [], _ edit: (inout ProtoMigration) -> Void) async throws
+    func change(adding buckets: [String] = [], _ edit: (inout ProtoMigration) throws -> Void)
+        async throws
     {
         let changed = try await context.catalogue.change(adding: buckets) {
             guard $0.continues(migration) else {
                 throw MigrationFault(.cluster, "a request has changed the migration")
             }
-            edit(&$0)
+            try edit(&$0)
         }
         context.sources.note(changed)
     }
@@ -98,6 +102,10 @@ struct MigrationJob: Sendable {
 
     private func conclude(_ pass: ProtoMigrationPass) async throws {
         try await requireNoBackup()
+        if let volume, pass.failures == 0 || migration.acceptsFailures {
+            try await volume.requireStoppedMinIO()
+            try await copyQuotas(from: volume)
+        }
         try await change { $0.conclude(after: pass, isExhaustive: journal.ledger.isExhaustive) }
     }
 

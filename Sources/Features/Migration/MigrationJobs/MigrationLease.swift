@@ -15,7 +15,10 @@ struct MigrationCandidate: LeaseCandidate {
     init(runner: MigrationRunner) { self.runner = runner }
 
     func waitForAttempt() async throws -> Bool {
-        if isActive, mustWait { try await context.clocks.tick(every: MigrationLease.interval) }
+        // A node is not ready until the job has opened the buckets of its take-over.
+        let interval =
+            runner.gate.unreadiness == nil ? MigrationLease.interval : MigrationLease.recheck
+        if isActive, mustWait { try await context.clocks.tick(every: interval) }
         return isActive
     }
 
@@ -64,7 +67,7 @@ struct MigrationLease: LeasedJob {
     /// Between two renewals, and between two looks at another gateway's lease.
     static let interval = Duration.seconds(1)
     /// Between two looks at this gateway's own copy of the record.
-    private static let recheck = Duration.milliseconds(50)
+    static let recheck = Duration.milliseconds(50)
 
     let runner: MigrationRunner
     let id: UInt64

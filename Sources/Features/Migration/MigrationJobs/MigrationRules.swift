@@ -34,6 +34,9 @@ extension ProtoMigration {
     func conflict(with request: MigrationStart) -> String? {
         guard isActive else { return nil }
         guard isCopying else { return Self.isEnding }
+        if isTakeover, request.url != source.url {
+            return "A MinIO volume is being taken over. See `dstnode migrate status`."
+        }
         return request.owner == account
             ? nil : "The running migration copies to the account \(account), which cannot change."
     }

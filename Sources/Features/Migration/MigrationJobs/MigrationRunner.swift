@@ -10,6 +10,7 @@ import Synchronization
 /// a migration it only waits for the change feed.
 final class MigrationRunner: Sendable {
     let context: MigrationContext
+    let gate = TakeoverGate()
     private let keyCheck: EncryptionKeyCheck
     private let revisions: AsyncStream<UInt64>
     private let last = Mutex(ProtoMigrationState())
@@ -17,6 +18,7 @@ final class MigrationRunner: Sendable {
     init(_ context: MigrationContext, keyCheck: EncryptionKeyCheck) {
         self.context = context
         self.keyCheck = keyCheck
+        if context.sources.volume != nil { gate.unreadiness = TakeoverGate.starting }
         revisions = AsyncStream(bufferingPolicy: .bufferingNewest(1)) { feed in
             context.follower.observe {
                 if $0.migrationRevision != 0 { feed.yield($0.migrationRevision) }
@@ -38,7 +40,19 @@ final class MigrationRunner: Sendable {
             context.logger.notice(
                 "migration ended", metadata: ["state": "\(state.migration.phase)"])
         }
+        let unopened = try await unopenedBuckets(state)
+        last.withLock { if $0.lease == state.lease { gate.unopened = unopened } }
         return state
+    }
+
+    /// Those of a take-over that are not served, unless they have objects from an earlier one.
+    private func unopenedBuckets(_ state: ProtoMigrationState) async throws -> Set<String> {
+        guard state.migration.isTakeover, state.migration.isCopying,
+            state.progress.failedBuckets > 0
+        else { return [] }
+        let here = context.follower.state.bucketsByName
+        let rows = try await context.catalogue.buckets().buckets
+        return Set(rows.map(\.name).filter { (here[$0] ?? ProtoBucket()).migration == .none })
     }
 
     /// Goes on until cancelled.
@@ -50,5 +64,10 @@ final class MigrationRunner: Sendable {
         }
     }
 
-    var canWork: Bool { context.follower.isFresh && keyCheck.refusal == nil }
+    var canWork: Bool {
+        let migration = lastState.migration
+        let needsVolume = migration.isTakeover && migration.isCopying
+        return context.follower.isFresh && keyCheck.refusal == nil
+            && (!needsVolume || context.sources.volume(of: migration) != nil)
+    }
 }

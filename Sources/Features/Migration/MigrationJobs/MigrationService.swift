@@ -20,17 +20,60 @@ package struct MigrationService: Worker {
 
     private let context: MigrationContext
     private let runner: MigrationRunner
+    private let reclaimer: VolumeReclaim?
 
     package init(
-        _ base: any JobContext, keys: AccessKeys, kms: KMSKeyRules?, keyCheck: EncryptionKeyCheck
+        _ base: any JobContext, keys: AccessKeys, kms: KMSKeyRules?, keyCheck: EncryptionKeyCheck,
+        volume: TakeoverVolume?
     ) {
-        context = MigrationContext(base, keys: keys, kms: kms)
+        context = MigrationContext(base, keys: keys, kms: kms, volume: volume)
         runner = MigrationRunner(context, keyCheck: keyCheck)
+        reclaimer = volume.map { [runner] in VolumeReclaim(runner: runner, volume: $0) }
     }
 
     package var directory: any ImportDirectory { context.sources }
 
     package func run() async throws { try await runner.run() }
+
+    // MARK: The take-over
+
+    package var gate: TakeoverGate { runner.gate }
+
+    /// Returns at once on a node without a MinIO volume.
+    ///
+    /// - Throws: ``TakeoverRefusal`` once MinIO writes to the volume.
+    package func takeOver(
+        importer: any IdentityImporter, once hasJoined: @escaping @Sendable () -> Bool
+    ) async throws {
+        guard let volume = context.sources.volume, let reclaimer else { return }
+        async let reclaims: Void = reclaimer.run()
+        try await TakeoverController(runner: runner, volume: volume, importer: importer)
+            .run(once: hasJoined)
+        await reclaims
+    }
+
+    package var reclaimStatus: ReclaimStatus { reclaimer?.status ?? ReclaimStatus() }
+
+    package func reclaim(_ request: ReclaimRequest) throws -> ReclaimStatus {
+        guard let reclaimer else {
+            throw S3Error(
+                .invalidRequest,
+                "This node has no readable MinIO volume. Use the node that was started on one.")
+        }
+        return try reclaimer.start(isDryRun: request.isDryRun)
+    }
+
+    /// The volume of a take-over that has ended, while it is whole.
+    package func endedVolume() async throws -> (any SourceStore)? {
+        guard let volume = context.sources.volume(of: try await current()) else { return nil }
+        guard volume.reclaims == 0 else {
+            throw S3Error(
+                .invalidRequest,
+                "MinIO's files have been reclaimed. `dstnode migrate reclaim --dry-run` verifies "
+                    + "those that are left.")
+        }
+        return volume.store
+    }
 
     // MARK: Status
 
@@ -46,6 +89,15 @@ package struct MigrationService: Worker {
         var status = MigrationStatus(state, now: context.clocks.wall)
         let nodes = context.follower.state.nodes
         status.gateway = NodeID(bytes: state.lease.holder).flatMap { nodes[$0]?.label }
+        if state.migration.isTakeover, state.migration.isCopying, !runner.canWork {
+            let others = context.follower.state.liveGateways.map(\.id)
+                .filter { $0 != context.base.pool.identity.node }
+            if !others.contains(where: { $0.data == state.lease.holder }) {
+                let reason = "no gateway can read MinIO's volume: start its node with all drives"
+                status.waitingReason = reason
+                status.problems.append(reason)
+            }
+        }
         return status
     }
 
@@ -58,6 +110,7 @@ package struct MigrationService: Worker {
     }
 
     package func describe(in report: inout ClusterReport) {
+        if let reason = gate.unreadiness { report.problems.append(reason) }
         guard context.follower.isFresh, let status = recentStatus else { return }
         report.migration = status
         report.problems += status.problems
@@ -70,7 +123,7 @@ package struct MigrationService: Worker {
     }
 
     package func failures() async throws -> MigrationFailureList {
-        let buckets = try await buckets()
+        let buckets = try await rows()
         return MigrationFailureList(
             buckets: buckets,
             versions: buckets.isEmpty ? [] : try await context.catalogue.failures())
@@ -82,6 +135,10 @@ package struct MigrationService: Worker {
     package func current() async throws -> ProtoMigration { try await state().migration }
 
     package func buckets() async throws -> [ProtoMigrationBucket] {
+        try await rows().filter { $0.name != TakeoverRecord.systemRow }
+    }
+
+    private func rows() async throws -> [ProtoMigrationBucket] {
         try await state().bucketCount == 0 ? [] : context.catalogue.buckets().buckets
     }
 
@@ -184,7 +241,15 @@ package struct MigrationService: Worker {
     }
 
     package func cancel() async throws {
-        try await change("cancel") { try $0.cancel() }
+        try await change("cancel") {
+            if $0.isCopying, let volume = context.sources.volume(of: $0), volume.reclaims > 0 {
+                throw S3Error(
+                    .invalidRequest,
+                    "MinIO's files have been reclaimed in part, so only this take-over can serve "
+                        + "the rest. Use `dstnode migrate pause` or `dstnode migrate finish`.")
+            }
+            try $0.cancel()
+        }
         try await wait { $0.migration.phase != .cancelling }
     }
 
@@ -193,7 +258,7 @@ package struct MigrationService: Worker {
         var report = ResealedAccessKeys(count: 0, unreadable: [])
         guard try await current().isActive else { return report }
         try await context.catalogue.change {
-            guard $0.isActive else { return }
+            guard $0.isActive, !$0.isTakeover else { return }
             guard let source = try context.sources.reencrypt($0.source) else {
                 report.unreadable = ["the key of the migration's source"]
                 return

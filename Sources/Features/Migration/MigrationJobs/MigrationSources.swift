@@ -19,9 +19,15 @@ final class MigrationSources: ImportDirectory {
     private let catalogue: MigrationCatalogue
     private let follower: ClusterFollower
     private let keys: AccessKeys
+    /// The MinIO volume on this node.
+    let volume: TakeoverVolume?
     private let shared = Mutex(State())
 
-    init(catalogue: MigrationCatalogue, follower: ClusterFollower, keys: AccessKeys) {
+    init(
+        catalogue: MigrationCatalogue, follower: ClusterFollower, keys: AccessKeys,
+        volume: TakeoverVolume?
+    ) {
+        self.volume = volume
         self.catalogue = catalogue
         self.follower = follower
         self.keys = keys
@@ -55,6 +61,9 @@ final class MigrationSources: ImportDirectory {
             }
             if record.detachedBuckets.contains(bucket.id.rawValue) {
                 return RefusingSource(reason: SourceBuckets.replaced)
+            }
+            if record.isTakeover, volume?.record.needsDetach == true {
+                return RefusingSource(reason: TakeoverGate.starting)
             }
             do {
                 return try store(of: record).bucket(bucket.name)
@@ -91,7 +100,21 @@ final class MigrationSources: ImportDirectory {
         }
     }
 
+    /// - Returns: `nil` unless this node's volume is the migration's source, and may be used.
+    func volume(of migration: ProtoMigration) -> TakeoverVolume? {
+        guard let volume, volume.store.url == migration.source.url,
+            volume.preparedTimeline == follower.state.timeline
+        else { return nil }
+        return volume
+    }
+
     func store(of migration: ProtoMigration) throws -> any SourceStore {
+        if migration.isTakeover {
+            if let volume = volume(of: migration) { return volume.store }
+            throw S3Error(
+                .serviceUnavailable,
+                "This gateway cannot read MinIO's volume. Use the node that was started on it.")
+        }
         let source = migration.source
         return try shared.withLock {
             if let store = $0.store, store.source == source { return store.value }

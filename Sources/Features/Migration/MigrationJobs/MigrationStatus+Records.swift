@@ -25,7 +25,7 @@ extension MigrationStatus {
         if progress.hasLastPass { lastPass = Pass(progress.lastPass, of: migration) }
         completeAsOfMilliseconds = progress.succeededMs == 0 ? nil : progress.succeededMs
         failures = progress.failures + UInt64(progress.failedBuckets)
-        bucketCount = Int(record.bucketCount)
+        bucketCount = Int(record.bucketCount) - (migration.isTakeover ? 1 : 0)
         if migration.isCopying, progress.hasPass { pass = Pass(progress.pass, of: migration) }
         if pass != nil, progress.obstacle.isEmpty {
             rate = Size(versions: progress.versionsPerSecond, bytes: progress.bytesPerSecond)
@@ -58,7 +58,8 @@ extension MigrationStatus {
 
     mutating func add(_ list: ProtoMigrationBucketList) {
         let omissions = Dictionary(list.settings.map { ($0.bucket, $0.omissions) }) { $1 }
-        buckets = list.buckets.map { row in
+        buckets = list.buckets.filter { !isTakeover || $0.name != TakeoverRecord.systemRow }.map {
+            row in
             var bucket = Bucket(name: row.name)
             bucket.isOpen = row.stage == .open
             bucket.total = row.hasTotal ? Size(row.knownTotal) : nil

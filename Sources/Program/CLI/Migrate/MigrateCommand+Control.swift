@@ -11,7 +11,7 @@ extension MigrateCommand {
                 \(MigrationWait.exitCodeHelp).
                 """)
 
-        @Flag(help: "Wait for the first pass after `start`, or for a pending `finish` or `cancel`.")
+        @Flag(help: "Wait for the first pass after `start`, a take-over, a `finish` or a `cancel`.")
         var wait = false
         @OptionGroup var waiting: MigrationWait.Options
         @OptionGroup var options: ReportOptions
@@ -24,7 +24,7 @@ extension MigrateCommand {
                 switch status.state {
                 case .finishing: .finished(acceptsFailures: false)
                 case .cancelling: .cancelled
-                default: .pass
+                default: status.isTakeover ? .finished(acceptsFailures: false) : .pass
                 }
             try await MigrationWait(
                 from: status, client: client, options: waiting, isJSON: options.json
@@ -105,7 +105,8 @@ extension MigrateCommand {
         private static let consequence = """
             Copied objects and clients' writes stay. Objects that are not yet copied can no longer \
             be read here, and imported lifecycle rules are disabled. `dstnode migrate start` from \
-            the same source takes the migration up again.
+            the same source takes the migration up again, as a restart of the node does for the \
+            take-over of a MinIO volume.
             """
         static let configuration = CommandConfiguration(
             commandName: "cancel",

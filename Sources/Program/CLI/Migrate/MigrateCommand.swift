@@ -11,7 +11,7 @@ struct MigrateCommand: AsyncParsableCommand {
             """,
         subcommands: [
             Start.self, Status.self, Failures.self, Pause.self, Resume.self,
-            Verify.self, Finish.self, Cancel.self, MigrateImportIAMCommand.self,
+            Verify.self, Finish.self, Cancel.self, Reclaim.self, MigrateImportIAMCommand.self,
         ])
 
 }

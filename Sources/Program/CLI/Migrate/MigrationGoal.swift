@@ -55,6 +55,8 @@ enum MigrationGoal {
             return hasFailed
                 ? .failures("not everything was copied; the migration continues") : .reached
         case .finished where status.state != .finishing:
+            // A take-over finishes by itself.
+            if status.isTakeover, !hasFailed { return nil }
             return hasFailed
                 ? .failures("the migration is not finished, because not everything was copied")
                 : .stopped("the migration was started again: repeat `dstnode migrate finish`")

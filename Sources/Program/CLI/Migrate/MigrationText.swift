@@ -28,7 +28,8 @@ enum MigrationText {
         return [
             facts(of: status).map(\.printable).joined(separator: "\n"),
             buckets.isEmpty ? "" : table.text, section("not carried over", omissions),
-            section("problems", status.problems + problems), "next: " + nextStep(of: status),
+            section("problems", status.problems + problems),
+            "next: " + (takeoverStep(of: status) ?? nextStep(of: status)),
         ].filter { !$0.isEmpty }.joined(separator: "\n\n")
     }
 
@@ -95,6 +96,23 @@ enum MigrationText {
         return lines.compactMap(\.self)
     }
 
+    private static func takeoverStep(of status: MigrationStatus) -> String? {
+        guard status.isTakeover else { return nil }
+        return switch status.state {
+        case .cancelled:
+            "the buckets here may be incomplete: go back to MinIO, or restart the node to continue"
+        case .finished where status.failures == 0:
+            "create a backup. `dstnode migrate reclaim` deletes what is left of MinIO's files"
+        case .none, .finished, .cancelling: nil
+        case _ where status.isPaused: "continue with `dstnode migrate resume`"
+        case _ where status.waitingReason != nil: nil
+        case _ where status.failures > 0:
+            "fix what `dstnode migrate failures` lists, and run `dstnode migrate finish`. With "
+                + "--accept-failures it ends without those"
+        default: "the take-over finishes by itself; follow it with `dstnode migrate status --wait`"
+        }
+    }
+
     private static func nextStep(of status: MigrationStatus) -> String {
         switch status.state {
         case .none:
@@ -143,7 +161,7 @@ enum MigrationText {
         return "\(Int((min(1, versions) + min(1, bytes)) * 50))%"
     }
 
-    private static func text(of size: MigrationStatus.Size) -> String {
+    static func text(of size: MigrationStatus.Size) -> String {
         let noun = size.versions == 1 ? "version" : "versions"
         return "\(size.versions) \(noun) (\(BucketText.size(size.bytes)))"
     }

@@ -1,5 +1,6 @@
 import Core
 import Logging
+import MigrationJobs
 import NIOCore
 import NodeConfiguration
 import ServiceLifecycle
@@ -29,7 +30,8 @@ struct AllInOneNode: NodeProcess {
 
     /// Takes the data directory, and generates the secrets that are missing.
     init(
-        _ configuration: NodeConfiguration, disks: DiskSurvey?, group: any EventLoopGroup,
+        _ configuration: NodeConfiguration, disks: DiskSurvey?, volume: TakeoverVolume?,
+        group: any EventLoopGroup,
         logger: Logger
     ) throws {
         var configuration = configuration
@@ -46,7 +48,8 @@ struct AllInOneNode: NodeProcess {
         discovery = try NodeHost(
             complete.configuration(of: .coordinator), group: group,
             directory: disks == nil ? directories[.coordinator] : nil)
-        let shared = SharedProcess(configuration, directories: directories, discovery: discovery)
+        let shared = SharedProcess(
+            configuration, directories: directories, discovery: discovery, volume: volume)
         func base(_ role: NodeRole) throws -> NodeBase {
             try NodeBase(complete.configuration(of: role), group: group, shared: shared)
         }

@@ -1,6 +1,7 @@
 import ClusterView
 import Coordinator
 import Core
+import MigrationJobs
 import NIOCore
 import NodeConfiguration
 import Synchronization
@@ -41,6 +42,8 @@ package final class SharedProcess: Sendable {
     private static let joinPauseMax: Duration = .milliseconds(250)
 
     let directories: [NodeRole: DataDirectory]
+    /// For the gateway to take over.
+    let volume: TakeoverVolume?
     private let discovery: NodeHost
     private let advertised: String
     private let roles: [NodeID: NodeRole]
@@ -48,8 +51,9 @@ package final class SharedProcess: Sendable {
 
     init(
         _ configuration: NodeConfiguration, directories: [NodeRole: DataDirectory],
-        discovery: NodeHost
+        discovery: NodeHost, volume: TakeoverVolume?
     ) {
+        self.volume = volume
         self.discovery = discovery
         self.directories = directories
         advertised = configuration.advertiseAddress.description

@@ -12,8 +12,9 @@ package enum DataPathCheck {
         package var description: String {
             switch self {
             case .minioData(let path):
-                "\(path) holds MinIO's data (.minio.sys), which dstorage cannot read; nothing was "
-                    + "changed. To migrate, keep MinIO running on it, start dstorage on a new, "
+                "\(path) holds MinIO's data (.minio.sys); nothing was changed. To take it over, "
+                    + "run `dstnode server` with MinIO's drives as its arguments. To migrate over "
+                    + "the network, keep MinIO running on it, start dstorage on a new, "
                     + "empty volume, and copy the objects with `dstnode migrate start`: "
                     + "see docs/deploy/minio.md"
             case .owner(let path):

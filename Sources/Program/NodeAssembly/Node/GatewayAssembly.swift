@@ -24,6 +24,7 @@ enum GatewayAssembly {
         settings.sealKeys = base.sealKeys
         settings.provisioning = configuration.provisioning.value
         settings.bucketDrives = bucketDrives(base)
+        settings.volume = base.shared?.volume
         settings.monitorsBackups = true
         settings.secretsWarning = GeneratedSecrets.backupWarning(configuration)
         settings.http = base.host.httpOptions

@@ -4,6 +4,7 @@ import ClusterView
 import Coordinator
 import Core
 import Foundation
+import MigrationJobs
 import StorageNode
 import Wire
 
@@ -43,6 +44,8 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         case is DataPathCheck.Refusal, is ConsolePort.Failure, is DiskProblem,
             is UnsupportedLibrary:
             (kind, description) = (.setUp, "\(error)")
+        case let error as TakeoverRefusal:
+            (kind, description) = (error.isInUse ? .passing : .setUp, "\(error)")
         case let error as NoDiskLeft:
             (kind, description) = (error.needsOperator ? .setUp : .passing, "\(error)")
         case let error as MissingVolume: (kind, description) = (.setUp, "\(error)")

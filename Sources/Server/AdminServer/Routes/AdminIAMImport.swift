@@ -35,6 +35,11 @@ struct AdminIAMImport: AdminHandlers {
         defer { withExtendedLifetime(memory) {} }
         let request = try call.body()
         let archive = try await Self.offload { try Self.archive(of: request) }
+        return try await run(archive, request)
+    }
+
+    /// - Parameter request: Its options.
+    func run(_ archive: IAMArchive, _ request: IAMImportRequest) async throws -> IAMImportReport {
         var firstReport: IAMImportReport?
         for _ in 0..<Self.attemptsMax {
             let target = try await target(request.account ?? UserName.builtIn)
@@ -81,7 +86,7 @@ struct AdminIAMImport: AdminHandlers {
         }
     }
 
-    private func target(_ name: String) async throws -> ImportTarget {
+    func target(_ name: String) async throws -> ImportTarget {
         let revision = try await currentRevision()
         let isCurrent = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
             $0.revision >= revision

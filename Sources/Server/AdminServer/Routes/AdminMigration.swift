@@ -16,6 +16,8 @@ struct AdminMigration: AdminHandlers {
         router.on(adminAPI.migration.resume, change { try await migration.resume($0.body()) })
         router.on(adminAPI.migration.finish, change { try await migration.finish($0.body()) })
         router.on(adminAPI.migration.cancel, change { _ in try await migration.cancel() })
+        router.on(adminAPI.migration.reclaim) { try migration.reclaim($0.body()) }
+        router.on(adminAPI.migration.showReclaim) { _ in migration.reclaimStatus }
     }
 
     private func change<Request>(

@@ -43,6 +43,7 @@ struct AdminMigrationChecks: AdminHandlers {
     private func store(_ source: MigrationStart?) async throws -> any SourceStore {
         if let source { return try await migration.store(for: source) }
         guard try await migration.current().isActive else {
+            if let volume = try await migration.endedVolume() { return volume }
             throw S3Error(
                 .invalidRequest,
                 "No migration is running. Name the source with --from, and its key in "

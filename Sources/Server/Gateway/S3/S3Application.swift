@@ -8,6 +8,7 @@ import Core
 import HTTPTypes
 import Logging
 import Migration
+import MigrationJobs
 import NIOCore
 import NodeSettings
 import Notifications
@@ -46,6 +47,7 @@ final class S3Application: HTTPApplication {
         var cluster: @Sendable () -> ClusterID? = { nil }
         var delivery: DeliveryService?
         var listeners: Listeners?
+        var takeover: TakeoverGate?
         var directories: DirectoryBuckets?
 
         /// Keeps the values that every request needs, to save their look-up.
@@ -182,6 +184,9 @@ final class S3Application: HTTPApplication {
                 operation = S3Operation.preflight.name
                 return reply
             }
+            if let takeover = configuration.takeover, takeover.isRestricting {
+                try checkTakeover(takeover, head)
+            }
             if let bucket = websiteBucket(of: head) {
                 operation = "GetWebsiteObject"
                 audit?.names(operation: operation, bucket: bucket, key: nil)
@@ -228,7 +233,9 @@ final class S3Application: HTTPApplication {
             }
         } catch {
             if let error = error as? S3Error { audit?.failed(with: error) }
-            return reply(to: error, exchange)
+            let isUnknownKey = (error as? S3Error)?.code == .invalidAccessKeyID
+            let early = isUnknownKey ? configuration.takeover?.refusal(bucket: nil) : nil
+            return reply(to: early ?? error, exchange)
         }
     }
 

@@ -1,0 +1,197 @@
+import AdminAPI
+import ClusterView
+import Core
+import Logging
+import Messages
+import Migration
+import MinIOVolume
+import ObjectStore
+import S3
+import Synchronization
+
+/// Runs `dstnode migrate reclaim` in the background, because one key can take longer to verify than
+/// a request may last. A restart ends the run.
+final class VolumeReclaim: Sendable {
+    private let runner: MigrationRunner
+    private let volume: TakeoverVolume
+    private let requests = AsyncStream.makeStream(
+        of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let shared = Mutex(ReclaimStatus())
+    private let lockOut = Mutex<Task<Void, any Error>?>(nil)
+
+    private var context: MigrationContext { runner.context }
+
+    init(runner: MigrationRunner, volume: TakeoverVolume) {
+        (self.runner, self.volume) = (runner, volume)
+    }
+
+    var status: ReclaimStatus { shared.withLock { $0 } }
+
+    /// Joins a run of the same kind.
+    func start(isDryRun: Bool) throws -> ReclaimStatus {
+        try shared.withLock {
+            if $0.isRunning {
+                if $0.isDryRun == isDryRun { return $0 }
+                throw S3Error(.operationAborted, "Another reclaim is running. Try again later.")
+            }
+            $0 = ReclaimStatus()
+            $0.id = Hex.encode(Randomness.system.next().bigEndianBytes)
+            ($0.isRunning, $0.isDryRun) = (true, isDryRun)
+            requests.continuation.yield()
+            return $0
+        }
+    }
+
+    func run() async {
+        for await _ in requests.stream {
+            var failure: String?
+            lockOut.withLock { $0 = nil }
+            do {
+                if !volume.isRemoved { try await reclaimVolume() }
+            } catch {
+                failure = MigrationFault(error).text
+            }
+            let result = shared.withLock {
+                ($0.isRunning, $0.isComplete, $0.error) = (false, volume.isRemoved, failure)
+                return $0
+            }
+            guard !result.isDryRun, result.reclaimed.versions > 0 || failure != nil else {
+                continue
+            }
+            context.logger.notice(
+                "reclaim ended",
+                metadata: [
+                    "versions": "\(result.reclaimed.versions)", "error": "\(failure ?? "none")",
+                ])
+        }
+    }
+
+    private func reclaimVolume() async throws {
+        let timeline = context.follower.state.timeline
+        try requireTrustedCluster(timeline)
+        guard volume.layout.drives.count == volume.layout.driveCount,
+            try await volume.onDrives({ $0.missingDrive }) == nil
+        else {
+            throw MigrationFault(
+                .permanent, "one of MinIO's drives is missing: mount it, and restart this node")
+        }
+        let migration = try await runner.readState().migration
+        try await volume.noteEnd(of: migration, context)
+        let record = volume.record
+        guard record.isFinished || migration.id == record.migration && migration.isActive,
+            record.isFinished || migration.phase != .cancelling
+        else {
+            throw MigrationFault(
+                .permanent, "the take-over was cancelled: restart this node to continue it")
+        }
+        if !status.isDryRun { try await volume.finishRemovals() }
+        let names = try await volume.store.buckets().map(\.name)
+        for name in names {
+            do {
+                try await reclaim(name, timeline)
+            } catch ObjectStoreError.invalidBucketState {
+                // The migration has just finished.
+                try await reclaim(name, timeline)
+            } catch SourceError.unreadable(let reason), SourceError.refused(let reason) {
+                keep(name, because: reason)
+            }
+        }
+        guard record.isFinished, status.keptCount == 0, status.pending.versions == 0 else { return }
+        if record.incomplete.contains(TakeoverRecord.systemRow) {
+            return keep(TakeoverRecord.systemRow, because: "failures in it were accepted")
+        }
+        if status.isDryRun { return }
+        try await permitDeletion(timeline)
+        for name in names {
+            if let file = try await volume.onDrives({ try $0.removeDirectories(of: name) }) {
+                keep(name, because: "\(file) belongs to no object: move or delete it")
+            }
+        }
+        if status.keptCount == 0 { try await volume.removeMetadata(buckets: names) }
+    }
+
+    private func reclaim(_ name: String, _ timeline: UInt64) async throws {
+        let (record, target) = (volume.record, try await volume.target(name, context))
+        let isActive = target?.migration == record.migration
+        if let target, !isActive, target.migration != 0 || !record.isFinished {
+            // Its deletions can be judged once the end is recorded.
+            return shared.withLock { $0.pending.versions += 1 }
+        }
+        var isWhole = record.buckets.contains(name) && !record.incomplete.contains(name)
+        if let target, !isActive, isWhole {
+            // The bucket may have been restored from a backup that was created during the copy.
+            let settings = try await context.objects.importSettings(of: target.bucket.id)
+            isWhole = settings.pastMigration.finishedMs != 0
+        }
+        let files = Files(
+            owner: self, bucket: name, timeline: timeline, isActive: isActive, isWhole: isWhole)
+        var reclaim = BucketReclaim(objects: context.objects, files: files)
+        (reclaim.isDryRun, reclaim.seenUntilMs) = (status.isDryRun, record.seenUntilMs ?? .max)
+        if let target { return try await reclaim.run(target) }
+        try await reclaim.run(withoutCopy: volume.store.bucket(name))
+    }
+
+    private func requireTrustedCluster(_ timeline: UInt64) throws {
+        let state = context.follower.state
+        if let reason = context.holdReason { throw MigrationFault(.cluster, reason) }
+        guard context.follower.isFresh, runner.gate.unreadiness == nil, state.timeline == timeline,
+            volume.preparedTimeline == timeline, state.nodeWithUnreadableData == nil
+        else { throw MigrationFault(.cluster, "the cluster is not healthy: see `dstnode status`") }
+    }
+
+    private func permitDeletion(_ timeline: UInt64) async throws {
+        try requireTrustedCluster(timeline)
+        let task = lockOut.withLock { [volume] in
+            let task = $0 ?? Task { try await volume.beginDeleting() }
+            $0 = task
+            return task
+        }
+        try await task.value
+    }
+
+    private func keep(_ bucket: String, key: String? = nil, because reason: String) {
+        shared.withLock {
+            $0.keptCount += 1
+            guard $0.kept.count < TakeoverLimits.listedMax else { return }
+            $0.kept.append(.init(bucket: bucket, key: key, reason: MigrationFault.bounded(reason)))
+        }
+    }
+
+    private struct Files: ReclaimedSource {
+        let owner: VolumeReclaim
+        let bucket: String
+        let timeline: UInt64
+        let isActive: Bool
+        /// The bucket here has lost nothing but what clients deleted.
+        let isWhole: Bool
+
+        func confirmsDeletion(_ key: ObjectKey, _ history: KeyHistory) async throws -> Bool {
+            let record = owner.volume.record
+            guard isWhole else { return false }
+            // The first migration records each deletion. Later it is inferred, which holds only for
+            // a file that was there when everything was copied.
+            if record.copiedUntilMs == 0 { return isActive }
+            let changed = try await owner.volume.store.changeTime(of: key, in: bucket).milliseconds
+            let isFromRollback = history.source.contains { $0.modifiedMs > record.firstStartMs }
+            return changed <= (isFromRollback ? record.copiedUntilMs : record.firstStartMs)
+        }
+
+        func remove(_ key: ObjectKey) async throws {
+            try await owner.permitDeletion(timeline)
+            try await owner.volume.remove(key, from: bucket)
+        }
+
+        func record(_ verdict: BucketReclaim.Verdict, of history: KeyHistory) {
+            if case .kept(let reason) = verdict {
+                let key = String(decoding: history.key, as: UTF8.self)
+                return owner.keep(bucket, key: key, because: reason)
+            }
+            let bytes = history.source.reduce(0) { $0 &+ $1.size }
+            owner.shared.withLock {
+                let sum = verdict == .pending ? \ReclaimStatus.pending : \.reclaimed
+                $0[keyPath: sum].versions += UInt64(history.source.count)
+                $0[keyPath: sum].bytes &+= bytes
+            }
+        }
+    }
+}

@@ -1,0 +1,78 @@
+import Core
+import Foundation
+import Logging
+import MigrationJobs
+import MinIOVolume
+import NodeConfiguration
+
+/// Decides whether the node takes over a MinIO volume, before anything is written to it. Blocks.
+enum TakeoverCheck {
+    private static let pollSeconds = 0.1
+
+    /// - Returns: `nil` if there is none to read.
+    /// - Throws: `TakeoverRefusal`.
+    static func run(_ configuration: NodeConfiguration, logger: Logger) throws -> TakeoverVolume? {
+        let (paths, own) = (configuration.minio.drives, MinIOService.ownDirectoryName)
+        let drives = TakeoverDrives(paths, ownDirectory: own)
+        try drives.finishRemoval()
+        let activity = drives.activity()
+        let isKnown = drives.isKnown(activity)
+        let found: VolumeLayout?
+        do {
+            found = try paths.isEmpty ? nil : VolumeLayout.inspect(paths)
+        } catch {
+            guard isKnown else { throw TakeoverRefusal("\(error)") }
+            logger.warning("cannot read MinIO's volume", metadata: ["reason": "\(error)"])
+            return nil
+        }
+        guard let layout = found else {
+            for path in paths
+            where ![own, ".minio.sys"].contains(where: { access("\(path)/\($0)", F_OK) == 0 }) {
+                try DataPathCheck.refuseMinIOData(path)
+            }
+            return nil
+        }
+        let hasStarted = paths.contains { AllInOneLayout(path: "\($0)/\(own)").exists }
+        // A node whose files are not in its own directory was here before MinIO.
+        if !hasStarted, paths.contains(where: { AllInOneLayout(path: $0).exists }) { return nil }
+        guard configuration.isStandalone || configuration.isAllInOne && hasStarted else {
+            throw TakeoverRefusal("only a single node, without seeds or discovery, can do that")
+        }
+        try requireStoppedMinIO(paths, drives, activity, isKnown: isKnown, logger: logger)
+        for warning in layout.warnings {
+            logger.warning("cannot read MinIO's volume", metadata: ["reason": "\(warning)"])
+        }
+        // The checks of the data directories report a failure, with its remedy.
+        for drive in layout.drives where mkdir("\(drive)/\(own)", 0o700) == 0 {
+            try DurableFile.syncDirectory(drive)
+        }
+        return TakeoverVolume(
+            layout, drives: drives, activity: activity.times,
+            staticKey: configuration.minio.staticKey?.bytes.value)
+    }
+
+    private static func requireStoppedMinIO(
+        _ paths: [String], _ drives: TakeoverDrives, _ activity: TakeoverDrives.Activity,
+        isKnown: Bool, logger: Logger
+    ) throws {
+        switch MinIOProcesses.find(using: paths) {
+        case .running(let process): throw TakeoverRefusal(inUse: "it runs as process \(process)")
+        case .absent: return
+        case .unknown: if isKnown { return }
+        }
+        let left = min(
+            activity.quietAtMs - SystemClocks().wall.milliseconds,
+            TakeoverDrives.quietMillisecondsMax)
+        guard left > 0 else { return }
+        logger.notice(
+            "MinIO wrote to this volume recently: waiting to confirm that it has stopped",
+            metadata: ["seconds": "\(left / 1_000 + 1)"])
+        let end = ContinuousClock.now + .milliseconds(left)
+        while ContinuousClock.now < end {
+            Thread.sleep(forTimeInterval: pollSeconds)
+            guard drives.activity().times == activity.times else {
+                throw TakeoverRefusal(inUse: "it has just written to .minio.sys/tmp")
+            }
+        }
+    }
+}
