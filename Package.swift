@@ -242,8 +242,8 @@ let unitTests: [Target] = [
     tests(
         "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "Backup", "BackupJobs",
         "ClusterClient", "ClusterView", "Core", "Gateway", "HTTPServer", "Messages", "NodeSettings",
-        "ObjectStore", "ObjectStoreModel", "Placement", "S3", "Wire", "HTTPTypes", "Logging",
-        "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"),
+        "ObjectStore", "ObjectStoreModel", "Placement", "RequestTrace", "S3", "Wire", "HTTPTypes",
+        "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"),
     tests("IAMAPI", uses: "Core", "IAM", "IAMAPI", "Messages", "S3"),
     tests(
         "Jobs", uses: "AdminAPI", "ClusterView", "Core", "Jobs", "Maintenance", "Messages",

@@ -113,6 +113,7 @@ class OpenAPI(ClusterCase):
         call("erasure_setRate", {"rate": "1MiB"})
         call("fsck_deep", {})
         call("fsck_damaged", {})
+        call("trace_stream", error="InvalidArgument", threshold="invalid")
         call("hold_set", {"reason": "a test"})
         call("hold_acceptRollback", error="InvalidRequest")
         call("salvage_poll", {"id": call("salvage_start", {"dryRun": True})["id"], "received": 0})

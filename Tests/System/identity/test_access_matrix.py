@@ -107,6 +107,7 @@ BUCKET_OPERATIONS = {
         "GET /{b}?lifecycle", "GetLifecycleConfiguration", 404),
     "DeleteBucketLifecycle": Entry("DELETE /{b}?lifecycle", "PutLifecycleConfiguration", 204),
     "GetBucketReplication": Entry("GET /{b}?replication", "GetReplicationConfiguration", 404),
+    "GetBucketReplicationMetrics": Entry("GET /{b}?replication-metrics=2", "GetReplicationConfiguration", 404),
     # A document without rules is refused after authorization, and needs no target.
     "PutBucketReplication": Entry(
         "PUT /{b}?replication", "PutReplicationConfiguration", 400, "<ReplicationConfiguration/>"),
@@ -184,7 +185,7 @@ OTHER_OPERATIONS = {
 
 # Of account keys, each takes only the root key. The test sends invalid bodies, and ids that name nothing.
 ADMIN_OPERATIONS = """
-    GET /status, GET /traffic
+    GET /status, GET /traffic, GET /trace
     GET /keys, POST /keys, DELETE /keys/{id}, POST /keys/{id}/disable, POST /keys/{id}/enable
     PUT /keys/{id}/expiry, DELETE /keys/{id}/expiry, POST /keys/reseal, GET /keys/{id}/policy
     GET /users, POST /users, DELETE /users/{id}, POST /users/{id}/enable, POST /users/{id}/disable
@@ -258,6 +259,9 @@ class MatrixCase(AccessCase):
     def send(self, caller, method, target, headers=None, body=b""):
         """The status; 403 also for a DeleteObjects that denies its key."""
         key, headers = self.keys[caller], dict(headers or {})
+        if target == ADMIN + "/trace":
+            # It is refused after authorization, and keeps the response from streaming.
+            target += "?threshold=invalid"
         if body:
             headers["Content-MD5"] = base64.b64encode(hashlib.md5(body).digest()).decode()
         if key:

@@ -127,7 +127,8 @@ class BucketSettings(AccessCase):
     def test_subresources_of_other_servers_are_refused(self):
         self.alice.put_object(Bucket=self.name, Key="key", Body=b"data")
         for status, targets in [
-            (501, "/?events=a /?usage /B?replication-metrics=2"),
+            (501, "/?events=a /?usage"),
+            (404, "/B?replication-metrics=2"),
             (400, "/B?events /B?events=a&events=b&ping=10&prefix="),
             (501, "/B?replication-check /B?replication-reset-status&arn=a /B/key?lambdaArn=a"),
             (200, "/?prefix= /B?prefix=&marker=&delimiter= /B?1700000000 /B?cache=1 /B?x-trace /B/key?events"),

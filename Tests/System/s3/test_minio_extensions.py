@@ -171,7 +171,7 @@ class Extensions(S3Case):
         ):
             response = self.raw.request(method, f"/{self.name}{target}", {name: "true"})
             self.assertEqual((response.status, name.encode() in response.body), (501, True), name)
-        for name in "qos", "qos-metrics", "minio-inventory", "replication-metrics":
+        for name in "qos", "qos-metrics", "minio-inventory", "replication-check":
             response = self.raw.request("GET", f"/{self.name}?{name}")
             self.assertEqual((response.status, name.encode() in response.body), (501, True), name)
         self.assertEqual(self.raw.request("DELETE", f"/{self.name}/k?x-minio-force-delete=true").status, 501)
