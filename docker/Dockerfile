@@ -17,7 +17,7 @@ ARG RUNTIME_IMAGE=debian:trixie-slim
 FROM ${RUNTIME_IMAGE} AS root
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        ca-certificates curl libisal2 librdkafka1 libsqlite3-0 libssl3 libstdc++6 zlib1g \
+        ca-certificates curl libargon2-1 libisal2 librdkafka1 libsqlite3-0 libssl3 libstdc++6 zlib1g \
     && groupadd --gid 10001 dstorage \
     && useradd --uid 10001 --gid dstorage --no-create-home --home-dir /var/lib/dstorage \
         --shell /usr/sbin/nologin dstorage \

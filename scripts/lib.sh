@@ -138,7 +138,7 @@ BUILD_LIBRARIES=(libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-
 install_build_packages() {
     command -v swift >/dev/null ||
         die "no swift on the PATH: install the Swift 6.3 toolchain (https://swift.org/install)"
-    install_packages ca-certificates git pkg-config "${BUILD_LIBRARIES[@]}"
+    install_packages ca-certificates git libargon2-1 pkg-config "${BUILD_LIBRARIES[@]}"
 }
 
 # boto3, in an environment of its own unless the machine has it; what runs it in PYTHON.

@@ -33,6 +33,12 @@ jobs:
           export DSTORAGE_IMAGE=dstorage:${GITHUB_REF_NAME#v}
           compose/up
           compose/down --volumes
+      - name: Store and read an object with the MinIO variant
+        run: |
+          docker run --detach --name minio --env MINIO_ROOT_USER=admin \
+            --env "MINIO_ROOT_PASSWORD=$(openssl rand -hex 16)" "dstorage-minio:${GITHUB_REF_NAME#v}" server /data
+          docker exec minio sh -c 'mc ready local && dstnode prove'
+          docker rm --force --volumes minio
       - uses: actions/upload-artifact@v5
         with:
           name: ${{ matrix.architecture }}
@@ -57,7 +63,7 @@ jobs:
           cat {amd64,arm64}/SHA256SUMS >release/SHA256SUMS
           cd release
           sha256sum --check SHA256SUMS
-      - name: Push the multi-architecture image
+      - name: Push the multi-architecture images
         if: vars.IMAGE_REPOSITORY != ''
         env:
           REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
@@ -65,12 +71,15 @@ jobs:
         run: |
           version=${GITHUB_REF_NAME#v}
           docker login --username "$REGISTRY_USER" --password-stdin "${IMAGE%%/*}" <<<"$REGISTRY_TOKEN"
-          for architecture in amd64 arm64; do
-            docker load --input "release/dstorage-image-$version-$architecture.tar.gz"
-            docker tag "dstorage:$version" "$IMAGE:$version-$architecture"
-            docker push "$IMAGE:$version-$architecture"
+          for variant in "" -minio; do
+            target=$IMAGE$variant:$version
+            for architecture in amd64 arm64; do
+              docker load --input "release/dstorage$variant-image-$version-$architecture.tar.gz"
+              docker tag "dstorage$variant:$version" "$target-$architecture"
+              docker push "$target-$architecture"
+            done
+            docker buildx imagetools create --tag "$target" "$target"-{amd64,arm64}
           done
-          docker buildx imagetools create --tag "$IMAGE:$version" "$IMAGE:$version"-{amd64,arm64}
       - name: Create the GitHub release
         env:
           GH_TOKEN: ${{ github.token }}

@@ -23,7 +23,7 @@ SUITE = "bookworm"
 # What the package depends on or recommends, and what the guide's commands need; machines have no way out.
 PACKAGES = (
     "systemd,systemd-sysv,dbus,iproute2,procps,ca-certificates,openssl,ufw,iptables,"
-    "libisal2,librdkafka1,libsqlite3-0,libssl3,libstdc++6,zlib1g"
+    "libargon2-1,libisal2,librdkafka1,libsqlite3-0,libssl3,libstdc++6,zlib1g"
 )
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 

@@ -20,7 +20,7 @@ def container(image):
     try:
         yield name
     finally:
-        docker("rm", "--force", name)
+        docker("rm", "--force", "--volumes", name)
 
 
 def check_serves(test, name):
@@ -58,10 +58,10 @@ def check_tarball_service(test, name):
 
 
 def check_release(test, directory):
-    """The checksums cover all three files, and each serves an object."""
+    """The checksums cover all four files, and each serves an object."""
     verified = run("bash", "-ec", documented("verify"), cwd=directory).stdout
-    test.assertEqual(verified.count(": OK"), 3, verified)
-    test.assertEqual(len(list(directory.iterdir())), 4)
+    test.assertEqual(verified.count(": OK"), 4, verified)
+    test.assertEqual(len(list(directory.iterdir())), 5)
     run(CHECKOUT / "packaging/check-systems", *directory.glob("*.deb"))
 
     for kind, system in itertools.product(("tarball", "package"), SYSTEM_IMAGES):
@@ -78,8 +78,17 @@ def check_release(test, directory):
 
     (archive,) = directory.glob("dstorage-image-*")
     tag = "dstorage:" + re.fullmatch(r"dstorage-image-(.+)-\w+\.tar\.gz", archive.name)[1]
-    docker("image", "rm", "--no-prune", tag)
+    variant = tag.replace(":", "-minio:")
+    docker("image", "rm", "--no-prune", variant, tag)
     run("bash", "-ec", documented("image"), cwd=directory)
     with test.subTest("image"), container(tag) as name:
         check_serves(test, name)
         test.assertIn("Intel Corporation", docker("exec", name, "cat", "/usr/share/doc/libisal2/copyright"))
+
+    run("bash", "-ec", documented("minio-image"), cwd=directory)
+    sums = {docker("run", "--rm", "--entrypoint", "sha256sum", image, "/usr/bin/dstnode") for image in (tag, variant)}
+    test.assertEqual(len(sums), 1, "both images have the same binary")
+    users = docker("image", "inspect", "--format", "{{.Config.User}}", tag, variant).split()
+    test.assertEqual(users, ["10001:10001", "0:0"])
+    with test.subTest("variant"), container(variant) as name:
+        check_serves(test, name)

@@ -23,7 +23,8 @@ def remove_new_tags(test):
     """After the test, removes the tags of dstorage that it added. Their layers stay, as a cache."""
 
     def tags():
-        return set(docker("image", "ls", "--format", "{{.Repository}}:{{.Tag}}", "dstorage").split())
+        listing = ("image", "ls", "--format", "{{.Repository}}:{{.Tag}}")
+        return {tag for name in ("dstorage", "dstorage-minio") for tag in docker(*listing, name).split()}
 
     def remove(before):
         for tag in tags() - before:

@@ -26,7 +26,7 @@ class Artifacts(unittest.TestCase):
         self.output = Path(scratch.name) / "files"
 
     def test_each_file_serves(self):
-        """the tarball, the package and the image each serve an object on a new machine"""
+        """the tarball, the package and both images each serve an object on a new machine"""
         remove_new_tags(self)
         run(
             RELEASE, "--binary", DSTNODE, "--output", self.output,
@@ -56,6 +56,7 @@ class Artifacts(unittest.TestCase):
             ((RELEASE, "--output", self.output), "is not empty"),
             ((RELEASE, "--output"), "needs a value"),
             ((CHECKOUT / "packaging/build-deb", "--container", "--binary", DSTNODE), "choose one"),
+            ((CHECKOUT / "docker/build", "--image", "dstorage"), "needs --minio"),
         ):
             with self.subTest(message):
                 done = run(*command, check=False)

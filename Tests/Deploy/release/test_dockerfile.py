@@ -48,6 +48,7 @@ class Dockerfile(unittest.TestCase):
         # Earlier versions cannot log in to Kafka 4 with SCRAM.
         kafka = docker("run", "--rm", "--entrypoint", "dpkg-query", tag, "-Wf", "${Version}", "librdkafka1")
         run("dpkg", "--compare-versions", kafka, "ge", "2.6.1")
+        self.assertIn("libargon2.so.1", docker("run", "--rm", "--entrypoint", "ldconfig", tag, "-p"))
 
 
 def write_context(context):
