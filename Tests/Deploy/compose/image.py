@@ -24,6 +24,15 @@ def image():
 
 
 @functools.cache
+def minio_image():
+    """The variant with MinIO's defaults."""
+    tag = f"dstorage-test-minio:{os.getpid()}"
+    run(CHECKOUT / "docker" / "build", "--minio", "--image", image(), tag, seconds=900)
+    _remove_at_exit(tag)
+    return tag
+
+
+@functools.cache
 def balancer_image():
     """The tag that compose gives the load balancer's image when it builds it."""
     tag = f"dstorage-test-load-balancer:{os.getpid()}"

@@ -11,7 +11,7 @@ import pytest
 
 from cluster import http_get, s3_client, wait_until
 from engine import compose_command, docker, inspect, run
-from image import image
+from image import image, minio_image
 
 USER, PASSWORD = "admin", "minioadmin"
 OWN_KEY = ("-e", f"ROOT_ACCESS_KEY={USER}", "-e", f"ROOT_SECRET_KEY={PASSWORD}")
@@ -20,6 +20,8 @@ MC = os.environ.get("MINIO_CLIENT")
 
 
 class ContainerCase(unittest.TestCase):
+    image = staticmethod(image)
+
     def setUp(self):
         self.name = f"dst-minio-{secrets.token_hex(4)}"
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="dst-minio-")))
@@ -27,13 +29,13 @@ class ContainerCase(unittest.TestCase):
         self.addCleanup(self.remove)
 
     def remove(self):
-        docker("rm", "--force", self.name, check=False)
+        docker("rm", "--force", "--volumes", self.name, check=False)
 
     def start(self, *options, command=(), port=9000):
         """Replaces the container with a new one, which has a new host name."""
         self.remove()
         ports = ("-p", f"127.0.0.1::{port}", "-p", "127.0.0.1::9001")
-        docker("run", "--detach", "--name", self.name, *ports, *options, image(), *command)
+        docker("run", "--detach", "--name", self.name, *ports, *options, self.image(), *command)
 
     def address(self, port):
         return docker("port", self.name, port)
@@ -74,6 +76,58 @@ class OneContainer(ContainerCase):
         self.assertEqual(inspect(self.name)["State"]["ExitCode"], 0, "SIGTERM reaches the node through sh -c")
         self.start(*restricted, *OWN_KEY, "-v", f"{self.name}:/var/lib/dstorage")
         self.assert_kept()
+
+
+class MinIODefaults(ContainerCase):
+    image = staticmethod(minio_image)
+    service = (*MINIO_KEY, "-e", "MINIO_DEFAULT_BUCKETS=files")
+
+    def test_entry_point_on_a_mount_of_root(self):
+        script = f"""minio server srv/objects &
+            until mc alias set s http://localhost:9000 {USER} {PASSWORD}; do sleep 1; done
+            mc mb s/files && mc anonymous set download s/files && echo provisioned; wait"""
+        self.start(*MINIO_KEY, "-v", f"{self.directory}/new:/srv/objects", "--entrypoint", "sh", command=("-c", script))
+        wait_until("the script has run", lambda: "\nprovisioned" in self.log())
+        self.write()
+        headers = docker("exec", self.name, "curl", "-fI", "-H", "Origin: http://a.test", "localhost:9000/files/key")
+        self.assertIn("access-control-allow-origin: http://a.test", headers.lower())
+        s3 = self.client()
+        self.assertRaises(s3.exceptions.BucketAlreadyOwnedByYou, s3.create_bucket, Bucket="files")
+        self.assertTrue(any((self.directory / "new").iterdir()))
+
+    @pytest.mark.extended
+    def test_anonymous_volume_outlives_the_container(self):
+        options = (*self.service, "--user", "4321:4321", "--read-only", "--cap-drop", "ALL")
+        self.start(*options, command=("server", "./data"))
+        self.write()
+        self.assertIn("anonymous volume", self.log())
+        old = f"{self.name}-old"
+        docker("stop", self.name)
+        docker("rename", self.name, old)
+        self.addCleanup(docker, "rm", "--volumes", old)
+        self.addCleanup(self.remove)
+        self.start(*options, "--volumes-from", old, command=("server", "/data"))
+        self.assert_kept()
+
+    @pytest.mark.extended
+    def test_bitnami_service_passes_over_the_anonymous_volume(self):
+        self.start(*self.service, "-v", f"{self.name}:/bitnami/minio/data")
+        self.write()
+        self.assertEqual(docker("exec", self.name, "ls", "-A", "/data"), "")
+        self.start(*MINIO_KEY, "-v", f"{self.name}:/data")
+        self.assert_kept()
+
+    @pytest.mark.extended
+    def test_user_from_variables(self):
+        user = (f"--env=MINIO_{pair}" for pair in ("USERNAME=a", "GROUPNAME=a", "UID=4321", "GID=4322"))
+        self.start(*self.service, *user, command=("server", "/tmp/objects"))
+        self.write()
+        self.assertEqual(docker("exec", self.name, "stat", "--format=%u:%g", "/tmp/objects"), "4321:4322")
+
+    @pytest.mark.extended
+    def test_no_default_password(self):
+        self.start(command=("server", "/data"))
+        self.assert_refused("MINIO_ROOT_USER")
 
 
 @pytest.mark.extended
@@ -119,7 +173,7 @@ class Variants(ContainerCase):
         self.start(*MINIO_KEY, "--init", command=("server", "/data", "--address=:9100"), port=9100)
         self.client(9100).create_bucket(Bucket="files")
         wait_until("the warning", lambda: "all objects are lost" in self.log())
-        self.assertIn("only 'mc ready local'", run("docker", "exec", self.name, "mc", "mb", "x", check=False).stderr)
+        self.assertIn("unsupported command", run("docker", "exec", self.name, "mc", "cp", "x", check=False).stderr)
         self.start(*OWN_KEY)
         self.assert_refused("no volume is mounted")
 
