@@ -27,6 +27,7 @@ enum TraceRedaction {
     private static let embeddedSecrets = words("signature token customer-key").flatMap {
         [Array("\($0)=".utf8), Array("\($0)%3d".utf8), Array("\($0)%253d".utf8)]
     }
+    private static let secretInitials = Array(Set(embeddedSecrets.map { $0[0] }))
 
     /// - Parameter fields: With names in lower case.
     static func headers(_ fields: [(name: String, value: String)]) -> [String: String] {
@@ -60,7 +61,8 @@ enum TraceRedaction {
         let mayEmbed = bytes.contains { $0 == UInt8(ascii: "=") || $0 == UInt8(ascii: "%") }
         if isWhole, !mayEmbed, bytes.allSatisfy({ (0x20..<0x7F).contains($0) }) { return text }
         let lowered = bytes.map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 }
-        let end = lowered.indices.lazy.compactMap { start in
+        let starts = lowered.indices.lazy.filter { secretInitials.contains(lowered[$0]) }
+        let end = starts.compactMap { start in
             embeddedSecrets.first { lowered[start...].starts(with: $0) }.map { start + $0.count }
         }.first
         return String(decoding: bytes.prefix(end ?? .max), as: UTF8.self).printable

@@ -139,7 +139,7 @@ class Operations(OperationsCase):
             "admin decommission status s": "dstnode node",
             "admin kms key create s key": "dstnode encryption",
             "admin replicate info s": "mc replicate add",
-            "admin cluster bucket export s": "dstnode backup",
+            f"replicate resync status s/{self.name}": "dstnode replication resync",
             "ilm tier ls s": "no tiering",
             "idp openid ls s": "dstnode iam provider",
             "batch list s": "dstnode migrate",

@@ -5,6 +5,7 @@ import Foundation
 import HTTPServer
 import IAM
 import Messages
+import MinIO
 import S3
 
 /// Tells any key its policy, and the buckets of its account that it can list or write.
@@ -42,7 +43,16 @@ struct MinIOAccountInfo: AdminHandlers {
                 ["Effect": "Allow", "Action": [action], "Resource": ["arn:aws:s3:::*"]]
             }
         }
-        return try await context.access.directory().documents(of: subject).flatMap { text in
+        let directory: IAMDirectory = try await context.access.directory()
+        let account: IAMAccount = directory[account: subject.account]
+        // A user's policies are shown as they were written, and a session's as they are enforced.
+        let documents: [String] =
+            if case .user(_, let id) = subject, let user = account[id: id] {
+                [MinIODirectory.policy(of: user, in: account)]
+            } else {
+                directory.documents(of: subject)
+            }
+        return try documents.flatMap { text in
             let document = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? JSONObject
             return document?["Statement"].map { $0 as? [Any] ?? [$0] } ?? []
         }

@@ -1,5 +1,6 @@
 import Audit
 import Access
+import AdminAPI
 import HTTPServer
 import Core
 import Messages
@@ -111,7 +112,7 @@ extension S3Application {
         _ operation: S3Operation, _ call: S3Call, isCurrent: Bool
     ) async throws -> S3Request {
         guard let requirement = operation.requirement else {
-            throw Self.refusal(of: operation, isAnonymous: call.identity == nil)
+            throw Self.refusal(of: operation, in: call)
         }
         let grant = AccessGrant(
             try await authorizer(of: call.identity, call.exchange, call: call),
@@ -141,8 +142,11 @@ extension S3Application {
         return request
     }
 
-    private static func refusal(of operation: S3Operation, isAnonymous: Bool) -> S3Error {
-        if isAnonymous { return S3Error(.accessDenied) }
+    private static func refusal(of operation: S3Operation, in call: S3Call) -> S3Error {
+        if call.identity == nil { return S3Error(.accessDenied) }
+        if call.query.parameters.contains(where: { $0.name.hasPrefix("replication-reset") }) {
+            return MinIOUnsupported.error("?replication-reset", "Use `dstnode replication resync`.")
+        }
         guard case .notImplemented(let what) = operation else { return S3Error(.methodNotAllowed) }
         return .notImplemented(what)
     }

@@ -56,7 +56,8 @@ extension S3Application {
             try await request.grant.checkBeforeCommit()
             try await objects.setConsumers([], kind: .replication, document: [], of: bucket.id)
         }
-        return Reply(204)
+        // minio-go, and so `mc replicate rm --all`, takes S3's 204 for a failure.
+        return Reply(request.headers["user-agent"]?.contains("minio-go/") == true ? 200 : 204)
     }
 
     private func replicationDocument(of bucket: BucketInfo) async throws -> [UInt8]? {
