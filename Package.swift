@@ -295,8 +295,8 @@ let unitTests: [Target] = [
 let fuzzed: [Target.Dependency] = [
     "AdminAPI", "AdminServer", "Catalogue", "ChunkStore", "Cloud", "Coordinator", "Core",
     "Discovery", "EventSinks", "Gateway", "HTTPTransport", "IAM", "IAMAPI", "Messages", "Migration",
-    "MinIO", "MinIOVolume", "NodeConfiguration", "NodeSettings", "Notifications", "OIDC",
-    "ObjectStore", "Provisioning", "Raft", "RaftLog", "Replication", "RequestTrace", "S3",
+    "MigrationJobs", "MinIO", "MinIOVolume", "NodeConfiguration", "NodeSettings", "Notifications",
+    "OIDC", "ObjectStore", "Provisioning", "Raft", "RaftLog", "Replication", "RequestTrace", "S3",
     "S3Client", "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore", "NIOEmbedded",
     "NIOTLS", "SwiftProtobuf",
 ]

@@ -2,14 +2,17 @@
 
     MINIO_SERVER=... scripts/bench migration speed
     scripts/bench migration memory
+    MINIO_SERVER=... scripts/bench migration takeover
 
 `speed` copies the same buckets of one MinIO with each tool, into a fresh cluster each time. `memory` migrates tiny
-objects from a synthetic S3 source. All processes share this machine. Prints JSON. Needs Linux, for /proc.
+objects from a synthetic S3 source. `takeover` times the start on a stopped MinIO's volume, the copy and the reclaim.
+All processes share this machine. Prints JSON. Needs Linux, for /proc.
 """
 
 import argparse
 import json
 import os
+import shutil
 import statistics
 import subprocess
 import time
@@ -22,6 +25,7 @@ from cluster import DSTNODE, Cluster, wait_until
 from migration_case import put_parts
 from source_stores import MinIO
 from synthetic_source import SyntheticSource
+from takeover_case import successor
 
 MIB = 1 << 20
 SMALL_BYTES, PART_BYTES, PARTS = 4096, 16 * MIB, 4
@@ -123,17 +127,44 @@ def measure_memory(count: int, concurrency: int) -> dict[str, object]:
         }
 
 
+def measure_takeover(count: int) -> dict[str, object]:
+    with closing(MinIO()) as source, closing(successor(source)) as cluster:
+        fill(source.start(), 1, 0)
+        source.stop()
+        # An object's files do not contain its key, so copies are further objects.
+        for n in range(1, count):
+            shutil.copytree(source.data / "small/0/0", source.data / f"small/{n // 1000}/{n}")
+        os.sync()
+        s3, start = cluster.s3(attempts=1), time.monotonic()
+        wait_until("readiness", cluster.nodes[0].start().is_ready, pause=0.01)
+        ready = time.monotonic() - start
+        last = s3.get_object(Bucket="small", Key=f"{(count - 1) // 1000}/{count - 1}")
+        assert len(last["Body"].read()) == SMALL_BYTES
+        timed([DSTNODE, "migrate", "status", "--wait"], cluster.client_environment())
+        finished = time.monotonic() - start
+        reclaim = timed([DSTNODE, "migrate", "reclaim", "--yes"], cluster.client_environment())
+        pages = s3.get_paginator("list_objects_v2").paginate(Bucket="small")
+        assert sum(pages.search("KeyCount")) == count
+        return {
+            "objects": count, "objectBytes": SMALL_BYTES, "readySeconds": round(ready, 2),
+            "finishedSeconds": round(finished, 1), "reclaimSeconds": round(reclaim, 1),
+        }
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["speed", "memory"])
+    parser.add_argument("what", choices=["speed", "memory", "takeover"])
     parser.add_argument("--small", type=int, default=10_000, help="speed: objects of 4 KiB")
     parser.add_argument("--large", type=int, default=16, help="speed: objects of 64 MiB, in four parts")
     parser.add_argument("--runs", type=int, default=1, help="speed: of each tool; the median counts")
     parser.add_argument("--objects", type=int, nargs="+", default=[100_000, 1_000_000], help="memory: of each run")
+    parser.add_argument("--volume", type=int, default=100_000, help="takeover: objects of 4 KiB")
     parser.add_argument("--concurrency", type=int, default=32)
     arguments = parser.parse_args()
     if arguments.what == "speed":
         print(json.dumps(measure_speed(arguments), indent=2))
+    elif arguments.what == "takeover":
+        print(json.dumps(measure_takeover(arguments.volume)))
     else:
         for count in arguments.objects:
             print(json.dumps(measure_memory(count, arguments.concurrency)), flush=True)

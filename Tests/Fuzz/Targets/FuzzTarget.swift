@@ -18,7 +18,7 @@ struct FuzzTarget: Sendable {
         + encryptionTargets
         + lockAndTagTargets + identityTokenTargets + foreignTargets
     private static let foreignTargets: [FuzzTarget] =
-        minIOTargets + minIOVolumeTargets + siteTargets + serviceTargets
+        minIOTargets + takeoverTargets + minIOVolumeTargets + siteTargets + serviceTargets
 }
 
 /// What an input says to do: its bytes, taken from the front. Zeros follow the last.

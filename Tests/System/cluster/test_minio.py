@@ -127,7 +127,7 @@ class Start(unittest.TestCase):
                 (node.data / "bucket").mkdir()
                 before = modification_times(node.data)
                 self.assertEqual(node.start().process.wait(60), 78)
-                self.assertRegex(node.tail(1), "holds MinIO's data.*dstnode migrate start")
+                self.assertRegex(node.tail(1), ("cannot take over" if node.role == "all" else "holds MinIO's data") + ".*dstnode migrate start")
                 self.assertEqual(modification_times(node.data), before)
 
 

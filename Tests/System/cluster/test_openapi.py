@@ -77,6 +77,8 @@ class OpenAPI(ClusterCase):
             wait_until(state, lambda: call("migration_show")["state"] == state)
 
         source = {"url": self.peer.endpoint, "accessKey": self.peer.access_key, "secretKey": self.peer.secret_key}
+        call("migration_reclaim", {"isDryRun": True}, error="InvalidRequest")
+        call("migration_showReclaim")
         call("migrationChecks_survey", source)
         page = call("migrationChecks_surveyBucket", {"source": source, "bucket": "remote"})
         call("migrationChecks_surveySpace", {"demand": page["demand"]})

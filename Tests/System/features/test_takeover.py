@@ -107,7 +107,7 @@ class Takeover(TakeoverCase):
     def test_idle_minio_that_proc_does_not_show(self):
         self.fill(data=BODIES)
         self.prepare()
-        container = ["unshare", "--pid", "--kill-child", "--mount-proc"]
+        container = ["unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", '"$@"; exit', "sh"]
         if subprocess.run([*container, "true"], check=False).returncode:
             self.skipTest("needs the right to create a PID namespace")
         self.node.command[:0] = container
@@ -154,7 +154,8 @@ class Takeover(TakeoverCase):
         self.assertIn("3 failures", " ".join(self.cluster.status()["problems"]))
         self.migrate("finish", code=2)
 
-        gateway = self.cluster.join("g2", "gateway").start()
+        root = {"ROOT_ACCESS_KEY": self.cluster.access_key, "ROOT_SECRET_KEY": self.cluster.secret_key}
+        gateway = self.cluster.join("g2", "gateway", **root).start()
         wait_until("the other gateway is ready", gateway.is_ready)
         other = self.cluster.s3(gateway=1, attempts=1)
         self.assertEqual(self.error(other.get_object, Bucket="data", Key="dir/large"), 503)
@@ -170,11 +171,19 @@ class Takeover(TakeoverCase):
         self.assertEqual((contents(other, "data"), contents(self.new, "broken")), (BODIES, {"key": b"x"}))
 
     @pytest.mark.extended
-    def test_cancel_and_restart(self):
+    def test_missing_volume_and_cancel(self):
         self.fill(data=BODIES)
         damage(part := next(self.minio.data.glob("data/dir/large/*/part.1")))
         self.take_over()
         self.new.delete_object(Bucket="data", Key="deleted")
+        self.assertEqual(self.failures(), {"data/dir/large"})
+        self.node.kill()
+        aside = (self.minio.data / ".minio.sys").rename(self.minio.directory / "aside")
+        self.restart()
+        self.assertEqual(self.error(self.new.get_object, Bucket="data", Key="dir/large"), 503)
+        self.assertIn("no gateway can read", self.migrate("status"))
+        aside.rename(self.minio.data / ".minio.sys")
+        self.restart()
         source = self.migrate("cancel", "--yes", "--json")["source"]
         self.assertIn("cancelled", self.migrate("reclaim", "--yes", code=1))
         call = CheckedClient(self.cluster)
@@ -258,11 +267,14 @@ class Reclaim(TakeoverCase):
         self.new.delete_object(Bucket="data", Key="148")
         del bodies["148"]
 
-        CheckedClient(self.cluster)("migration_reclaim", {"isDryRun": False})
+        command = subprocess.Popen([DSTNODE, "migrate", "reclaim", "--yes"], env=self.cluster.client_environment())
+        self.addCleanup(command.wait)
+        self.addCleanup(command.kill)
         wait_until("the first deletion", lambda: not (mounts.seen("disk") / "data/000/xl.meta").exists(), pause=0.001)
         self.node.kill()
         self.assertRaisesRegex(RuntimeError, "exited", self.minio.start)
         self.restart()
+        self.assertEqual(command.wait(90), 1)
         self.assertIn("reclaimed", self.migrate("cancel", "--yes", code=1))
         self.assertTrue(contents(self.new, "data") == bodies)
         self.migrate("reclaim", "--yes", "--wait")

@@ -205,7 +205,7 @@ ADMIN_OPERATIONS = """
     GET /migration, GET /migration/failures, POST /migration/start, POST /migration/pause
     POST /migration/resume, POST /migration/finish, POST /migration/cancel
     POST /migration/survey, POST /migration/survey-bucket, POST /migration/survey-space
-    POST /migration/verify, POST /migration/verify-bucket
+    POST /migration/verify, POST /migration/verify-bucket, GET /migration/reclaim, POST /migration/reclaim
     GET /targets, GET /targets/{id}, PUT /targets/{id}, POST /targets/{id}/update, DELETE /targets/{id}
     POST /targets/{id}/test, POST /targets/{id}/pause, POST /targets/{id}/resume
     POST /notifications/retry, POST /notifications/{id}/retry, POST /replication/retry, POST /replication/{id}/retry

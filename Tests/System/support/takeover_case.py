@@ -12,7 +12,7 @@ from cluster import DSTNODE, wait_until
 from source_stores import MinIO, needs_sources
 
 
-def successor(minio, **variables):
+def successor(minio: MinIO, **variables: str) -> AllInOneCluster:
     """Not started."""
     cluster = AllInOneCluster("takeover")
     cluster.access_key, cluster.secret_key = minio.access_key, minio.secret_key

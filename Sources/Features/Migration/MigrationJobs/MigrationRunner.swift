@@ -41,7 +41,10 @@ final class MigrationRunner: Sendable {
                 "migration ended", metadata: ["state": "\(state.migration.phase)"])
         }
         let unopened = try await unopenedBuckets(state)
-        last.withLock { if $0.lease == state.lease { gate.unopened = unopened } }
+        // A read that another has overtaken must not open the gate.
+        last.withLock {
+            if $0.lease == state.lease || !unopened.isEmpty { gate.unopened = unopened }
+        }
         return state
     }
 

@@ -60,6 +60,7 @@ struct TakeoverController: Sendable {
                     if served != nil { runner.gate.unreadiness = TakeoverGate.starting }
                     try await prepare(timeline)
                     (served, runner.gate.unreadiness) = (timeline, nil)
+                    if context.holdReason == nil { try await volume.finishRemovals() }
                 }
                 try await volume.noteEnd(of: runner.lastState.migration, context)
                 try await context.clocks.tick(every: MigrationLease.interval)

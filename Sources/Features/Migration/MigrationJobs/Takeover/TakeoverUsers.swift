@@ -58,6 +58,8 @@ struct TakeoverUsers {
         } catch let error as S3Error where MigrationFault(error).kind == .permanent {
             return ["the users cannot be imported: \(error.message)"]
         }
+        // Only MinIO's built-in policies would be named.
+        if archive.isEmpty { return [] }
         var reasons: [String: String] = [:]
         for entity in report.entities where [.narrowed, .skipped].contains(entity.outcome) {
             let reason = entity.reasons.joined(separator: "; ").printable

@@ -117,12 +117,11 @@ package final class TakeoverVolume: Sendable {
         try await onDrives { _ in try FileManager.default.removeItem(atPath: intent) }
     }
 
-    /// Completes the removals that a crash or an error has interrupted.
+    /// Completes the removals that a crash or an error has interrupted. The intents stay.
     func finishRemovals() async throws {
         for intent in try await onDrives({ try $0.intents() }) {
             _ = try await store.remove(ObjectKey(intent.key), from: intent.bucket)
         }
-        try await onDrives { try $0.dropIntents() }
     }
 
     func removeMetadata(buckets: [String]) async throws {

@@ -84,7 +84,10 @@ final class VolumeReclaim: Sendable {
             throw MigrationFault(
                 .permanent, "the take-over was cancelled: restart this node to continue it")
         }
-        if !status.isDryRun { try await volume.finishRemovals() }
+        if !status.isDryRun {
+            try await volume.finishRemovals()
+            try await volume.onDrives { try $0.dropIntents() }
+        }
         let names = try await volume.store.buckets().map(\.name)
         for name in names {
             do {
