@@ -125,6 +125,12 @@ class MinIODefaults(ContainerCase):
         self.assertEqual(docker("exec", self.name, "stat", "--format=%u:%g", "/tmp/objects"), "4321:4322")
 
     @pytest.mark.extended
+    def test_drives_without_volumes(self):
+        self.start(*self.service, command=("server", "/data{1...4}"))
+        self.write()
+        self.assertIn("all objects are lost", self.log())
+
+    @pytest.mark.extended
     def test_no_default_password(self):
         self.start(command=("server", "/data"))
         self.assert_refused("MINIO_ROOT_USER")

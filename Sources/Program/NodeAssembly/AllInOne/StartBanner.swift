@@ -22,7 +22,8 @@ enum StartBanner {
         while await checks.ready() != nil {
             do { try await gateway.clocks.sleep(for: backoff.next()) } catch { return }
         }
-        let banner = text + "Docs: dstnode --help\n"
+        // MinIO's releases have used both labels.
+        let banner = text + "Docs: dstnode --help\nDocumentation: docs/deploy/minio.md\n"
         NIOThreadPool.singleton.submit { _ in _ = write(STDERR_FILENO, banner, banner.utf8.count) }
     }
 

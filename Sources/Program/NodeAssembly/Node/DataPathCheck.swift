@@ -30,11 +30,12 @@ package enum DataPathCheck {
     static func run(_ loaded: LoadedConfiguration, logger: Logger) throws {
         let path = loaded.configuration.dataPath
         try refuseMinIOData(path)
+        let isFromMinIO = loaded.isFromMinIO(.node.dataPath) || loaded.isFromMinIO(.node.dataPaths)
         let existing = Container.nearestExisting(path)
         let failure = access(existing, W_OK | X_OK) == 0 ? 0 : errno
         if Container.isImage, Container.isOnVolume(path) {
             if failure == EACCES { throw Refusal.owner(path: existing) }
-        } else if Container.isImage, loaded.isFromMinIO(.node.dataPath) || !FirstProcess.isThis {
+        } else if Container.isImage, isFromMinIO || !FirstProcess.isThis {
             // Many MinIO services, as for tests, have no volume on purpose.
             guard failure == 0 else { throw MissingVolume(path: path) }
             logger.warning(

@@ -15,7 +15,7 @@ extension NodeConfiguration {
                 "\(drive) holds data of a MinIO with several servers, which cannot be taken over "
                     + "in place; nothing was changed",
                 "keep MinIO running, start dstorage on empty volumes, and copy the objects with "
-                    + "`dstnode migrate start`: see docs/deploy/minio.md")
+                    + "`dstnode migrate start`: see docs/deploy/minio-migration.md")
         }
         minio.usesOwnDirectories = contents.usesOwnDirectories(byDefault: hasMinIODefaults)
         if disks.isSet, reader.values[.node.requireMounts]?.origin == .standard,
