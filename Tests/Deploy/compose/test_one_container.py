@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import secrets
 import tempfile
 import unittest
@@ -10,8 +11,9 @@ from pathlib import Path
 import pytest
 
 from cluster import http_get, s3_client, wait_until
-from engine import compose_command, docker, inspect, run
+from engine import CHECKOUT, compose_command, docker, inspect, run
 from image import image, minio_image
+from source_stores import MinIO
 
 USER, PASSWORD = "admin", "minioadmin"
 OWN_KEY = ("-e", f"ROOT_ACCESS_KEY={USER}", "-e", f"ROOT_SECRET_KEY={PASSWORD}")
@@ -129,6 +131,29 @@ class MinIODefaults(ContainerCase):
         self.start(*self.service, command=("server", "/data{1...4}"))
         self.write()
         self.assertIn("all objects are lost", self.log())
+
+    @pytest.mark.extended
+    def test_guide(self):
+        """takes over a real MinIO's volume, goes back to MinIO, returns, and frees the space"""
+        minio = MinIO(MINIO_ROOT_USER=USER, MINIO_ROOT_PASSWORD=PASSWORD)
+        minio.access_key, minio.secret_key = USER, PASSWORD
+        self.addCleanup(minio.close)
+        self.addCleanup(self.remove)
+        minio.start().client().create_bucket(Bucket="files")
+        minio.client().put_object(Bucket="files", Key="key", Body=b"x" * 100_000)
+        minio.kill()
+        self.start(*MINIO_KEY, "-v", f"{minio.data}:/data", command=("server", "/data"))
+        self.assert_kept()
+        docker("stop", self.name)
+        self.assertEqual(minio.start().client().get_object(Bucket="files", Key="key")["Body"].read(), b"x" * 100_000)
+        minio.kill()
+        docker("start", self.name)
+        self.assert_kept()
+        page = (CHECKOUT / "docs/deploy/minio.md").read_text()
+        for command in re.findall(r"(?m)^docker compose exec minio (.+)", page):
+            docker("exec", self.name, "sh", "-c", command, seconds=300)
+        self.assertFalse((minio.data / ".minio.sys").exists())
+        self.assert_kept()
 
     @pytest.mark.extended
     def test_no_default_password(self):

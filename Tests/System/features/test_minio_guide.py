@@ -1,4 +1,4 @@
-"""Runs the commands of docs/deploy/minio.md, and checks the names in it and in its reference."""
+"""Runs the commands of docs/deploy/minio-migration.md, and checks the names in the pages on MinIO."""
 
 import os
 import re
@@ -13,14 +13,17 @@ from cluster import DSTNODE, http_get, s3_client
 from migration_case import MigrationCase, put_parts
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-PAGE = (DOCS / "deploy/minio.md").read_text() + (DOCS / "reference/minio-equivalents.md").read_text()
+GUIDE = (DOCS / "deploy/minio-migration.md").read_text()
+PAGE = GUIDE + "".join(
+    (DOCS / f"{name}.md").read_text() for name in ("deploy/minio", "reference/minio-equivalents", "reference/minio-image")
+)
 COPY_FIRST = ["Prepare", "Start the copy", "Import the users", "Copy first, then switch", "Finish"]
 SWITCH_FIRST = ["Prepare", "Start the copy", "Import the users", "Switch first", "Roll back"]
 
 
 def scripts():
     """The shell commands under each heading."""
-    pieces = re.split(r"(?m)^##+ (?:\d\. )?(.+)$", PAGE)
+    pieces = re.split(r"(?m)^##+ (?:\d\. )?(.+)$", GUIDE)
     found = {
         heading: "".join(re.findall(r"(?ms)^```sh\n(.*?)^```", text))
         for heading, text in zip(pieces[1::2], pieces[2::2])
@@ -122,6 +125,6 @@ class Names(unittest.TestCase):
 
     def test_settings_exist(self):
         known = self.spans((DOCS / "reference/configuration.md").read_text())
-        names = set(re.findall(r"`(?!MINIO_|OLD_|NEW_|READER_|SOURCE_)([A-Z][A-Z0-9_]+)[`=]", PAGE))
+        names = set(re.findall(r"`(?!MINIO_|MC_|SSL_|OLD_|NEW_|READER_|SOURCE_)([A-Z][A-Z0-9_]+)[`=]", PAGE))
         self.assertGreater(len(names), 20)
         self.assertEqual(names - set(known), set())
