@@ -5,6 +5,8 @@ import Wire
 
 /// Every bound of this module, and how they relate.
 package enum CoordinatorLimits {
+    /// How long a new node waits for the node with its name and address to count as down.
+    static let replacementMilliseconds: UInt64 = 60_000
     package static let foundersMax = 7
     package static let rangeCountMax = 256
     /// Long polls that wait at once; more are answered at once.

@@ -104,7 +104,7 @@ actor NodeKeeper {
         }
         // Before registration, whose duration would look like clock skew.
         let report = report(in: request, of: node.role)
-        if isNameInDoubt(node) { return .with { $0.status = .notLeader } }
+        if isNameInDoubt(node, uptime: request.uptimeMs) { return .with { $0.status = .notLeader } }
         if let refusal = await register(node, request.node, isLeaving: request.isLeaving) {
             return .with {
                 $0.status = .done
@@ -290,8 +290,9 @@ actor NodeKeeper {
     }
 
     /// Whether the node's name belongs to one that this leader has neither heard nor seen fail, as
-    /// after a restore. The node asks again; a refusal would make it exit.
-    private func isNameInDoubt(_ node: ClusterState.Node) -> Bool {
+    /// after a restore, or whose address it has just taken over. The node asks again; a refusal
+    /// would make it exit.
+    private func isNameInDoubt(_ node: ClusterState.Node, uptime: UInt64) -> Bool {
         let state = mirror.state
         guard state.nodes[node.id]?.isMember != true else { return false }
         if DiskClaim(of: node, in: state, liveness.entries) == .undecided { return true }
@@ -299,7 +300,10 @@ actor NodeKeeper {
             guard holder.label == node.label, holder.id != node.id,
                 let entry = liveness.entries[holder.id]
             else { return false }
-            return !entry.isHeard && entry.state != .down
+            let isReplaced =
+                holder.address == node.address && entry.state != .stopped
+                && uptime < CoordinatorLimits.replacementMilliseconds
+            return (!entry.isHeard || isReplaced) && entry.state != .down
         }
     }
 
