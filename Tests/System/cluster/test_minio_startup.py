@@ -67,7 +67,7 @@ class ServiceCase(unittest.TestCase):
         def is_healthy():
             status = cluster.dstnode("status")
             self.assertEqual(status.returncode, 0, status.stdout)
-            return all(http_get(node.address, "/ready/redundant")[0] == 200 for node in cluster.nodes)
+            return all(http_get(node.address, "/ready?redundancy")[0] == 200 for node in cluster.nodes)
 
         wait_until("the cluster is healthy", is_healthy, 180, pause=1)
 
@@ -237,6 +237,26 @@ class ServerURLs(ServiceCase):
             each.start()
         self.wait_healthy(cluster.wait_ready(seconds=120))
         self.assert_holds(cluster.s3(1), "before", "degraded")
+
+    @pytest.mark.extended
+    def test_a_new_pool_waits_for_the_old_servers_over_https(self):
+        cluster, _ = self.service(6, https=True)
+        for file, name in zip(cluster.tls_files, ("public.crt", "private.key"), strict=True):
+            file.rename(cluster.directory / name)
+        urls = [f"https://{node.address.replace('127.0.0.1', 'localhost')}{node.data}" for node in cluster.nodes]
+
+        def start(nodes, listed):
+            for node in nodes:
+                node.command[4:] = ["-S", cluster.directory, *listed]
+            return [node.start() for node in nodes]
+
+        old, new = cluster.nodes[:3], cluster.nodes[3:]
+        self.store(cluster.wait_ready(start(old, urls[:3])).s3(), "key")
+        cluster.kill_all()
+        for node in start(new, urls):
+            node.wait_for_log("waiting for 6 coordinators that can reach each other, 3 found")
+        start(old, urls)
+        self.assert_holds(cluster.wait_ready().s3(5), "key")
 
     @pytest.mark.extended
     def test_two_servers_form_one_cluster(self):

@@ -42,6 +42,7 @@ extension MinIOSettings {
         guard let local = localServer(in: list, listen: listen, place: place) else { return nil }
         guard list.servers.count > 1 else { return local.drives }
         service.driveCounts = list.servers.map(\.drives.count)
+        setDefault(.node.type, "all", place: place)
         map(.node.seedNodes, (list.servers.map { "\($0.address)" }.joined(separator: ","), place))
         setDefault(.node.advertiseAddress, "\(local.address)", place: place)
         setDefault(.node.id, Self.nodeName(local.address), place: place)
