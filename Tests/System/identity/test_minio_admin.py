@@ -1,0 +1,424 @@
+"""Users, groups, policies and service accounts through MinIO's admin API, compared with a real MinIO."""
+
+import contextlib
+import datetime
+import hashlib
+import json
+import os
+import shlex
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from argon2.low_level import Type, hash_secret_raw
+from Crypto.Cipher import AES, ChaCha20_Poly1305
+from minio import MinioAdmin
+from minio.credentials import StaticProvider
+from minio.error import MinioAdminException
+
+from all_in_one import AllInOneCluster
+from cluster import wait_until
+from iam_case import aws_client, create_user, key_of
+from migration_case import MigrationCase
+from minio_rights import ALL, EXACT, HOME, NARROWED, allow, allowed, deny, document, fill, send
+from source_stores import installed
+
+SECRET = "password-1"
+API = "/minio/admin/v3"
+POLICIES = EXACT | {
+    "home": HOME,
+    "misspelt": [ALL, deny("GetObjekt")],
+    "lower-case": [ALL, deny("getobject")],
+    "no-keys": [ALL, {"Effect": "Deny", "Action": ["admin:CreateServiceAccount"]}],
+}
+
+INIT = """
+user add s app password-1
+user add s member password-1
+policy create s plain plain.json
+policy create s home home.json
+policy attach s plain --user app
+group add s staff member
+policy attach s home readonly --group staff
+user svcacct add s app --access-key job --secret-key password-1 --policy prefix-only.json
+accesskey create s member --access-key inherits --secret-key password-1
+"""
+
+READS_AND_MISTAKES = """
+user info s app
+user info s member
+user list s
+group info s staff
+group list s
+policy list s
+policy info s plain
+policy info s writeonly
+policy info s consoleAdmin
+policy entities s
+policy entities s --user member --group staff --policy plain
+user policy s app
+user svcacct info s job
+user svcacct list s app
+user info s nobody
+user info s job
+user remove s nobody
+user remove s job
+user disable s nobody
+user add s ab password-1
+user add s short secret
+user add s job password-1
+user add s a=b password-1
+group add s staff nobody
+group info s nothing
+group remove s staff
+group remove s nothing
+policy info s nothing
+policy remove s plain
+policy remove s nothing
+policy attach s nothing --user app
+policy attach s plain --user nobody
+policy attach s plain --group nothing
+policy detach s home --user app
+policy create s bad misspelt.json
+policy create s bad lower-case.json
+user svcacct add s nobody
+user svcacct add s app --access-key member --secret-key password-1
+user svcacct info s nothing
+user svcacct remove s nothing
+user svcacct remove s app
+"""
+
+CHANGES = """
+user disable s app; group disable s staff; policy attach s plain --group staff
+user enable s app; group enable s staff
+policy create s plain long.json; policy detach s readonly --group staff
+policy create s plain deny-plain.json; user svcacct disable s inherits
+user svcacct edit s job --policy wildcards.json --name nightly; user svcacct enable s inherits
+user add s app password-2; group remove s staff member; group remove s staff
+user remove s app; policy remove s plain; user add s app password-1
+"""
+
+
+def comparable(value):
+    """A response without its times, its wording of errors and the order of its lists."""
+    if isinstance(value, list):
+        return sorted(map(comparable, value), key=lambda one: json.dumps(one, sort_keys=True))
+    if not isinstance(value, dict):
+        return value
+    if value.get("status") == "error":
+        return value["error"]["cause"]["error"].get("Code")
+    ignored = ("timestamp", "CreateDate", "UpdateDate")
+    return {name: comparable(one) for name, one in value.items() if name not in ignored}
+
+
+def encrypted(plain, secret, scheme):
+    """A body of one fragment, in the schemes that the Python SDK does not write."""
+    salt, nonce = os.urandom(32), os.urandom(8)
+    if scheme == 2:
+        key = hashlib.pbkdf2_hmac("sha256", secret.encode(), salt, 8192)
+    else:
+        key = hash_secret_raw(secret.encode(), salt, 1, 65536, 4, 32, Type.ID)
+
+    def cipher(number):
+        full = nonce + number.to_bytes(4, "little")
+        return AES.new(key, AES.MODE_GCM, full) if scheme == 2 else ChaCha20_Poly1305.new(key=key, nonce=full)
+
+    fragment = cipher(1)
+    fragment.update(b"\x80" + cipher(0).digest())
+    return salt + bytes([scheme]) + nonce + b"".join(fragment.encrypt_and_digest(plain))
+
+
+class AdminCase(MigrationCase):
+    nodes = 1
+
+    @classmethod
+    def make_cluster(cls):
+        return AllInOneCluster(cls.__name__.lower(), cls.nodes, GATEWAY_MEMORY="96MiB", S3_REGION="us-east-1")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.key = (cls.cluster.access_key, cls.cluster.secret_key)
+        cls.root, cls.iam = cls.sdk(*cls.key), aws_client("iam", cls.cluster.endpoint, cls.key)
+        cls.old_versions, cls.new_versions = ({"data": fill(s3, "data")} for s3 in (cls.old, cls.new))
+        for name, statements in POLICIES.items():
+            text = json.dumps(document(statements), separators=(",", ":"))
+            (cls.source.directory / f"{name}.json").write_text(text)
+
+    @classmethod
+    def sdk(cls, key, secret=SECRET, token=None, gateway=0, region=""):
+        address = cls.cluster.endpoints[gateway].removeprefix("http://")
+        return MinioAdmin(endpoint=address, credentials=StaticProvider(key, secret, token), secure=False, region=region)
+
+    def mc(self, line, key=None, url=None):
+        """Returns the exit code and the output of `mc admin`."""
+        alias = (url or self.cluster.endpoint).replace("://", "://" + ":".join(key or self.key) + "@")
+        done = subprocess.run(
+            [installed("MINIO_CLIENT"), "--json", "admin", *shlex.split(line)], cwd=self.source.directory,
+            env={"MC_HOST_s": alias, "MC_UPDATE": "off", "HOME": str(self.source.directory), "PATH": os.defpath},
+            capture_output=True, text=True, timeout=60, check=False,
+        )
+        return done.returncode, comparable([json.loads(one) for one in done.stdout.splitlines()])
+
+    def on_both(self, script):
+        for line in script.replace(";", "\n").strip().splitlines():
+            expected = self.mc(line, (self.source.access_key, self.source.secret_key), self.source.url)
+            with self.subTest(line=line):
+                self.assertEqual(self.mc(line), expected)
+
+    def compare(self, key, user):
+        """Returns what the key may do."""
+        old = allowed(self.source.url, (key, SECRET), user, self.old_versions)
+        # A documented difference: the attributes of a version need the right to read it.
+        old = {one for one in old if one.replace("attributes&", "x-id=GetObject&") in old}
+        self.assertEqual(allowed(self.cluster.endpoint, (key, SECRET), user, self.new_versions), old, key)
+        return old
+
+    def get(self, key, target="/data/secret/a", secret=SECRET, gateway=0):
+        return send(self.cluster.endpoints[gateway], (key, secret), "GET", target)[0]
+
+    def user(self, name, policies):
+        self.root.user_add(name, SECRET)
+        self.root.policy_set(policies, user=name)
+        return self.sdk(name)
+
+    @contextlib.contextmanager
+    def fails(self, code):
+        with self.assertRaisesRegex(MinioAdminException, f'"Code":"{code}"'):
+            yield
+
+
+KEYS = {"app": "app", "job": "app", "member": "member", "inherits": "member"}
+
+
+class Everyday(AdminCase):
+    def test_a_script_leaves_the_same_access_decisions(self):
+        self.on_both(INIT)
+        for key, user in KEYS.items():
+            self.assertTrue(self.compare(key, user))
+
+    def test_self_service_gains_nothing(self):
+        ann = self.user("ann", "readonly")
+        ann.add_service_account(access_key="wide", secret_key=SECRET, policy=document([ALL]))
+        self.assertEqual((self.get("wide"), self.get("wide", "/data")), (200, 403))
+        expiry = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=1)).isoformat()
+        ann.add_service_account(access_key="expiring", secret_key=SECRET, expiration=expiry)
+        session = key_of(aws_client("sts", self.cluster.endpoint, ("ann", SECRET)).get_session_token())
+        for restricted in self.sdk("wide"), self.sdk("expiring"), self.sdk(*session):
+            with self.fails("AccessDenied"):
+                restricted.add_service_account()
+            with self.fails("AccessDenied"):
+                restricted.user_add("ann", "password-2")
+        with self.fails("AccessDenied"):
+            ann.update_service_account(access_key="wide", name="other")
+        with self.fails("AccessDenied"):
+            ann.policy_set("readwrite", user="ann")
+        with self.fails("XMinioInvalidIAMCredentials"):
+            ann.add_service_account(access_key=self.key[0], secret_key=SECRET)
+        self.assertEqual(self.mc(f"user svcacct add s {self.key[0]}", ("ann", SECRET)), (1, ["AccessDenied"]))
+
+        # A policy may name a user that does not exist yet.
+        arn = "arn:aws:iam::root:user/wide"
+        self.new.create_bucket(Bucket="named")
+        statements = [
+            {**allow("ListBucket", "named"), "Principal": {"AWS": arn}},
+            {**deny("GetObject", "named/*", ArnNotEquals={"aws:PrincipalArn": arn}), "Principal": "*"},
+        ]
+        self.new.put_object(Bucket="named", Key="a")
+        self.new.put_bucket_policy(Bucket="named", Policy=json.dumps(document(statements)))
+        self.assertEqual((self.get("wide", "/named"), self.get("wide", "/named/a")), (403, 403))
+
+        ann.delete_service_account("wide")
+        ann.user_add("ann", "password-2")
+        self.assertEqual((self.get("wide"), self.get("ann"), self.get("ann", secret="password-2")), (403, 403, 200))
+
+    def test_audit(self):
+        self.user("audited", "readonly")
+        self.assertEqual(send(self.cluster.endpoint, ("audited", SECRET), "GET", API + "/groups")[0], 403)
+        self.cluster.nodes[0].wait_for_log(f"Admin GET {API}/groups")
+        log = self.cluster.nodes[0].log.read_text()
+        records = [json.loads(line) for line in log.splitlines() if '"audited"' in line]
+        self.assertEqual(
+            [(one["operation"], one.get("resource"), one.get("related"), one["outcome"]) for one in records],
+            [
+                (f"Admin PUT {API}/add-user", "audited", None, "success"),
+                (f"Admin PUT {API}/set-user-or-group-policy", "audited", "readonly", "success"),
+                (f"Admin GET {API}/groups", None, None, "denied"),
+            ],
+        )
+        self.assertNotIn(SECRET, log)
+
+
+@pytest.mark.extended
+class Scripts(AdminCase):
+    def test_commands_answer_as_in_minio(self):
+        self.on_both(INIT)
+        self.on_both(INIT)
+        self.on_both(READS_AND_MISTAKES)
+        for line in CHANGES.strip().splitlines():
+            self.on_both(line)
+            for key, user in KEYS.items():
+                with self.subTest(after=line, key=key):
+                    if key == "app" and "password-2" in line:
+                        self.assertEqual(self.get(key, "/data"), 403)
+                    else:
+                        self.compare(key, user)
+
+
+@pytest.mark.extended
+class Meanings(AdminCase):
+    def test_policies(self):
+        for name in (*EXACT, "readwrite", "writeonly", "diagnostics", "consoleAdmin"):
+            if name in EXACT:
+                self.on_both(f"policy create s {name} {name}.json")
+            self.on_both(f"user add s {name} {SECRET}; policy attach s {name} --user {name}")
+            self.compare(name, name)
+        self.cluster.nodes[0].wait_for_log("MinIO policy grants less here than in MinIO")
+        self.assertEqual(json.loads(self.root.policy_info("long")), document(EXACT["long"]))
+
+    def test_names_that_iam_does_not_allow(self):
+        self.on_both("policy create s home home.json")
+        for name in ("Carol", "carol", "jürgen", "team/app", "x" * 100):
+            self.on_both(f"user add s {name} {SECRET}; policy attach s home --user {name}; user info s {name}")
+            self.assertTrue(self.compare(name, name))
+
+    def test_policies_without_an_equivalent_are_refused(self):
+        for name in ("type-allow", "groups-deny", "variable-deny"):
+            with self.fails("XMinioMalformedIAMPolicy"):
+                self.root.policy_add(name, policy=document(NARROWED[name]))
+
+
+@pytest.mark.extended
+class Clients(AdminCase):
+    nodes = 3
+
+    def test_service_accounts_change_on_every_gateway(self):
+        policy = document(EXACT["prefix-only"])
+        created = json.loads(self.root.add_service_account(name="ci", description="Builds"))["credentials"]
+        key, secret = created["accessKey"], created["secretKey"]
+
+        def reads():
+            return [self.get(key, f"/data/{folder}/a", secret, gateway=2) for folder in ("open", "secret")]
+
+        self.assertEqual(reads(), [200, 200])
+        for change, expected in (
+            ({"policy": policy}, [200, 403]), ({"status": "off"}, [403, 403]), ({"status": "on"}, [200, 403]),
+        ):
+            self.root.update_service_account(access_key=key, **change)
+            self.assertEqual(reads(), expected, change)
+        info = json.loads(self.root.get_service_account(key))
+        self.assertEqual(
+            (info["parentUser"], info["name"], info["description"], json.loads(info["policy"])),
+            (self.key[0], "ci", "Builds", policy),
+        )
+        self.assertIn(key, self.root.list_service_account(self.key[0]))
+        self.assertIn(key, str(self.mc("accesskey list s")))
+        self.assertEqual(self.mc(f"accesskey info s {key}")[1][0]["name"], "ci")
+        self.root.update_service_account(access_key=key, policy={"Version": "", "Statement": None})
+        self.assertEqual(reads(), [200, 200])
+        self.root.update_service_account(access_key=key, secret_key=SECRET)
+        self.assertEqual((reads(), self.get(key)), ([403, 403], 200))
+        expiry = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=10)
+        self.root.update_service_account(access_key=key, expiration=expiry.isoformat())
+        wait_until("the key expires", lambda: self.get(key) == 403)
+
+    def test_concurrent_scripts(self):
+        def run(number):
+            admin = self.sdk(*self.key, gateway=number % 3)
+            admin.user_add("shared", f"password-{number}")
+            admin.user_add(f"worker{number}", SECRET)
+            admin.group_add("workers", [f"worker{number}", "shared"])
+            admin.policy_set("readonly", group="workers")
+
+        with ThreadPoolExecutor(9) as pool:
+            list(pool.map(run, range(9)))
+        self.assertEqual(len(json.loads(self.root.group_info("workers"))["members"]), 10)
+        self.assertEqual([self.get("shared", secret=f"password-{number}") for number in range(9)].count(200), 1)
+
+    def test_admin_rights(self):
+        self.root.policy_add("no-keys", policy=document(POLICIES["no-keys"]))
+        self.user("chief", "administrator").add_service_account(access_key="deputy", secret_key=SECRET)
+        self.sdk("deputy").user_add("hired", SECRET)
+        viewer, barred = self.user("watcher", "viewer"), self.user("barred", "no-keys")
+        self.assertIn("hired", json.loads(viewer.user_list()))
+        self.assertEqual([one["user"] for one in self.mc("accesskey list s", ("barred", SECRET))[1]], ["barred"])
+        self.cluster.dstnode("user", "create", "tenant")
+        issued = json.loads(self.cluster.dstnode("key", "create", "--user", "tenant", "--json").stdout)
+        tenant = self.sdk(issued["id"], issued["secret"])
+        guard = create_user(self.iam, {"Effect": "Allow", "Action": "admin:DisableAccess", "Resource": "*"})
+        guard = self.sdk(*guard["Key"])
+        guard.user_disable("hired")
+        for caller in viewer, barred, tenant, guard:
+            for method, *arguments in (
+                ("user_add", "chief", SECRET), ("user_remove", "chief"), ("user_enable", "hired"),
+                ("group_add", "team", ["watcher"]), ("group_enable", "team"), ("policy_remove", "no-keys"),
+                ("attach_policy", ["administrator"], "watcher"), ("delete_service_account", "deputy"),
+            ):
+                with self.subTest(method=method), self.fails("AccessDenied"):
+                    getattr(caller, method)(*arguments)
+        for caller in barred, tenant, guard:
+            for method, *arguments in (
+                ("add_service_account",), ("user_list",), ("policy_list",), ("user_info", "chief"),
+                ("get_service_account", "deputy"), ("list_service_account", "chief"),
+            ):
+                with self.subTest(method=method), self.fails("AccessDenied"):
+                    getattr(caller, method)(*arguments)
+        with self.fails("XMinioInvalidIAMCredentials"):
+            self.root.user_add(issued["id"], SECRET)
+        self.root.user_disable("chief")
+        for request in self.sdk("deputy").user_list, self.sdk("deputy").add_service_account:
+            with self.fails("AccessDenied"):
+                request()
+
+    def test_one_population(self):
+        native = create_user(self.iam, name="native")["Key"]
+        self.root.attach_policy(["readonly"], user="native")
+        self.assertEqual(self.get(native[0], secret=native[1]), 200)
+        self.root.user_remove("native")
+        self.assertEqual(self.get(native[0], secret=native[1]), 403)
+        self.user("local", "readonly")
+        self.assertEqual(self.iam.list_access_keys(UserName="local")["AccessKeyMetadata"][0]["AccessKeyId"], "local")
+
+        for line in (*INIT.strip().splitlines(), "user disable s app", "group disable s staff"):
+            self.source.mc("admin", *line.replace(" s ", " source ").split())
+        self.source.mc("admin", "cluster", "iam", "export", "source", "--output", "iam.zip")
+        command = ("import-iam", self.source.directory / "iam.zip", "--allow-bucket=*")
+        self.root.policy_add("plain", policy=document([ALL]))
+        self.assertIn("would replace the policy plain", self.migrate(*command, code=1).stderr)
+        self.root.policy_remove("plain")
+        self.migrate(*command)
+        self.assertEqual((self.get("local"), self.get("job", "/data/open/a"), self.get("inherits")), (200, 403, 403))
+        self.on_both("user info s app; group info s staff; policy info s home; user svcacct info s job")
+        self.on_both("user enable s app; group enable s staff")
+        for key, user in KEYS.items():
+            self.assertTrue(self.compare(key, user))
+
+    def test_bodies(self):
+        def add(body, key=self.key, api=API):
+            status, text = send(self.cluster.endpoint, key, "PUT", api + "/add-user?accessKey=raw", body=body)
+            return status, text and json.loads(text)["Code"]
+
+        plain = json.dumps({"secretKey": SECRET, "status": "enabled"}).encode()
+        for scheme in 1, 2:
+            body = encrypted(plain, self.key[1], scheme)
+            self.assertEqual(add(body), (200, b""))
+        unknown = encrypted(plain.replace(b"status", b"state"), self.key[1], 2)
+        for damaged in b"", plain, body[:-1], body + b"x", encrypted(plain, "another", 2), unknown:
+            self.assertEqual(add(damaged), (400, "XMinioAdminConfigBadJSON"))
+        self.assertEqual(add(body, key=None), (403, "AccessDenied"))
+        self.assertEqual(add(body, key=(self.key[0], "wrong")), (403, "SignatureDoesNotMatch"))
+        self.assertEqual(add(body, api="/minio/admin/v4")[0], 426)
+        # Several fragments in each direction.
+        names = [letter * 1000 for letter in "abcdefghijklmnopq"]
+        for name in names:
+            self.root.policy_add(name, policy=document([ALL]))
+        self.assertEqual(json.loads(self.root.attach_policy(names, user="raw"))["policiesAttached"], names)
+
+    def test_a_bucket_named_minio(self):
+        self.new.create_bucket(Bucket="minio")
+        self.addCleanup(self.new.delete_bucket, Bucket="minio")
+        with self.refused("NotImplemented"):
+            self.new.put_object(Bucket="minio", Key="admin/v3/update-group-members", Body=b'{"group":"uploaded"}')
+        self.root.group_add("made", [])
+        groups = json.loads(self.sdk(*self.key, region="us-east-1").group_list())
+        self.assertEqual({"made", "uploaded"} & set(groups), {"made"})
