@@ -188,9 +188,6 @@ package final class AccessStore: Sendable {
 
     // MARK: Buckets
 
-    /// Without I/O, as the watch shows it.
-    package func hasBucket(named name: String) -> Bool { view.withLock { $0.buckets[name] != nil } }
-
     /// Of the bucket's documents; `nil` if the watch does not show this very bucket.
     func watchedRevision(of bucket: BucketInfo) -> UInt64? {
         let watched = view.withLock { $0.buckets[bucket.name] }

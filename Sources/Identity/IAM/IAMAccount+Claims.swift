@@ -34,10 +34,7 @@ extension IAMAccount {
     /// After an import, a name means what it meant in MinIO, or else a policy that was created
     /// here. It selects neither a built-in policy, nor an imported one by its name here.
     func policies(claimedAs claim: String) -> [IAMEntity] {
-        let imported: [IAMEntity] = importedPolicies(named: claim).filter {
-            // Attaching MinIO's `readonly` to a user must not change what the claim selects.
-            $0.minio.origin != .canned
-        }
+        let imported: [IAMEntity] = importedPolicies(named: claim)
         guard imported.isEmpty, claim.allSatisfy(\.isASCII), let local = policy(named: claim)
         else { return imported }
         return local.isImported || hasImportedPolicies && local.isBuiltIn ? [] : [local]

@@ -21,7 +21,9 @@ extension AdminRouter {
     /// of an admin client, so that an upload under a key of a stranger's choice runs no command.
     ///
     /// - Returns: `nil` for an S3 request.
-    package func minIORequest(_ head: S3RequestHead, query: S3Query, hasBucket: Bool)
+    package func minIORequest(
+        _ head: S3RequestHead, query: S3Query, hasBucket: () async throws -> Bool
+    ) async rethrows
         -> AdminRequest?
     {
         let parts = head.path.split(separator: "/", maxSplits: 4, omittingEmptySubsequences: false)
@@ -30,15 +32,15 @@ extension AdminRouter {
         else { return nil }
         let request = AdminRequest(
             minIO: head, query: query, operation: operations["\(head.method) \(head.path)"])
-        guard hasBucket else { return request }
-        guard let signature = head.headers["authorization"] else { return nil }
+        let signature = head.headers["authorization"] ?? ""
         let isMarked =
             head.headers["user-agent"]?.contains("madmin-go") == true
             || signature.contains("//s3/aws4_request") || request.resource != nil
             // The Python SDK, when it is given a region.
             || request.operation?.method == "GET"
                 && head.headers["content-type"] == BinaryBody.mediaType
-        return isMarked ? request : nil
+        if isMarked, !signature.isEmpty { return request }
+        return try await hasBucket() ? nil : request
     }
 }
 

@@ -73,6 +73,12 @@ extension S3Application {
             MinIOError(failure.status, failure.code.rawValue, failure.message), in: exchange)
     }
 
+    /// Also one that the watch does not show yet.
+    func hasMinIOBucket() async throws -> Bool {
+        guard gate.isFresh() else { throw S3Error.noContact }
+        return try await access.bucket(named: "minio") != nil
+    }
+
     private func run(
         _ request: AdminRequest, on admin: AdminRouter, _ exchange: Exchange,
         as identity: Authenticator.Identity, secret: String = "", _ audit: RequestAudit?

@@ -209,9 +209,8 @@ final class S3Application: HTTPApplication {
                 return try await answerAdmin(admin, exchange, query, &operation, audit)
             }
             if head.path.utf8.starts(with: "/minio/".utf8), bucketOfHost == nil, let admin,
-                let request = admin.minIORequest(
-                    head, query: query,
-                    hasBucket: !gate.isFresh() || access.hasBucket(named: "minio"))
+                let request = try await admin.minIORequest(
+                    head, query: query, hasBucket: hasMinIOBucket)
             {
                 operation = "Admin"
                 return try await answerMinIOAdmin(request, admin, exchange, query, audit)

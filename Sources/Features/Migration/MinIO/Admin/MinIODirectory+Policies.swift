@@ -5,10 +5,18 @@ import S3
 
 /// Changes to policies and their attachments.
 extension MinIODirectory {
+    private static let cannedVariant = "-canned"
+
+    /// The copy of a built-in policy of MinIO. It is apart from that of a later import, which would
+    /// keep its users from the buckets that they have.
+    private func canned(_ name: String) -> IAMEntity? {
+        account[id: account.importedID(.policy, named: name, variant: Self.cannedVariant).id]
+    }
+
     /// The stored policy of that name, or all its parts.
     func storedPolicy(_ name: String) -> [IAMEntity] {
         let parts = account.importedPolicies(named: name)
-        return parts.isEmpty ? find(.policy, name).map { [$0] } ?? [] : parts
+        return parts.isEmpty ? (find(.policy, name) ?? canned(name)).map { [$0] } ?? [] : parts
     }
 
     /// Also one of the cluster's built-in policies, unless MinIO has one of that name.
@@ -24,8 +32,7 @@ extension MinIODirectory {
             throw MinIOError.malformedPolicy(error.description)
         }
         try store(
-            SourcePolicy(validating: value, bytesMax: MinIOLimits.sourceBytesMax), as: name,
-            origin: .adminApi)
+            SourcePolicy(validating: value, bytesMax: MinIOLimits.sourceBytesMax), as: name)
     }
 
     /// As in MinIO, a missing one is no error.
@@ -46,7 +53,7 @@ extension MinIODirectory {
     /// Replaces all attached policies.
     package mutating func setPolicies(_ body: AttachmentBody) throws {
         var holder = try holder(body)
-        holder.attachedPolicies = try body.policies.flatMap { try idsToAttach($0) }
+        holder.attachedPolicies = try body.policies.flatMap { try idsToAttach($0, to: holder) }
         put(holder)
     }
 
@@ -60,7 +67,9 @@ extension MinIODirectory {
         for name in body.policies {
             let old = holder.attachedPolicies
             if attaches {
-                holder.attachedPolicies += try idsToAttach(name).filter { !old.contains($0) }
+                holder.attachedPolicies += try idsToAttach(name, to: holder).filter {
+                    !old.contains($0)
+                }
             } else {
                 let ids = policy(name).map(\.id)
                 holder.attachedPolicies.removeAll {
@@ -117,36 +126,40 @@ extension MinIODirectory {
         }
     }
 
-    private mutating func idsToAttach(_ name: String) throws -> [String] {
+    private mutating func idsToAttach(_ name: String, to holder: IAMEntity) throws -> [String] {
+        if let id = canned(name)?.id, holder.attachedPolicies.contains(id) { return [id] }
         if policy(name).isEmpty {
             guard let canned = CannedPolicies.all[name] else { throw MinIOError.noSuchPolicy }
-            try store(canned, as: name, origin: .canned)
+            var copy = try newEntity(.policy, name, variant: Self.cannedVariant)
+            copy.minio.origin = .canned
+            copy.setDocument(try documents(of: canned)[0], source: canned.text, now: now)
+            put(copy)
         }
         return policy(name).map(\.id)
     }
 
     /// Everything that has the policy gets all its new parts in the same change.
     private mutating func store(
-        _ policy: SourcePolicy, as name: String, origin: ProtoMinIOEntity.Origin
+        _ policy: SourcePolicy, as name: String
     ) throws {
-        let (old, documents) = (storedPolicy(name), try documents(of: policy))
+        let old = storedPolicy(name).filter { $0.minio.origin != .canned }
+        let documents = try documents(of: policy)
         var parts = old
         if old.count != documents.count {
             parts = try documents.indices.map { index in
                 var part = try newEntity(
                     .policy, name,
                     variant: documents.count > 1 ? IAMAccount.partVariant(index + 1) : "")
-                part.minio.origin = old.first?.isFromArchive == true ? .archive : origin
+                part.minio.origin = old.first?.isFromArchive == true ? .archive : .adminApi
                 return account[id: part.id] ?? part
             }
         }
         for (index, var part) in parts.enumerated() {
-            if part.minio.origin == .canned { part.minio.origin = origin }
             part.setDocument(documents[index], source: index == 0 ? policy.text : "", now: now)
             put(part)
         }
-        let (oldIDs, newIDs) = (old.map(\.id), parts.map(\.id))
-        guard !old.isEmpty, oldIDs != newIDs else { return }
+        let (oldIDs, newIDs) = ((old + [canned(name)]).compactMap { $0?.id }, parts.map(\.id))
+        guard !oldIDs.isEmpty, oldIDs != newIDs else { return }
         func update(_ ids: inout [String]) {
             if ids.contains(where: oldIDs.contains) {
                 ids = ids.filter { !oldIDs.contains($0) } + newIDs

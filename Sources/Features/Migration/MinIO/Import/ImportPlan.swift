@@ -7,7 +7,7 @@ import S3
 /// The validated steps that make an account's imported entities and keys match an archive. They
 /// must be applied in the order of the properties.
 package struct ImportPlan: Sendable {
-    /// A key's user and policy are immutable, so a changed key is deleted and created again.
+    /// A key's user is immutable, so a changed key is deleted and created again.
     package private(set) var keysToDelete: [String] = []
     /// Each fits in one catalogue command.
     package private(set) var changes: [IAMChange] = []
