@@ -85,13 +85,13 @@ user svcacct add s nobody
 user svcacct add s app --access-key member --secret-key password-1
 user svcacct info s nothing
 user svcacct remove s nothing
-user svcacct remove s app
 """
 
 CHANGES = """
-user disable s app; group disable s staff; policy attach s plain --group staff
+user disable s app; group disable s staff
 user enable s app; group enable s staff
 policy create s plain long.json; policy detach s readonly --group staff
+policy attach s writeonly --user member; policy create s writeonly tagged.json
 policy create s plain deny-plain.json; user svcacct disable s inherits
 user svcacct edit s job --policy wildcards.json --name nightly; user svcacct enable s inherits
 user add s app password-2; group remove s staff member; group remove s staff
@@ -268,7 +268,8 @@ class Scripts(AdminCase):
 @pytest.mark.extended
 class Meanings(AdminCase):
     def test_policies(self):
-        for name in (*EXACT, "readwrite", "writeonly", "diagnostics", "consoleAdmin"):
+        # The import's tests cover the translation itself.
+        for name in ("objects-only", "by-id", "long", "readwrite", "diagnostics", "consoleAdmin"):
             if name in EXACT:
                 self.on_both(f"policy create s {name} {name}.json")
             self.on_both(f"user add s {name} {SECRET}; policy attach s {name} --user {name}")
@@ -386,10 +387,12 @@ class Clients(AdminCase):
         self.root.policy_add("plain", policy=document([ALL]))
         self.assertIn("would replace the policy plain", self.migrate(*command, code=1).stderr)
         self.root.policy_remove("plain")
+        self.migrate(*command[:-1])
+        self.assertEqual(self.get("local"), 200)
         self.migrate(*command)
         self.assertEqual((self.get("local"), self.get("job", "/data/open/a"), self.get("inherits")), (200, 403, 403))
-        self.on_both("user info s app; group info s staff; policy info s home; user svcacct info s job")
-        self.on_both("user enable s app; group enable s staff")
+        self.on_both("user info s app; policy info s home; user svcacct info s job")
+        self.on_both("user enable s app; group enable s staff; group info s staff")
         for key, user in KEYS.items():
             self.assertTrue(self.compare(key, user))
 

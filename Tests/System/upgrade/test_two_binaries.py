@@ -19,6 +19,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 import features_v3
 import features_v4
 import stored_v4
+from minio_rights import send
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
 from event_receivers import Webhook
@@ -165,6 +166,11 @@ class RollingUpgrade(UpgradeCase):
             with self.assertRaisesRegex(s3.exceptions.ClientError, "storage class STANDARD_IA"):
                 s3.put_object(**where, StorageClass="STANDARD_IA")
 
+    def check_minio_admin(self, has_version_5):
+        key, path = (self.cluster.access_key, self.cluster.secret_key), "/minio/admin/v3/update-group-members"
+        status, text = send(self.cluster.endpoints[-1], key, "PUT", path, body=b'{"group":"of-mc"}')
+        self.assertEqual((status == 200, b"feature version 5" in text), (has_version_5, not has_version_5), text)
+
     def check_unfinalized(self):
         """A new gateway offers exactly the features of the previous release."""
         if FROM_FIRST_RELEASE:
@@ -175,6 +181,7 @@ class RollingUpgrade(UpgradeCase):
             features_v4.assert_accepted(self, self.cluster)
             self.check_event_format(has_version_5=False)
             self.check_storage_class(has_version_5=False)
+            self.check_minio_admin(has_version_5=False)
         else:
             features_v4.assert_refused(self, self.cluster)
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
@@ -230,6 +237,7 @@ class RollingUpgrade(UpgradeCase):
             features_v4.assert_accepted(self, cluster)
             self.check_event_format(has_version_5=True)
             self.check_storage_class(has_version_5=True)
+            self.check_minio_admin(has_version_5=True)
             self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
             self.check_old_gateway_refused(cluster.node("g2"))
