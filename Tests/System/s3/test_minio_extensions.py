@@ -183,9 +183,12 @@ class Extensions(S3Case):
         self.put("admin/notes")
         stored = {"Bucket": "minio", "Key": "admin/v3/info"}
         self.s3.copy_object(**stored, CopySource="minio/admin/notes")
-        for line in "group add s team nobody", "config set s api requests_max=10", "user remove s nobody":
+        for line, error in (
+            ("group add s team nobody", "user does not exist"), ("user remove s nobody", "user does not exist"),
+            ("config set s api requests_max=10", "admin API"),
+        ):
             done = self.mc("admin", *line.split())
-            self.assertEqual((done.returncode, "admin API" in done.stdout + done.stderr), (1, True), done)
+            self.assertEqual((done.returncode, error in done.stdout + done.stderr), (1, True), done)
         self.assertEqual(self.keys(), ["admin/notes", stored["Key"]])
         self.assertEqual(self.read(stored["Key"]), b"data")
         self.s3.delete_objects(Bucket="minio", Delete={"Objects": [{"Key": stored["Key"]}]})

@@ -19,13 +19,13 @@ from botocore.exceptions import BotoCoreError, ClientError
 import features_v3
 import features_v4
 import stored_v4
-from minio_rights import send
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
 from event_receivers import Webhook
 from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect
 from key_rotation import rotate_encryption_key
+from minio_rights import send
 from raw_s3 import RawS3
 from targets import add_target, subscribe
 from writers import Writers, verify
