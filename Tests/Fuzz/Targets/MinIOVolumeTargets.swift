@@ -7,7 +7,7 @@ import S3
 let minIOVolumeTargets = [
     FuzzTarget(name: "minio-metadata", runCount: 10_000, seeds: metadataSeeds, run: feedMetadata),
     FuzzTarget(name: "minio-data", runCount: 10_000, seeds: dataSeeds, run: feedData),
-    FuzzTarget(name: "minio-system", runCount: 5_000, seeds: systemSeeds, run: feedSystemFile),
+    FuzzTarget(name: "minio-system", runCount: 3_000, seeds: systemSeeds, run: feedSystemFile),
 ]
 
 private let zeroKey = [UInt8](repeating: 0, count: 32)

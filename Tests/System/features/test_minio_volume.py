@@ -191,7 +191,8 @@ class VolumeTests(TakeoverCase):
         self.old = self.minio.client()
         self.fill(first={"intact": b"intact"})
         put_all(self.old, "first", {"inline": b"x", "metadata": b"x", "part": bytes(MIB), "no-part": bytes(MIB)})
-        self.old.put_object(Bucket="first", Key="sse-c", Body=b"x", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+        customer = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
+        self.old.put_object(Bucket="first", Key="sse-c", Body=b"x", **customer)
         self.old.put_object(Bucket="first", Key="other-key", Body=b"x", ServerSideEncryption="AES256")
         sizes = {entry["Key"]: entry["Size"] for entry in object_listing(self.old, "first")}
         self.minio.kill()
@@ -201,7 +202,8 @@ class VolumeTests(TakeoverCase):
         self.take_over(**STATIC_KEY)
         unreadable = set(sizes) - {"intact"}
         self.assertEqual(self.failures(), {f"first/{key}" for key in unreadable})
-        self.assertEqual({one["Key"]: one["Size"] for one in object_listing(self.new, "first")}, sizes | {"metadata": 0})
+        listed = {entry["Key"]: entry["Size"] for entry in object_listing(self.new, "first")}
+        self.assertEqual(listed, sizes | {"metadata": 0})
         for key in unreadable:
             self.assertGreaterEqual(self.error(self.new.get_object, Bucket="first", Key=key), 500, key)
 
@@ -218,3 +220,18 @@ class VolumeTests(TakeoverCase):
         self.assertIn("first/k", self.migrate("finish", code=2))
         self.migrate("finish", "--accept-failures")
         self.assertEqual(self.new.get_object(Bucket="first", Key="k", VersionId=version)["Body"].read(), b"copied")
+
+    @pytest.mark.extended
+    def test_an_overwrite_does_not_settle_unknown_versions(self):
+        self.fill(first={})
+        sample.set_versioning(self.old, "first", "Enabled")
+        self.old.put_object(Bucket="first", Key="k", Body=bytes(MIB))
+        sample.set_versioning(self.old, "first", "Suspended")
+        self.minio.kill()
+        flip(self.minio.data / "first/k/xl.meta", 100)
+        self.take_over()
+        self.assertEqual(self.failures(), {"first/k"})
+        self.new.put_object(Bucket="first", Key="k", Body=b"replaces only the null version")
+        self.assertIn("first/k", self.migrate("finish", code=2))
+        self.assertIn("metadata cannot be read", self.migrate("reclaim", "--yes", "--wait", code=2))
+        self.assertEqual(len(self.files("data/first/k/*/part.1")), 1)

@@ -5,9 +5,6 @@ import ObjectStore
 
 /// The drives of a stopped MinIO, as the source of a migration.
 package final class VolumeStore: SourceStore {
-    /// The listed ETag of a key whose versions are unknown.
-    package static let unreadableETag = "unreadable"
-
     let layout: VolumeLayout
     let staticKey: StaticKey
     let pool = DiskPool()

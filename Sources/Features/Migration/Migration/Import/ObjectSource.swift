@@ -81,6 +81,9 @@ package struct SourceListRequest: Equatable, Sendable {
 }
 
 package struct SourcePage: Equatable, Sendable {
+    /// The ETag of an entry that stands for versions whose metadata cannot be read.
+    package static let unreadableETag = "unreadable"
+
     /// A key may be invalid as an ``ObjectKey``. Of `origin`, only the fingerprint is set.
     package var versions: [ProtoListedVersion] = []
     package var commonPrefixes: [[UInt8]] = []

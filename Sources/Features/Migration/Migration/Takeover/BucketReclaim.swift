@@ -69,6 +69,7 @@ package struct BucketReclaim: Sendable {
     private func reclaim(_ history: KeyHistory, _ target: BucketImport?) async throws -> Verdict {
         guard let key = try? ObjectKey(history.key) else { return .kept("its key is invalid here") }
         if history.isTruncated { return .kept(VersionPair.truncation) }
+        if let failure = history.unknownVersions { return .kept(failure.reason) }
         if let conflict = history.conflict(after: seenUntilMs) { return .kept(conflict.reason) }
         let uncopied = VersionPair.all(of: history).filter { $0.source != nil && $0.copy == nil }
         if (target?.migration ?? 0) != 0, !uncopied.allSatisfy(\.isOverridden) { return .pending }

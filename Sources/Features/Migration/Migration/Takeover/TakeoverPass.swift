@@ -38,6 +38,7 @@ package struct TakeoverPass: Sendable {
         var isCopied = false
         try await admit(bytes) { isCopied = try await copy(history) }
         guard isCopied else { return nil }
+        if let failure = history.unknownVersions { return failure }
         if let conflict = history.conflict(after: seenUntilMs) { return conflict }
         guard verifies(history.key) else { return nil }
         if !uncopied.isEmpty { history = try await objects.refreshed(history, in: target) }
@@ -48,6 +49,15 @@ package struct TakeoverPass: Sendable {
 }
 
 extension KeyHistory {
+    /// A client that replaces the listed entry has not replaced the versions that it stands for.
+    var unknownVersions: ObjectFailure? {
+        guard source.contains(where: { $0.etag == SourcePage.unreadableETag }) else { return nil }
+        return ObjectFailure(
+            key: key, version: nil,
+            reason: "its metadata cannot be read, so it may have versions without a copy. Repair "
+                + "or delete its files on MinIO's drives")
+    }
+
     /// Copies that follow a version which the source lacks.
     var orphans: [ProtoListedVersion] {
         let listed = Set(source.lazy.map(\.version))

@@ -100,7 +100,7 @@ struct BucketWalk {
         guard let object else {
             // A pass would copy a doubtful delete marker without reading it.
             entry.isMarker = version.fault == nil
-            if !entry.isMarker { entry.etag = VolumeStore.unreadableETag }
+            if !entry.isMarker { entry.etag = SourcePage.unreadableETag }
             return entry
         }
         (entry.size, entry.etag) = (UInt64(object.size), object.etag)
