@@ -23,7 +23,7 @@ package struct BucketReclaim: Sendable {
         case kept(String)
     }
 
-    private static let keysAtOnce = 8
+    private static let keysAtOnce = 16
     private static let unexplained =
         "a version has no copy here, and it is not certain that a client deleted it"
 

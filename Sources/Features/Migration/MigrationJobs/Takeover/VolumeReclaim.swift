@@ -114,6 +114,9 @@ final class VolumeReclaim: Sendable {
     }
 
     private func reclaim(_ name: String, _ timeline: UInt64) async throws {
+        guard context.follower.state.nodeWithUnreadableData == nil else {
+            throw MigrationFault(.cluster, "copied data is unavailable: see `dstnode status`")
+        }
         let (record, target) = (volume.record, try await volume.target(name, context))
         let isActive = target?.migration == record.migration
         if let target, !isActive, target.migration != 0 || !record.isFinished {
@@ -138,7 +141,7 @@ final class VolumeReclaim: Sendable {
         let state = context.follower.state
         if let reason = context.holdReason { throw MigrationFault(.cluster, reason) }
         guard context.follower.isFresh, runner.gate.unreadiness == nil, state.timeline == timeline,
-            volume.preparedTimeline == timeline, state.nodeWithUnreadableData == nil
+            volume.preparedTimeline == timeline
         else { throw MigrationFault(.cluster, "the cluster is not healthy: see `dstnode status`") }
     }
 
