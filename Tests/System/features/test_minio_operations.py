@@ -229,6 +229,17 @@ class Operations(OperationsCase):
         self.mc(f"replicate rm {bucket} --all --force")
         targets.run(self.cluster, "target", "remove", target["name"])
 
+    def test_replicate_within_the_cluster(self):
+        copy = versioned(self.s3, "local-copy")
+        self.mc(f"version enable s/{self.name}")
+        self.mc(f"replicate add s/{self.name} --remote-bucket s/{copy}")
+        self.put("a")
+        wait_until("the replica", lambda: self.s3.list_objects_v2(Bucket=copy)["KeyCount"])
+        self.assertIn(" online", self.mc(f"replicate status s/{self.name}"))
+        self.mc(f"replicate rm s/{self.name} --all --force")
+        targets.run(self.cluster, "target", "remove", self.target_list()[0]["name"])
+
+    @pytest.mark.extended
     def test_replicate_to_minio(self):
         store = MinIO()
         self.addCleanup(store.close)
