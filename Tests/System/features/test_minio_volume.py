@@ -1,6 +1,7 @@
 """What a node reads from MinIO's drives, compared with what the real MinIO served from them."""
 
 import base64
+import hashlib
 import json
 import random
 import shutil
@@ -154,6 +155,16 @@ class VolumeTests(TakeoverCase):
         for bucket in records:
             self.assert_ranges(bucket, bodies)
         self.assert_served_and_copied(records)
+
+    @pytest.mark.extended
+    def test_etags_that_are_not_digests(self):
+        self.minio.command.insert(2, "--no-compat")
+        self.fill(first={"whole": b"x"})
+        put_parts(self.old, "first", "parts", [b"x"])
+        expected = record(self.old, "first")
+        self.assertNotIn(hashlib.md5(b"x").hexdigest(), expected[1]["ETag"])
+        self.take_over_paused()
+        self.assert_served_and_copied({"first": expected})
 
     @pytest.mark.extended
     def test_encrypted_identities_keep_their_rights(self):

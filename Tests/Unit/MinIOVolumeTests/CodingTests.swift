@@ -34,6 +34,13 @@ struct CodingTests {
         }
     }
 
+    @Test func `HChaCha20 matches its test vector`() throws {
+        let nonce = try #require(Hex.decode("000000090000004a0000000031415927"))
+        #expect(
+            Hex.encode(HChaCha20.derive(key: Array(0..<32), nonce: nonce[...]))
+                == "82413b4227b27bfed30e42508a877d73a0f9e4d58a74a853c12ec41326d3ecdc")
+    }
+
     @Test func `S2 copies overlap, and repeat the last distance`() throws {
         // A literal, copies of 4, 2 and 2 bytes, and repeats of 4 and 10.
         let block: [UInt8] = [24, 4, 97, 98, 1, 2, 6, 2, 0, 7, 2, 0, 0, 0, 1, 0, 21, 0, 2]

@@ -5,7 +5,10 @@ import MinIO
 /// The key of `MINIO_KMS_SECRET_KEY`, which encrypts the data keys of objects and IAM files.
 struct StaticKey: Sendable {
     /// How earlier releases stored a data key. Later ones concatenate the fields.
-    private struct DataKey: Decodable { let bytes, iv, nonce: Data }
+    private struct DataKey: Decodable {
+        let aead: String
+        let bytes, iv, nonce: Data
+    }
 
     private struct FileHeader: Decodable {
         let kmskey, nonce: Data
@@ -72,9 +75,13 @@ struct StaticKey: Sendable {
         let fields = try? JSONDecoder().decode(DataKey.self, from: Data(stored))
         let joined = fields.map { Array($0.bytes + $0.iv + $0.nonce) } ?? stored
         for context in contexts where joined.count == 76 {
-            var cipher = BlockCipher(key: HMACSHA256.of(joined[48..<64], key: bytes))
-            let key = cipher.open(
-                Array(joined[..<48]), nonce: Array(joined[64...]),
+            let iv = joined[48..<64]
+            let (cipher, derived): (SIOStream.Cipher, [UInt8]) =
+                fields?.aead == "ChaCha20Poly1305"
+                ? (.chaCha20Poly1305, HChaCha20.derive(key: bytes, nonce: iv))
+                : (.aesGCM, HMACSHA256.of(iv, key: bytes))
+            let key = cipher.decrypt(
+                joined[..<48], key: derived, nonce: Array(joined[64...]),
                 authenticating: Self.canonical(context))
             if let key { return key }
         }

@@ -110,6 +110,9 @@ struct VolumeObject {
         }
         try addChecksum(to: &headers)
         var object = try SourceObject(minIOHeaders: headers)
+        // ETags are random under `--no-compat`, and a replica keeps its source's. The volume does
+        // not record that, and the bitrot hashes cover the bytes.
+        object.isETagDigest = false
         let tags = try tags()
         (object.tags, object.head.tagCount) = (tags, UInt32(tags.count))
         return object
