@@ -283,6 +283,32 @@ class Meanings(AdminCase):
             self.on_both(f"user add s {name} {SECRET}; policy attach s home --user {name}; user info s {name}")
             self.assertTrue(self.compare(name, name))
 
+    def test_actions_that_only_minio_has(self):
+        for name in (
+            "HeadBucket", "ListenNotification", "ListenBucketNotification", "ResetBucketReplicationState",
+            "PutObjectFanOut", "RestoreObject", "GetObjectVersionForReplication", "ForceDeleteBucket",
+            "GetBucketCors", "PutBucketCors", "DeleteBucketCors",
+        ):
+            with self.subTest(name=name):
+                self.root.policy_add("rare", policy=document([allow(name)]))
+                self.assertIn(name, self.root.policy_info("rare"))
+
+    def test_a_key_policy_needs_no_version(self):
+        self.root.add_service_account(access_key="bare", secret_key=SECRET, policy={"Statement": EXACT["prefix-only"]})
+        self.assertEqual((self.get("bare", "/data/open/a"), self.get("bare")), (200, 403))
+
+    def test_without_the_argon2_library(self):
+        node, broken = self.cluster.nodes[0], self.source.directory / "libargon2.so.1"
+        broken.touch()
+        node.terminate()
+        node.environment["LD_LIBRARY_PATH"] = str(broken.parent)
+        self.cluster.wait_ready([node.start()])
+        with self.assertRaisesRegex(MinioAdminException, "cannot load libargon2"):
+            self.root.user_add("late", SECRET)
+        broken.unlink()
+        self.user("late", "readonly")
+        self.assertEqual(self.get("late"), 200)
+
     def test_policies_without_an_equivalent_are_refused(self):
         for name in ("type-allow", "groups-deny", "variable-deny"):
             with self.fails("XMinioMalformedIAMPolicy"):

@@ -118,7 +118,7 @@ package struct ServiceAccountBody: Sendable {
                 $0.value.isNull || (try? $0.value.text()) == ""
             }
             guard !removesPolicy else { return }
-            policy = try SourcePolicy(validating: document, bytesMax: MinIOLimits.keyPolicyBytesMax)
+            policy = try SourcePolicy(validating: document, isOfKey: true)
         }
         let (nameMax, summaryMax) = (MinIOLimits.keyNameBytesMax, MinIOLimits.keySummaryBytesMax)
         guard name?.utf8.count ?? 0 <= nameMax, summary?.utf8.count ?? 0 <= summaryMax,

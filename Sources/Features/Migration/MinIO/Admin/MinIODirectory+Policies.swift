@@ -32,7 +32,7 @@ extension MinIODirectory {
             throw MinIOError.malformedPolicy(error.description)
         }
         try store(
-            SourcePolicy(validating: value, bytesMax: MinIOLimits.sourceBytesMax), as: name)
+            SourcePolicy(validating: value, isOfKey: false), as: name)
     }
 
     /// As in MinIO, a missing one is no error.

@@ -4,13 +4,15 @@ import S3
 extension SourcePolicy {
     private static let services = ["s3:", "admin:", "kms:", "sts:"]
 
-    init(validating value: JSONValue, bytesMax: Int) throws(MinIOError) {
+    init(validating value: JSONValue, isOfKey: Bool) throws(MinIOError) {
+        let bytesMax = isOfKey ? MinIOLimits.keyPolicyBytesMax : MinIOLimits.sourceBytesMax
         let written = JSONText.compact(value)
         guard written.utf8.count <= bytesMax else {
             throw .malformedPolicy("it has more than \(bytesMax) bytes")
         }
         do { try self.init(value) } catch { throw .malformedPolicy(error.description) }
-        guard (try? value["Version"]?.text()) == "2012-10-17" else {
+        let version = (try? value["Version"]?.text()) ?? ""
+        guard version == "2012-10-17" || isOfKey && version.isEmpty else {
             throw .malformedPolicy("its Version must be 2012-10-17")
         }
         for action in Set(statements.flatMap { $0.actions + $0.notActions }).sorted() {
