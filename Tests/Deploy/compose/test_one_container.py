@@ -212,8 +212,11 @@ class Variants(ContainerCase):
         self.directory.chmod(0o755)
         options = (*MINIO_KEY, "-e", "MINIO_DEFAULT_BUCKETS=files", "-v", f"{self.directory}:/data")
         (self.directory / ".minio.sys").mkdir()
+        marker = self.directory / ".minio.sys/format.json"
+        marker.write_text('{"version": "1", "format": "unknown"}')
         self.start(*options, command=("server", "/data"))
-        self.assert_refused("holds MinIO's data")
+        self.assert_refused("cannot take over MinIO's volume")
+        marker.unlink()
         (self.directory / ".minio.sys").rmdir()
         self.start(*options, command=("server", "/data"))
         self.assert_refused("chown -R 10001:10001")
