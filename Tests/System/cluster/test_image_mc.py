@@ -76,6 +76,15 @@ class ImageClient(ClusterCase):
             self.assertEqual([http_get(self.cluster.nodes[0].address, "/site" + path)[0] for path in paths], expected)
         self.assertEqual(json.loads(self.s3.get_bucket_policy(Bucket="site")["Policy"]), policy)
 
+    def test_access_that_remains_is_a_failure(self):
+        self.mc("mb s/wide")
+        self.mc("anonymous set download s/wide")
+        self.assertIn("still allows more", self.mc("anonymous set none s/wide/secret/", 1))
+        allow = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "arn:aws:s3:::wide/*"}
+        self.s3.put_bucket_policy(Bucket="wide", Policy=json.dumps({"Version": "2012-10-17", "Statement": [allow]}))
+        for level in ("download", "private"):
+            self.assertIn("still allows more", self.mc(f"anonymous set {level} s/wide", 1))
+
     def test_anything_else_is_refused(self):
         for line in ("admin user add s app top-secret", "cp a s/b", "ls --json s", "anonymous get s/b", "alias list"):
             text = self.mc(line, 64)

@@ -28,6 +28,11 @@ struct MCAnonymousCommand: ParsableCommand {
             policy.set(level, prefix: place.prefix)
             let document = policy.document
             try await session.send(document == nil ? "DELETE" : "PUT", path, body: document ?? [])
+            guard try !policy.mayExceed(level, prefix: place.prefix) else {
+                throw CommandFailure(
+                    "The bucket policy still allows more than `\(name)` on `\(target)`, through a "
+                        + "shorter prefix or a custom statement. Change or remove that first.")
+            }
             let result = policy.level(prefix: place.prefix)
             Terminal.say(
                 "Access permission for `\(target)` is set to `\(result?.rawValue ?? "custom")`")

@@ -8,6 +8,11 @@ package struct AnonymousPolicy {
 
         fileprivate var reads: Bool { self == .download || self == .public }
         fileprivate var writes: Bool { self == .upload || self == .public }
+
+        fileprivate func includes(_ action: String) -> Bool {
+            self == .public || (writes && AnonymousPolicy.writeActions.contains(action))
+                || (reads && ["s3:get", "s3:list"].contains(where: action.lowercased().hasPrefix))
+        }
     }
 
     private struct Scope: Hashable {
@@ -78,6 +83,24 @@ package struct AnonymousPolicy {
         case (true, false): return .download
         case (false, true): return .upload
         case (false, false): return document == nil ? .private : nil
+        }
+    }
+
+    /// Whether a statement of any form may allow anonymous clients more than `level` on the whole
+    /// prefix. Conditions and denials are not evaluated.
+    package func mayExceed(_ level: Level, prefix: String) throws(FormatError) -> Bool {
+        guard let document else { return false }
+        let start = "\(bucketARN)/\(prefix)".utf8
+        return try JSONValue.read(document).required("Statement").elements.contains { statement in
+            let principals = try? statement["Principal"].flatMap { $0["AWS"] ?? $0 }?.texts()
+            // With NotResource or NotAction, assume the most.
+            let resources = (try? statement["Resource"]?.texts()) ?? ["*"]
+            let actions = (try? statement["Action"]?.texts()) ?? ["*"]
+            let covers = resources.contains {
+                $0.hasSuffix("*") && start.starts(with: $0.utf8.prefix { !"*?".utf8.contains($0) })
+            }
+            return (try? statement["Effect"]?.text()) == "Allow" && covers
+                && principals?.contains("*") == true && !actions.allSatisfy(level.includes)
         }
     }
 
