@@ -113,7 +113,8 @@ class Names(unittest.TestCase):
             reference = reference.replace(f"[{group.lower()}]", flags)
         pieces = re.split(r"(?m)^#+ `?(dstnode[^`\n]*)`?$", reference)
         helps = dict(zip(pieces[1::2], pieces[2::2]))
-        spans = self.spans(PAGE + "".join((DOCS / f"reference/{name}.md").read_text() for name in ("migration", "minio-admin")))
+        pages = ("migration", "minio-admin", "minio-takeover", "minio-clusters")
+        spans = self.spans(PAGE + "".join((DOCS / f"reference/{name}.md").read_text() for name in pages))
         commands = [span for span in spans if span.startswith("dstnode ")]
         self.assertGreater(len(commands), 30)
         for command in commands:
