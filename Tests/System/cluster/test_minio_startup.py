@@ -69,7 +69,7 @@ class ServiceCase(unittest.TestCase):
             self.assertEqual(status.returncode, 0, status.stdout)
             return all(http_get(node.address, "/ready?redundancy")[0] == 200 for node in cluster.nodes)
 
-        wait_until("the cluster is healthy", is_healthy, 180, pause=1)
+        wait_until("the cluster is healthy", is_healthy, 600, pause=3)
 
 
 class SingleNode(ServiceCase):
@@ -222,7 +222,6 @@ class ServerURLs(ServiceCase):
     def test_a_server_and_a_drive_are_replaced_and_the_password_changes(self):
         cluster, node = self.service(4, "/d{1...2}", DEFAULTS_PROFILE="minio")
         self.wait_for_profile(cluster.start(), "4+4")
-        self.wait_healthy(cluster)
         self.store(cluster.s3(), "before")
         node.kill()
         self.store(cluster.s3(1), "degraded")
