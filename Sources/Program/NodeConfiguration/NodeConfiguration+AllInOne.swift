@@ -178,7 +178,10 @@ extension NodeConfiguration {
                     + (setting == .keys.encryptionKey
                         ? ", or KMS_VAULT_RING_KEY if it used Vault, or its MINIO_KMS_SECRET_KEY"
                         : ""))
-        } else if minio.serverCount > 1, rootKey != nil {
+        } else if minio.serverCount > 1 {
+            reader.miss(
+                .keys.rootSecretKey, "is not set, so \(setting) cannot be derived",
+                "set MINIO_ROOT_PASSWORD")
             return reader.derive(setting, "<derived>", from: .derived("the root password"))
         } else if reader.namesPeers() {
             reader.miss(

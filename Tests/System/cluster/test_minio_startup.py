@@ -12,9 +12,10 @@ import unittest
 import boto3
 import pytest
 import urllib3
-from all_in_one import AllInOneCluster
 from botocore.config import Config
 from botocore.exceptions import ClientError
+
+from all_in_one import AllInOneCluster
 from cluster import DSTNODE, http_get, plain_environment, wait_until
 
 LARGE = os.urandom(3 << 20)

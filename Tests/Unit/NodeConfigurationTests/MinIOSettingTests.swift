@@ -172,6 +172,21 @@ struct MinIOSettingTests {
         #expect("\(both.warnings)".contains("in place of MINIO_KMS_SECRET_KEY"))
     }
 
+    @Test func `a hidden node is never passed over`() throws {
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        for name in ["d1/.dstorage", "d2", "d3/gateway"] {
+            try FileManager.default.createDirectory(
+                atPath: "\(directory.path)/\(name)", withIntermediateDirectories: true)
+        }
+        try #require(chmod(directory.path + "/d2", 0) == 0)
+        defer { chmod(directory.path + "/d2", 0o700) }
+        let command = "server \(directory.path)/d{1...3}"
+        #expect(try load(command).configuration.dataPath == directory.path + "/d1/.dstorage")
+        _ = try directory.file("d3/gateway/node.json", "{}")
+        #expect(refusal { try load(command) }.contains("holds two nodes"))
+    }
+
     @Test func `service links are passed over`() throws {
         let links =
             "MINIO_PORT=tcp://127.0.0.1:1 MINIO_SERVICE_HOST=127.0.0.1 MINIO_KMS_SERVICE_PORT=1 "

@@ -17,6 +17,7 @@ package enum AllInOneDirectory {
     ) throws -> [NodeRole: DataDirectory] {
         let layout = AllInOneLayout(path: configuration.dataPath)
         try checkContents(of: layout)
+        if !layout.exists { try refuseOtherLayout(beside: layout.path) }
         if configuration.minio.usesOwnDirectories, !layout.exists {
             try configuration.places.map(MinIOService.drive).forEach(refuseStrayObjects)
         }
@@ -44,6 +45,16 @@ package enum AllInOneDirectory {
             directories[role] = try DataDirectory.open(path: path, role: role, using: &random)
         }
         return directories
+    }
+
+    /// A drive may have responded too late for the choice of the layout.
+    private static func refuseOtherLayout(beside path: String) throws {
+        let drive = MinIOService.drive(of: path)
+        let other = drive == path ? "\(path)/\(MinIOService.ownDirectoryName)" : drive
+        // An object of MinIO's with the name of an identity file is no identity.
+        let gateway = AllInOneLayout(path: other).path(of: .gateway)
+        guard (try? DataDirectory.read(gateway)) != nil else { return }
+        throw Refusal(description: "\(other) holds a node: check the disk, and start again")
     }
 
     /// MinIO's objects without its `.minio.sys` cannot be taken over, and must not seem deleted.

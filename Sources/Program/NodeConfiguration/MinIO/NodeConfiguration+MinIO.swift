@@ -17,6 +17,12 @@ extension NodeConfiguration {
                 "keep MinIO running, start dstorage on empty volumes, and copy the objects with "
                     + "`dstnode migrate start`: see docs/deploy/minio-migration.md")
         }
+        if let drive = contents.conflictingDrive {
+            reader.refuse(
+                disks.isSet ? .node.dataPaths : .node.dataPath,
+                "holds two nodes, one in \(MinIOService.ownDirectoryName) and one at the top of "
+                    + drive, "move the files of the one that you do not need away")
+        }
         minio.usesOwnDirectories = contents.usesOwnDirectories(byDefault: hasMinIODefaults)
         if disks.isSet, reader.values[.node.requireMounts]?.origin == .standard,
             hasMinIODefaults || minio.usesOwnDirectories || minio.serverCount > 1
