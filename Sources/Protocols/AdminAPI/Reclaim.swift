@@ -31,7 +31,7 @@ extension MigrationStatus {
     /// A ``waitingReason``.
     package static let lacksSpace =
         "the disk is too full to hold both MinIO's files and their copies: run "
-        + "`dstnode migrate reclaim --wait`, or add space"
+        + "`dstnode migrate reclaim --wait`, or enlarge it"
 
     package var isTakeover: Bool { source?.hasPrefix(Self.volumeScheme) == true }
 }

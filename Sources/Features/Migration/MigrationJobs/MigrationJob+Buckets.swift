@@ -1,6 +1,7 @@
 import AdminAPI
 import Core
 import Foundation
+import Logging
 import Messages
 import Migration
 import ObjectStore
@@ -162,6 +163,13 @@ extension MigrationJob {
         record.applied = try await sync.apply(settings, to: bucket, applied: stored.applied)
         record.omissions = settings.omissions.map { omission in
             .with { ($0.subject, $0.reason) = (omission.subject, omission.reason) }
+        }
+        // No operator has seen a dry run of a take-over.
+        for omission in record.omissions
+        where migration.isTakeover && !stored.omissions.contains(omission) {
+            context.logger.warning(
+                "a bucket setting of MinIO is not carried over",
+                metadata: ["bucket": "\(bucket.name)", "reason": "\(omission.reason.printable)"])
         }
         if record != stored { try await journal.save { [record] in $0.settings = record } }
         return record.applied

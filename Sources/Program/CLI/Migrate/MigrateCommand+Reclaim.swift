@@ -76,7 +76,7 @@ extension MigrateCommand {
             }
             guard isStalled else { return nil }
             return migration.waitingReason == MigrationStatus.lacksSpace
-                ? "the next object does not fit on the disk; add space" : migration.waitingReason
+                ? "the next object does not fit on the disk; enlarge it" : migration.waitingReason
         }
 
         private func step(

@@ -12,14 +12,19 @@ enum TakeoverCheck {
     /// - Returns: `nil` if there is none to read.
     /// - Throws: `TakeoverRefusal`.
     static func run(_ configuration: NodeConfiguration, logger: Logger) throws -> TakeoverVolume? {
-        let (paths, own) = (configuration.minio.drives, MinIOService.ownDirectoryName)
+        // Otherwise no drive has MinIO's files, or the node was there first.
+        guard configuration.minio.usesOwnDirectories else { return nil }
+        let own = MinIOService.ownDirectoryName
+        let responsive = configuration.places.map(MinIOService.drive)
+        let paths = configuration.minio.drives.filter(responsive.contains)
         let drives = TakeoverDrives(paths, ownDirectory: own)
         try drives.finishRemoval()
         let activity = drives.activity()
         let isKnown = drives.isKnown(activity)
+        let hasMinIO = paths.contains { access($0 + "/.minio.sys", F_OK) == 0 }
         let found: VolumeLayout?
         do {
-            found = try paths.isEmpty ? nil : VolumeLayout.inspect(paths)
+            found = try hasMinIO ? VolumeLayout.inspect(paths) : nil
         } catch {
             guard isKnown else { throw TakeoverRefusal("\(error)") }
             logger.warning("cannot read MinIO's volume", metadata: ["reason": "\(error)"])
@@ -33,8 +38,6 @@ enum TakeoverCheck {
             return nil
         }
         let hasStarted = paths.contains { AllInOneLayout(path: "\($0)/\(own)").exists }
-        // A node whose files are not in its own directory was here before MinIO.
-        if !hasStarted, paths.contains(where: { AllInOneLayout(path: $0).exists }) { return nil }
         guard configuration.isStandalone || configuration.isAllInOne && hasStarted else {
             throw TakeoverRefusal("only a single node, without seeds or discovery, can do that")
         }

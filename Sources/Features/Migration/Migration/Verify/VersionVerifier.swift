@@ -176,7 +176,7 @@ struct VersionVerifier: Sendable {
         }
     }
 
-    private func stored(_ address: ObjectAddress) async throws -> (ObjectInfo, [SourcePart]) {
+    func stored(_ address: ObjectAddress) async throws -> (ObjectInfo, [SourcePart]) {
         var parts: [SourcePart] = []
         while true {
             let page = try await objects.attributes(

@@ -121,7 +121,7 @@ struct TakeoverController: Sendable {
             (isNew ? hasBegun : record.catalogue != catalogue) || record.reclaims < reclaims
             || record.isFinished && isOurs && migration.isActive
         if !isRestored { try await volume.noteEnd(of: migration, context) }
-        let hasRun = !isNew && !volume.activity.isSubset(of: record.activity)
+        let hasRun = !isNew && !record.accounts(for: volume.activity)
         if isRestored || hasRun { try await volume.onDrives { try $0.dropIntents() } }
         if hasRun {
             context.logger.warning("MinIO has run on this volume again: merging its changes")
@@ -197,17 +197,21 @@ struct TakeoverController: Sendable {
             try await volume.change {
                 $0.incomplete.insert(name)
                 $0.problems["buckets/\(name)"] =
-                    "MinIO has objects in it that are not copied, because a bucket of that name "
+                    "MinIO may have uncopied objects in it, because a bucket of that name "
                     + "was deleted or created here. Download them from MinIO and accept the failure"
             }
         }
         return selected
     }
 
+    /// A bucket that cannot be listed may have some. It must not keep others from being served.
     private func hasVersions(_ bucket: String, after time: Int64) async throws -> Bool {
         var request = SourceListRequest()
         while true {
-            let page = try await volume.store.bucket(bucket).list(request)
+            guard let page = try? await volume.store.bucket(bucket).list(request) else {
+                try Task.checkCancellation()
+                return true
+            }
             if page.versions.contains(where: { $0.modifiedMs > time }) { return true }
             guard let next = page.continuation else { return false }
             request.start = .continuing(next)

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import MinIOVolume
 
 /// The files that a take-over reads and writes on MinIO's drives, other than objects. Blocking.
 package struct TakeoverDrives: Sendable {
@@ -13,8 +14,7 @@ package struct TakeoverDrives: Sendable {
     }
 
     package static let quietMillisecondsMax = TakeoverLimits.quietAfterWriteMs
-    /// MinIO refuses a drive whose format has this prefix.
-    private static let formatPrefix = "reclaimed-by-dstorage:"
+    private static let formatPrefix = VolumeLayout.reclaimedPrefix
     private static let formatFile = "/.minio.sys/format.json"
     private static let reclaimsFile = "/.minio.sys/dstorage-reclaims"
 
@@ -61,7 +61,7 @@ package struct TakeoverDrives: Sendable {
 
     /// Whether this node has served the volume, and MinIO has not run since.
     package func isKnown(_ activity: Activity) -> Bool {
-        record().map { !$0.needsStart && activity.times.isSubset(of: $0.activity) } ?? false
+        record().map { !$0.needsStart && $0.accounts(for: activity.times) } ?? false
     }
 
     // MARK: The record
@@ -88,7 +88,7 @@ package struct TakeoverDrives: Sendable {
     }
 
     /// Keeps MinIO from serving the volume without the objects that are about to be deleted.
-    func lockOutMinIO(reclaims: Int) throws {
+    func lockOutMinIO(of paths: [String], reclaims: Int) throws {
         for drive in paths {
             let path = drive + Self.formatFile
             guard let data = files.contents(atPath: path),
@@ -111,7 +111,9 @@ package struct TakeoverDrives: Sendable {
         let key: [UInt8]
     }
 
-    private var intentDirectory: String { (paths.first ?? "") + "/.minio.sys/dstorage-removing" }
+    private var intentDirectory: String {
+        (paths.first { areMounted([$0]) } ?? paths.first ?? "") + "/.minio.sys/dstorage-removing"
+    }
 
     /// Not synced: if a power loss takes it, a later reclaim only reports the key's remains.
     ///
@@ -137,7 +139,9 @@ package struct TakeoverDrives: Sendable {
         }
     }
 
-    var missingDrive: String? { paths.first { text($0 + Self.formatFile) == nil } }
+    func areMounted(_ paths: [String]) -> Bool {
+        paths.allSatisfy { text($0 + Self.formatFile) != nil }
+    }
 
     /// Removes the empty directories in a bucket's.
     ///
@@ -179,6 +183,16 @@ package struct TakeoverDrives: Sendable {
     }
 
     // MARK: Space
+
+    /// Of a file, or of a directory with all below it. What cannot be read counts as empty.
+    static func allocatedBytes(_ path: String) -> Int {
+        var status = stat()
+        guard lstat(path, &status) == 0 else { return 0 }
+        let names = status.st_mode & S_IFMT == S_IFDIR ? try? DataDirectory.files(in: path) : nil
+        return (names ?? []).reduce(Int(status.st_blocks) * 512) {
+            $0 + allocatedBytes("\(path)/\($1)")
+        }
+    }
 
     /// What each drive can take before one reaches its reserve.
     func spareBytes() -> Int {

@@ -65,6 +65,11 @@ struct TakeoverRecord: Codable, Equatable, Sendable {
             + "later backup, or accept the failure"
     }
 
+    /// Whether MinIO has not run since. Archives such as tar's keep only whole seconds.
+    func accounts(for times: Set<Int64>) -> Bool {
+        times.isSubset(of: activity.union(activity.map { $0 / 1_000 * 1_000 }))
+    }
+
     mutating func noteRollback() {
         seenUntilMs = seenUntilMs ?? lastStartMs
         needsStart = true

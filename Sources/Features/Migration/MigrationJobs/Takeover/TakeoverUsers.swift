@@ -35,8 +35,9 @@ struct TakeoverUsers {
     private func run(_ archive: IAMArchive, unreadable: [String]) async throws {
         let (record, digest) = (volume.record, archive.digest)
         if !record.isImportingUsers {
-            if digest == record.sourceUsers { return }
+            if digest == record.sourceUsers, record.userProblems.isEmpty { return }
             guard try await importer.digest() == record.localUsers else {
+                if digest == record.sourceUsers { return }
                 let isEmpty = record.sourceUsers.isEmpty && archive.isEmpty
                 let problems = unreadable + (isEmpty ? [] : [Self.conflict])
                 return try await volume.change { $0.noteUsers(digest, problems: problems) }

@@ -105,7 +105,7 @@ package final class TakeoverVolume: Sendable {
         try await requireStoppedMinIO()
         try await change { $0.reclaims += 1 }
         try await onDrives { [self] in
-            try $0.lockOutMinIO(reclaims: record.reclaims)
+            try $0.lockOutMinIO(of: layout.drives, reclaims: record.reclaims)
             state.withLock { $0.reclaims = $0.record.reclaims }
         }
     }
@@ -129,6 +129,19 @@ package final class TakeoverVolume: Sendable {
             try $0.removeMetadata(buckets: buckets)
             state.withLock { $0.isRemoved = true }
         }
+    }
+
+    /// How much the drives would lack for the remaining copies even without MinIO's objects.
+    func shortage(for remaining: RemainingCopies, buckets: [String]) async throws -> Int {
+        let spare = Double(try await onDrives { $0.spareBytes() }) * Double(drives.paths.count)
+        guard remaining.bytes > max(0, spare) else { return 0 }
+        // The walk is long, and must not hold up the watch for MinIO.
+        let walker = DiskThread(name: "takeover-usage", jobCountMax: 1)
+        defer { walker.stop() }
+        let folders = layout.drives.flatMap { drive in buckets.map { "\(drive)/\($0)" } }
+        let freed = try await walker.run { folders.map(TakeoverDrives.allocatedBytes).reduce(0, +) }
+        let lack = remaining.bytes + remaining.largestKeyBytes - spare - Double(freed)
+        return Int(min(max(0, lack), 0x1p62))
     }
 
     /// Runs `copy` once it fits beside those in flight. Throws if it does not fit alone.

@@ -70,7 +70,7 @@ final class VolumeReclaim: Sendable {
         let timeline = context.follower.state.timeline
         try requireTrustedCluster(timeline)
         guard volume.layout.drives.count == volume.layout.driveCount,
-            try await volume.onDrives({ $0.missingDrive }) == nil
+            try await volume.onDrives({ [volume] in $0.areMounted(volume.layout.drives) })
         else {
             throw MigrationFault(
                 .permanent, "one of MinIO's drives is missing: mount it, and restart this node")
@@ -89,6 +89,7 @@ final class VolumeReclaim: Sendable {
             try await volume.onDrives { try $0.dropIntents() }
         }
         let names = try await volume.store.buckets().map(\.name)
+        if !record.isFinished, volume.reclaims == 0 { try await requireSpace(for: names) }
         for name in names {
             do {
                 try await reclaim(name, timeline)
@@ -135,6 +136,22 @@ final class VolumeReclaim: Sendable {
         (reclaim.isDryRun, reclaim.seenUntilMs) = (status.isDryRun, record.seenUntilMs ?? .max)
         if let target { return try await reclaim.run(target) }
         try await reclaim.run(withoutCopy: volume.store.bucket(name))
+    }
+
+    /// The first deletion ends the way back to MinIO, so the copy must be able to finish.
+    private func requireSpace(for buckets: [String]) async throws {
+        var remaining = RemainingCopies()
+        for name in buckets {
+            guard let target = try await volume.target(name, context) else { continue }
+            try await remaining.add(
+                target, context.objects, copies: context.follower.state.replicationFactor)
+        }
+        let shortage = try await volume.shortage(for: remaining, buckets: buckets)
+        guard shortage > 0 else { return }
+        throw MigrationFault(
+            .permanent,
+            "the copy would lack about \(ByteSize.format((shortage >> 20 + 1) << 20)) even without "
+                + "MinIO's files, so none were deleted. Enlarge the disks, or delete objects")
     }
 
     private func requireTrustedCluster(_ timeline: UInt64) throws {
