@@ -118,7 +118,7 @@ private func feedData(_ input: [UInt8]) {
         #"{"status":"enabled","members":["a"],"policy":"a,b","Policy":{"Statement":[]}}"#,
         #"{"credentials":{"secretKey":"s","status":"on","parentUser":"p","#
             + #""sessionToken":"h.\#(Base64.encode(Array(claims.utf8))).s"}}"#,
-        "a/../b__XLDIR__/",
+        "a/../b__XLDIR__/", #"{"api":{"_":[{"key":"k","value":"v"}]}}"#,
     ]
     let maps = [
         map([
@@ -134,6 +134,7 @@ private func feedData(_ input: [UInt8]) {
 private func feedSystemFile(_ input: [UInt8]) {
     _ = try? DriveFormat(input[...], drive: "")
     _ = try? PoolList(input).hasSeveralHosts
+    _ = try? ServerSettings(input)["api", "k"]
     _ = try? BucketMetadata(input)
     _ = try? StaticKey(bytes: zeroKey).plaintext(of: input, path: input.text)
     var files = IAMFiles()

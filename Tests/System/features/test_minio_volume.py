@@ -246,3 +246,25 @@ class VolumeTests(TakeoverCase):
         self.assertIn("first/k", self.migrate("finish", code=2))
         self.assertIn("metadata cannot be read", self.migrate("reclaim", "--yes", "--wait", code=2))
         self.assertEqual(len(self.files("data/first/k/*/part.1")), 1)
+
+    @pytest.mark.extended
+    def test_stored_restrictions_are_not_dropped(self):
+        def assert_refused(setting):
+            self.minio.kill()
+            self.assertEqual(self.node.start().process.wait(60), 78)
+            self.assertIn(setting, self.node.tail(3))
+            self.assertFalse(self.node.data.exists())
+
+        self.start_minio(**STATIC_KEY, MINIO_API_ROOT_ACCESS="on")
+        self.minio.mc("admin", "config", "set", "source", "api", "root_access=off", "cors_allow_origin=https://a.test")
+        self.prepare(**STATIC_KEY, DEFAULTS_PROFILE="minio")
+        assert_refused("root_access")
+        self.node.environment["MINIO_API_ROOT_ACCESS"] = "on"
+        assert_refused("MINIO_API_CORS_ALLOW_ORIGIN=https://a.test")
+        self.node.environment["MINIO_API_CORS_ALLOW_ORIGIN"] = "https://a.test"
+        self.restart()
+
+        self.node.kill()
+        shutil.rmtree(self.node.data)
+        self.minio.start().mc("admin", "config", "set", "source", "policy_plugin", f"url={self.minio.url}/plugin")
+        assert_refused("policy_plugin")

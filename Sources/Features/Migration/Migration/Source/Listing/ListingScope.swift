@@ -24,7 +24,9 @@ package struct ListingScope: Sendable {
     }
 
     /// The position after a key, or after the common prefix that it belongs to.
-    package func position(after name: [UInt8]) -> [UInt8] { commonPrefix(of: name)?.prefixEnd ?? name }
+    package func position(after name: [UInt8]) -> [UInt8] {
+        commonPrefix(of: name)?.prefixEnd ?? name
+    }
 }
 
 /// The content of a `SourcePage.continuation`.
