@@ -37,7 +37,9 @@ import Testing
 
     @Test func `each action has a route, and the manual names its policy`() throws {
         let page = try String(contentsOfFile: "docs/access/admin-rights.md", encoding: .utf8)
-        #expect(Set(adminAPI.operations.compactMap(\.operation.right)) == Set(AdminAction.allCases))
+        // These two guard only MinIO's paths, which test_minio_operations.py calls.
+        let used = adminAPI.operations.compactMap(\.operation.right)
+        #expect(Set(AdminAction.allCases).subtracting(used) == [.prometheus, .serviceRestart])
         for expected in AdminAction.allCases where expected != .administer {
             let least = ["viewer", "operator"].first {
                 BuiltInPolicies.named($0)?.defaultDocument?.contains(expected.name) == true
