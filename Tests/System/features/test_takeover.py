@@ -118,7 +118,7 @@ class Takeover(TakeoverCase):
     @pytest.mark.extended
     def test_four_drives(self):
         self.minio.command[-1] = f"{self.minio.data}/{{1...4}}"
-        self.fill(data=BODIES)
+        self.fill(data=BODIES, gateway={"node.json": b"not ours"})
         self.minio.kill()
         self.prepare()
         self.node.command[-1], self.node.data = self.minio.data / "1", self.minio.data / "1/.dstorage"
@@ -139,6 +139,7 @@ class Takeover(TakeoverCase):
     def test_damage_is_reported_and_kept(self):
         self.fill(data=BODIES, broken={"key": b"x"})
         self.minio.mc("admin", "user", "add", "source", *sample.USER)
+        self.minio.mc("version", "enable", "source/broken", "--exclude-folders")
         self.minio.kill()
         system = self.minio.data / ".minio.sys"
         files = [
@@ -164,11 +165,13 @@ class Takeover(TakeoverCase):
         self.assertEqual(self.cluster.dstnode("migrate", "reclaim", "--yes", gateway=1).returncode, 1)
 
         self.migrate("reclaim", "--yes", "--wait", code=2)
+        shutil.rmtree(files.pop().parent)
         for path in files:
             damage(path)
         self.restart()
         self.migrate("status", "--wait")
         self.assertEqual((contents(other, "data"), contents(self.new, "broken")), (BODIES, {"key": b"x"}))
+        self.node.wait_for_log("ExcludeFolders is not supported")
 
     @pytest.mark.extended
     def test_missing_volume_and_cancel(self):
@@ -227,6 +230,22 @@ class Rollback(TakeoverCase):
         self.migrate("finish")
         self.assertTrue(self.migrate("reclaim", "--yes", "--json")["isComplete"])
 
+    def test_lock_that_minio_got_after_the_finish(self):
+        self.fill()
+        sample.fill_locked(self.old, "locked")
+        self.take_over()
+        self.migrate("status", "--wait")
+        self.new.put_object_legal_hold(Bucket="locked", Key="held", LegalHold={"Status": "OFF"})
+        self.node.kill()
+        self.minio.start()
+        hold = {"Bucket": "locked", "Key": "held-later", "LegalHold": {"Status": "ON"}}
+        self.old.put_object_legal_hold(**hold)
+        self.restart()
+        self.assertEqual(self.failures(), {"locked/held-later"})
+        self.assertEqual(self.migrate("reclaim", "--dry-run", "--json", code=2)["keptCount"], 1)
+        self.new.put_object_legal_hold(**hold)
+        self.migrate("finish")
+
     def test_after_the_finish(self):
         self.fill(data=BODIES, emptied={"key": b"x"}, gone={"key": b"x"})
         sample.add_users(self.minio, "data")
@@ -266,6 +285,11 @@ class Reclaim(TakeoverCase):
         self.new.put_object(Bucket="data", Key="149", Body=bodies["149"])
         self.new.delete_object(Bucket="data", Key="148")
         del bodies["148"]
+
+        ballast = mounts.seen("disk") / "ballast"
+        ballast.write_bytes(bytes(90 * MIB))
+        self.assertIn("none were deleted", self.migrate("reclaim", "--yes", code=1))
+        ballast.unlink()
 
         command = subprocess.Popen([DSTNODE, "migrate", "reclaim", "--yes"], env=self.cluster.client_environment())
         self.addCleanup(command.wait)

@@ -45,6 +45,11 @@ struct CopyCheck: Sendable {
         if target.migration != 0, !pair.isOverridden {
             let comparison = try await slice.attempt { try await verifier.compare(pair, copy) }
             if let first = comparison.differences.first { return first.detail }
+        } else if !copy.isMarker,
+            ![0, pair.source?.origin.fingerprint].contains(copy.origin.fingerprint),
+            try await lacksLock(pair, verifier)
+        {
+            return "MinIO has a legal hold or a retention on it that the copy lacks; set it here"
         }
         for offset in stride(from: 0, to: Int(copy.size), by: slice.stepBytes) {
             let range = offset..<min(Int(copy.size), offset + slice.stepBytes)
@@ -54,6 +59,18 @@ struct CopyCheck: Sendable {
             if equal < range.count { return "the content differs at byte \(offset + equal)" }
         }
         return nil
+    }
+
+    /// For a copy that no longer follows the source, whose metadata has changed in a rollback.
+    private func lacksLock(_ pair: VersionPair, _ verifier: VersionVerifier) async throws -> Bool {
+        let (key, version) = try pair.name()
+        let theirs = try await target.source.head(key, version: version).head
+        let address = ObjectAddress(bucket: target.bucket, key: key, version: version)
+        let ours = try await verifier.stored(address).0.head
+        if theirs.legalHold == .on, ours.legalHold != .on { return true }
+        guard theirs.retention.untilMs > objects.clocks.wall.milliseconds else { return false }
+        return theirs.retention.untilMs > ours.retention.untilMs
+            || theirs.retention.mode == .compliance && ours.retention.mode != .compliance
     }
 
     private func hasChanged(_ pair: VersionPair, _ copy: ProtoListedVersion) async throws -> Bool {
