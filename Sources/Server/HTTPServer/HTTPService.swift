@@ -19,6 +19,8 @@ package protocol HTTPApplication: Sendable {
     /// The redirect, if any, for a request that arrived on `CONSOLE_ADDRESS`.
     func redirect(onConsolePort head: S3RequestHead) -> Reply?
 
+    func hasBucket(named name: String) -> Bool
+
     /// Whether an access key has signed the request's bearer token. Throws if it may not scrape.
     func admitsScrape(_ exchange: Exchange) async throws(S3Error) -> Bool
 
@@ -131,7 +133,7 @@ package final class HTTPService: Sendable {
         defer { state.withLock { _ = $0.exchanges.removeValue(forKey: key) } }
         await exchange.stopReadingIfLast()
         let head = exchange.head
-        if let scrape = Scrape(head, options: options), application?.isBucketHost(head) != true {
+        if let scrape = Scrape(head, options: options), !scrape.isForObject(head, in: application) {
             let reply = await offEventLoop {
                 await scrape.reply(to: exchange, from: endpoints, application)
             }

@@ -43,6 +43,14 @@ package struct Scrape {
             }
     }
 
+    /// Public objects in a bucket named `minio` stay readable, unless the metrics are public.
+    func isForObject(_ head: S3RequestHead, in application: (any HTTPApplication)?) -> Bool {
+        guard let application else { return false }
+        return application.isBucketHost(head)
+            || access != .granted && head.path != "/metrics" && !head.headers.has("authorization")
+                && application.hasBucket(named: "minio")
+    }
+
     /// - Parameter application: `nil` on a node that has no access keys to check a token with.
     func reply(
         to exchange: Exchange, from endpoints: NodeEndpoints, _ application: (any HTTPApplication)?

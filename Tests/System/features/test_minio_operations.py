@@ -170,6 +170,14 @@ class Operations(OperationsCase):
         ):
             self.assertEqual(scrape(self.cluster.endpoint, CLUSTER_METRICS, token)[0], status, token)
 
+    def test_public_object_at_a_metrics_path(self):
+        self.name = self.bucket("minio")
+        self.addCleanup(self.mc, "rb --force s/minio")
+        self.put(CLUSTER_METRICS.removeprefix("/minio/"))
+        self.mc("anonymous set download s/minio")
+        self.assertEqual(scrape(self.cluster.endpoint, CLUSTER_METRICS), (200, "data"))
+        self.assertIn("minio_cluster", scrape(self.cluster.endpoint, CLUSTER_METRICS, signed_token(self.root))[1])
+
     @pytest.mark.extended
     def test_metrics_settings(self):
         secret = "a-long-token-for-the-metrics"

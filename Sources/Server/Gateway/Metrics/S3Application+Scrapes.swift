@@ -5,6 +5,8 @@ import S3
 
 /// Serves the scrape configuration of `mc admin prometheus generate`.
 extension S3Application {
+    func hasBucket(named name: String) -> Bool { access.isWatched(bucket: name) }
+
     func admitsScrape(_ exchange: Exchange) async throws(S3Error) -> Bool {
         try exchange.checkTLS()
         let authorization = exchange.head.headers["authorization"] ?? ""
