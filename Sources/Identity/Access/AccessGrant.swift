@@ -158,7 +158,7 @@ package final class AccessGrant: Sendable {
                         try require(question)
                     }
                     if object.tagCount > 0 { try require(ifTagged, copying: ObjectFacts(object)) }
-                } else if !revealsAbsence {
+                } else if !revealsAbsence, !open.isEmpty || !isMinIOUser {
                     let decision = try mayList(key, in: bucket)
                     if !decision.isAllowed {
                         try enforce(decision, on: Question(.listBucket, on: bucket))
@@ -167,6 +167,12 @@ package final class AccessGrant: Sendable {
                 return true
             } catch { return false }
         }
+    }
+
+    /// MinIO reports a missing key to every user that could read it.
+    private var isMinIOUser: Bool {
+        guard case .user(_, let id)? = identity?.subject else { return false }
+        return IAMPrincipal.isImported(id: id)
     }
 
     /// The copy's conditions see the source's tags as those that the request sets.

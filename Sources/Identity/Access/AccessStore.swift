@@ -22,6 +22,7 @@ package final class AccessStore: Sendable {
         var defaultOwnership: ObjectOwnership?
         var buckets: [String: ProtoBucket] = [:]
         var users: [String: ProtoUser] = [:]
+        var accessKeys: [String: ProtoAccessKey] = [:]
         var accountsByID = [AccountID.of(UserName.builtIn): UserName.builtIn]
         var usersByEmail: [String: String] = [:]
     }
@@ -30,6 +31,7 @@ package final class AccessStore: Sendable {
     let waitUntil: Wait
     let iam: IAMReplica
     let rightsCache: RightsCache
+    let rootKeyID: String?
     let accountLocks = AccountLocks()
     private let barrier: @Sendable (UInt64) async throws -> Void
     private let view = Mutex(View())
@@ -38,13 +40,14 @@ package final class AccessStore: Sendable {
 
     /// - Parameter barrier: Returns once no gateway serves by an older revision.
     init(
-        catalogue: any CatalogueDoor, clocks: any Clocks, logger: Logger,
+        catalogue: any CatalogueDoor, clocks: any Clocks, logger: Logger, rootKeyID: String? = nil,
         waitUntil: @escaping Wait,
         barrier: @escaping @Sendable (UInt64) async throws -> Void
     ) {
         let loader = DocumentLoader(
             system: AdminCatalogue(catalogue: catalogue, clocks: clocks), logger: logger)
         self.loader = loader
+        self.rootKeyID = rootKeyID
         iam = IAMReplica(loader: loader)
         rightsCache = RightsCache(loader: loader)
         self.waitUntil = waitUntil
@@ -58,10 +61,10 @@ package final class AccessStore: Sendable {
     }
 
     package convenience init(
-        follower: ClusterFollower, catalogue: any CatalogueDoor, logger: Logger
+        follower: ClusterFollower, catalogue: any CatalogueDoor, logger: Logger, rootKeyID: String?
     ) {
         self.init(
-            catalogue: catalogue, clocks: follower.clocks, logger: logger,
+            catalogue: catalogue, clocks: follower.clocks, logger: logger, rootKeyID: rootKeyID,
             waitUntil: { await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0) },
             barrier: { try await follower.waitForGateways(toApply: $0) })
     }
@@ -78,6 +81,7 @@ package final class AccessStore: Sendable {
                 uniquingKeysWith: min)
         }
         new.users = cluster.users
+        new.accessKeys = cluster.accessKeys
         new.featureVersion = cluster.featureVersion
         new.timeline = cluster.timeline
         new.blocksPublicAccess = cluster.blocksPublicAccess
@@ -130,6 +134,8 @@ package final class AccessStore: Sendable {
     }
 
     // MARK: Users and keys
+
+    func accessKey(_ id: String) -> ProtoAccessKey? { view.withLock { $0.accessKeys[id] } }
 
     package func userExists(_ name: String) -> Bool {
         name == UserName.builtIn || view.withLock { $0.users[name] != nil }

@@ -56,6 +56,8 @@ package struct Authenticator: Sendable {
         /// A long-term key with neither a policy nor an expiry, which a new key could not escape.
         package let isUnrestrictedKey: Bool
         private var isKeySelfNamed = false
+        /// It rises with a new secret or policy, and differs for a later key with the same id.
+        fileprivate let keyGeneration: UInt64?
 
         /// Whether this account key may use IAM. In the built-in account, whose IAM principals can
         /// have cluster rights, only the root key may.
@@ -71,6 +73,7 @@ package struct Authenticator: Sendable {
             self.keyID = keyID
             self.signature = signature
             self.session = session
+            keyGeneration = entry?.sessionGeneration
             if let role = session?.subject {
                 (user, subject, policyRevision) = (role.account, role, 0)
                 (isRoot, isUnrestrictedKey) = (false, false)
@@ -173,11 +176,9 @@ package struct Authenticator: Sendable {
     package func checkStillValid(_ identity: Identity) throws(S3Error) {
         let entry = identity.keyID.isEmpty ? nil : try entry(identity.keyID)
         try check(entry, identity.session)
-        if let entry, entry.policyRevision != identity.policyRevision,
-            identity.session?.subject == nil
-        {
+        if entry?.sessionGeneration != identity.keyGeneration {
             throw S3Error(
-                .accessDenied, "The policy of this access key has changed. Retry the request.")
+                .accessDenied, "This access key has changed. Retry the request.")
         }
     }
 

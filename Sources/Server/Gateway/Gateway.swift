@@ -147,7 +147,9 @@ package final class Gateway: Service {
         let (keyCheck, ring) = (keyRing.check, keyRing.check.ring)
         let cluster = Self.clusterView(configuration)
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
-        let access = AccessStore(follower: follower, catalogue: catalogue, logger: base.logger)
+        let access = AccessStore(
+            follower: follower, catalogue: catalogue, logger: base.logger,
+            rootKeyID: configuration.rootKey?.id)
         let startup = StartupProvisioning(configuration.provisioning, directory: base.directory)
         providers = IdentityProviders(registeredIn: access, on: base)
         let refusals = RefusalReporter(

@@ -85,7 +85,12 @@ private func feedAdminBody(_ input: [UInt8]) {
     _ = try? directory.addServiceAccount(
         ServiceAccountBody(input, isUpdate: false), caller: nil, isSelfService: false)
     let policies = (try? IAMDirectory().validate(directory.change, of: UserName.builtIn)) ?? []
-    check(!policies.contains(where: \.allowsAdminActions), "a policy grants admin rights")
+    let context = PolicyContext(principal: .anonymous, now: WallTime(milliseconds: 0))
+    for action in AdminAction.allCases where action != .prometheus {
+        let outcomes = policies.flatMap { $0.explain(.admin(action), in: context) }
+        check(
+            outcomes.allSatisfy { $0.isDeny || $0.mismatch != nil }, "a policy grants admin rights")
+    }
     for text in [directory.userList, directory.groupList, directory.policyList] {
         check(
             (try? JSONValue(parsing: Array(text.utf8), depthMax: 64)) != nil,

@@ -124,7 +124,7 @@ class Importing(ImportCase):
         self.assertEqual(self.get(None, "/data/open/public"), 403)
         with self.refused("AccessDenied"):
             aws_client("iam", self.cluster.endpoint, ("admin", SECRET)).list_users()
-        self.assertEqual(set(self.run_import(archive).values()), {"unchanged", "skipped"})
+        self.assertEqual(set(self.run_import(archive).values()), {"unchanged"})
 
     def test_damaged_archives_change_nothing(self):
         files = users({"eve": "readwrite"})

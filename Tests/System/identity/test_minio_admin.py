@@ -3,6 +3,7 @@
 import contextlib
 import datetime
 import hashlib
+import http.client
 import json
 import os
 import shlex
@@ -11,6 +12,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from argon2.low_level import Type, hash_secret_raw
+from botocore.auth import S3SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
 from Crypto.Cipher import AES, ChaCha20_Poly1305
 from minio import MinioAdmin
 from minio.credentials import StaticProvider
@@ -18,7 +22,7 @@ from minio.error import MinioAdminException
 
 from all_in_one import AllInOneCluster
 from cluster import wait_until
-from iam_case import aws_client, create_user, key_of
+from iam_case import aws_client, create_role, create_user, key_of, trust
 from migration_case import MigrationCase
 from minio_rights import ALL, EXACT, HOME, NARROWED, allow, allowed, deny, document, fill, send
 from source_stores import installed
@@ -196,6 +200,9 @@ class Everyday(AdminCase):
         self.on_both(INIT)
         for key, user in KEYS.items():
             self.assertTrue(self.compare(key, user))
+        for key, status in ("member", 404), ("job", 403):
+            for url in self.source.url, self.cluster.endpoint:
+                self.assertEqual(send(url, (key, SECRET), "HEAD", "/data/missing")[0], status, (key, url))
 
     def test_self_service_gains_nothing(self):
         ann = self.user("ann", "readonly")
@@ -448,6 +455,80 @@ class Clients(AdminCase):
         self.addCleanup(self.new.delete_bucket, Bucket="minio")
         with self.refused("NotImplemented"):
             self.new.put_object(Bucket="minio", Key="admin/v3/update-group-members", Body=b'{"group":"uploaded"}')
+        with self.assertRaisesRegex(MinioAdminException, "NotImplemented"):
+            self.sdk(*self.key, region="us-east-1").group_add("uploaded", [])
         self.root.group_add("made", [])
         groups = json.loads(self.sdk(*self.key, region="us-east-1").group_list())
         self.assertEqual({"made", "uploaded"} & set(groups), {"made"})
+
+
+@pytest.mark.extended
+class Revocation(AdminCase):
+    def test_a_request_in_flight_ends_with_its_secret(self):
+        self.user("slow", "readonly")
+        target, url = API + "/add-user?accessKey=slow", self.cluster.endpoint
+        body = encrypted(json.dumps({"secretKey": SECRET, "status": "enabled"}).encode(), SECRET, 2)
+        request = AWSRequest("PUT", url + target, {"content-length": str(len(body))}, body)
+        S3SigV4Auth(Credentials("slow", SECRET), "s3", "us-east-1").add_auth(request)
+        with contextlib.closing(http.client.HTTPConnection(url.removeprefix("http://"), timeout=60)) as connection:
+            connection.request("PUT", target, headers={**request.headers, "expect": "100-continue"})
+            self.assertIn(b"100 Continue", connection.sock.recv(4096))
+            self.root.user_add("slow", "password-2")
+            connection.send(body)
+            self.assertEqual(connection.getresponse().status, 403)
+        self.assertEqual((self.get("slow"), self.get("slow", secret="password-2")), (403, 200))
+
+    def test_role_sessions(self):
+        self.user("actor", "writeonly").add_service_account(access_key="acting", secret_key=SECRET)
+        self.root.group_add("cast", ["actor"])
+        role = create_role(self.iam, trust(self.iam.get_user(UserName="actor")["User"]["Arn"]), attach=["readonly"])
+        sts = aws_client("sts", self.cluster.endpoint, ("acting", SECRET))
+        session = key_of(sts.assume_role(RoleArn=role["Arn"], RoleSessionName="one"))
+        for change, name, status in (
+            (self.root.user_disable, "actor", 403), (self.root.user_enable, "actor", 200),
+            (self.root.group_disable, "cast", 403), (self.root.group_enable, "cast", 200),
+        ):
+            change(name)
+            self.assertEqual(send(self.cluster.endpoint, session, "GET", "/data")[0], status, change)
+        self.root.policy_add("quarantine", policy=document([{**deny("*"), "Action": "*"}]))
+        self.root.policy_set("quarantine", user="actor")
+        with self.refused("AccessDenied"):
+            sts.assume_role(RoleArn=role["Arn"], RoleSessionName="two")
+
+    def test_provisioning_enables_no_user(self):
+        self.user("declared", "readonly").add_service_account(access_key="declared-job", secret_key=SECRET)
+        self.root.user_disable("declared")
+        path = self.source.directory / "provision.json"
+        user = {"name": "declared", "inline_policies": {"all": document([ALL])}}
+        path.write_text(json.dumps({"iam": {"users": [user]}}))
+        done = self.cluster.dstnode("apply", str(path))
+        self.assertEqual((done.returncode, self.get("declared-job", "/data")), (0, 403), done)
+        self.root.user_enable("declared")
+        self.assertEqual(self.get("declared-job", "/data"), 200)
+
+    def test_service_accounts_of_a_former_root_key(self):
+        self.root.add_service_account(access_key="of-root", secret_key=SECRET)
+        holder = next(one["UserName"] for one in self.iam.list_users()["Users"] if "root" in one["UserName"])
+        with self.fails("XMinioInvalidIAMCredentials"):
+            self.root.user_add(holder, SECRET)
+        node = self.cluster.nodes[0]
+        for root, status in ("another-root", 403), (self.key[0], 200):
+            node.terminate()
+            node.environment["ROOT_ACCESS_KEY"] = root
+            self.cluster.wait_ready([node.start()])
+            self.assertEqual(self.get("of-root"), status)
+
+    def test_admin_actions_in_policies(self):
+        with self.fails("AccessDenied"):
+            self.user("bare", "").add_service_account()
+        self.root.policy_add("no-groups", policy=document([{"Effect": "Deny", "Action": "admin:EnableGroup"}]))
+        with self.fails("AccessDenied"):
+            self.user("almost", "administrator,no-groups").group_enable("any")
+        with self.fails("XMinioIAMPolicyInUse"):
+            self.root.policy_add("administrator", policy=document([ALL]))
+        for name, status in ("diagnostics", 200), ("consoleAdmin", 200), ("readwrite", 403):
+            with self.fails("AccessDenied"):
+                self.user(name, name).user_list()
+            token = self.mc("prometheus generate s", (name, SECRET))[1][0]["bearerToken"]
+            headers = {"authorization": "Bearer " + token}
+            self.assertEqual(send(self.cluster.endpoint, None, "GET", "/minio/v2/metrics/cluster", headers)[0], status)

@@ -4,17 +4,9 @@ import Messages
 
 /// How the import and the admin API store MinIO's users, groups and policies.
 extension IAMEntity {
-    /// The inline policy that disables a user or a group. MinIO then denies everything to the
-    /// user's service accounts, and to the group's members.
-    private static let disabledHere = "minio-disabled"
-    private static let disabledInArchive = ImportPlanner.inlinePrefix + "disabled"
-    private static let denyEverything = Statement.document([
-        #"{"Effect":"Deny","Action":"*","Resource":"*"}"#
-    ])
-
     /// Its name in MinIO's admin API.
     package var minIOName: String {
-        if hasMinio { return minio.name }
+        if hasMinio { return minio.isRoot ? name : minio.name }
         guard isImported else { return name }
         // Before feature version 5, only the id recorded the name.
         let variant = name.lastIndex(of: ".").map { String(name[$0...]) } ?? ""
@@ -27,21 +19,6 @@ extension IAMEntity {
             }
         }
         return name
-    }
-
-    var isDisabled: Bool { inlinePolicies.contains(where: Self.disables) }
-
-    private static func disables(_ policy: ProtoInlinePolicy) -> Bool {
-        [disabledHere, disabledInArchive].contains(policy.name) && policy.document == denyEverything
-    }
-
-    mutating func enable() { inlinePolicies.removeAll(where: Self.disables) }
-
-    /// - Parameter byArchive: The next import may undo it.
-    mutating func disable(byArchive: Bool = false) {
-        let name = byArchive ? Self.disabledInArchive : Self.disabledHere
-        inlinePolicies.removeAll { $0.name == name }
-        inlinePolicies.append(.with { ($0.name, $0.document) = (name, Self.denyEverything) })
     }
 
     /// Makes it the only version of a policy.

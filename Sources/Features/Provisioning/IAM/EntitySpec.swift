@@ -63,7 +63,10 @@ package struct EntitySpec: Sendable, Equatable {
         set("tags", \.tags, tags) { Set($0) }
         set("policies", \.attachedPolicies, try account.ids(policies, .policy)) { Set($0) }
         set("groups", \.groups, try account.ids(groups, .group)) { Set($0) }
-        set("inline_policies", \.inlinePolicies, inlinePolicies) { list in
+        // What `mc admin` has disabled stays disabled.
+        let kept = entity.inlinePolicies.filter(IAMEntity.disables)
+        let inline = inlinePolicies?.filter { !kept.map(\.name).contains($0.name) }
+        set("inline_policies", \.inlinePolicies, inline.map { $0 + kept }) { list in
             Set(list.map { [Array($0.name.utf8), Self.canonical($0.document)] })
         }
         set("trust", \.trustPolicy, trustPolicy, comparing: Self.canonical)

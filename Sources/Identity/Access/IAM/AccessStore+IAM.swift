@@ -13,13 +13,28 @@ extension AccessStore {
 
     /// - Throws: `AccessDenied` if the principal no longer exists.
     package func rights(of subject: IAMSubject) async throws(S3Error) -> IAMRights {
-        try rightsCache.rights(of: subject, in: try await iam.directory())
+        try rights(of: subject, in: try await iam.directory())
     }
 
     /// Without I/O, for a gateway that has lost contact. It may have missed a revocation.
     package func lastKnownRights(of subject: IAMSubject) throws(S3Error) -> IAMRights {
         guard let directory = iam.current else { throw .noContact }
-        return try rightsCache.rights(of: subject, in: directory)
+        return try rights(of: subject, in: directory)
+    }
+
+    private func rights(of subject: IAMSubject, in directory: IAMDirectory) throws(S3Error)
+        -> IAMRights
+    {
+        try rightsCache.rights(of: subject, in: directory) {
+            switch subject {
+            case .user(let account, let id):
+                return directory[account: account].suspension(ofUser: id, rootKeyID: rootKeyID)
+            case .session(let session):
+                guard let key = accessKey(session.sourceKey) else { return nil }
+                return directory[account: UserName.user(ofOwner: key.user)].suspension(
+                    ofUser: key.iamUser, rootKeyID: rootKeyID)
+            }
+        }
     }
 
     /// Commits what `plan` returns, on the very revision that it saw, and returns when every

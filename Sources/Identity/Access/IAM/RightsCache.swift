@@ -18,12 +18,16 @@ final class RightsCache: Sendable {
 
     init(loader: DocumentLoader) { self.loader = loader }
 
-    /// - Throws: `AccessDenied` if the principal no longer exists.
-    func rights(of subject: IAMSubject, in directory: IAMDirectory) throws(S3Error) -> IAMRights {
+    /// - Parameter suspension: Why the principal has no rights. Called unless they are cached.
+    /// - Throws: `AccessDenied` if the principal no longer exists, or is suspended.
+    func rights(of subject: IAMSubject, in directory: IAMDirectory, suspension: () -> String?)
+        throws(S3Error) -> IAMRights
+    {
         let version = directory.version
         if let cached = state.withLock({ $0.version >= version ? $0.rights[subject] : nil }) {
             return cached
         }
+        if let reason = suspension() { throw S3Error(.accessDenied, reason, reason: .userDisabled) }
         let found = try directory.rights(of: subject) { text throws(S3Error) in
             try policy(text, of: subject.account)
         }

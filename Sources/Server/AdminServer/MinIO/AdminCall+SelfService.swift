@@ -34,9 +34,9 @@ extension AdminCall {
             try await caller.require(right, audit: audit)
             return false
         }
-        // MinIO's users need no Allow. Those of an earlier import may have lost a Deny, so they do.
+        // MinIO's users need some policy, but no Allow. An earlier import may have lost a Deny.
         let decision =
-            user.hasMinio
+            user.hasMinio && authorizer.requester.identityPolicies?.entries.isEmpty == false
             ? authorizer.explicitDenial(serviceAction: service.action, on: user.arn) ?? .anyUser
             : authorizer.decide(serviceAction: service.action, on: user.arn)
         audit?.decided(service.action, decision)

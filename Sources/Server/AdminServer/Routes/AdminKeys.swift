@@ -89,12 +89,23 @@ struct AdminKeys: AdminHandlers {
     /// Seals anew what only an older CLUSTER_SECRET opens. What ends half-way goes on when it is
     /// asked again.
     private func reseal() async throws -> ResealedAccessKeys {
+        let before = cluster()
         let (resealed, unreadable) = keys.resealed()
         var report = ResealedAccessKeys(count: 0, unreadable: unreadable)
         var revision: UInt64?
         for key in resealed {
+            var command = ProtoSystemCommand.OneOf_Kind.putAccessKey(.with { $0.key = key })
+            if before.featureVersion >= FeatureVersion.integrity,
+                let old = before.accessKeys[key.id],
+                let secret = keys.decrypt(old.sealedSecret, context: old.id)
+            {
+                // This fails, rather than undo a concurrent change of the secret.
+                var new = old
+                new.sealedSecret = try keys.encrypt(secret, context: old.id)
+                command = .createAccessKey(.with { ($0.key, $0.replaces) = (new, old) })
+            }
             do {
-                revision = try await door.propose(.putAccessKey(.with { $0.key = key }))
+                revision = try await door.propose(command)
                 report.count += 1
             } catch let error as S3Error where error.code == .noSuchAccessKey {
                 // Somebody has deleted it a moment ago.

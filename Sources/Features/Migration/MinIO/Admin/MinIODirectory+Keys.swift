@@ -5,8 +5,6 @@ import S3
 
 /// Changes to access keys.
 extension MinIODirectory {
-    private static let rootVariant = "-root-keys"
-
     /// - Parameters:
     ///   - caller: The parent, if the caller asks for a key of its own.
     ///   - isSelfService: The caller is no administrator.
@@ -87,7 +85,7 @@ extension MinIODirectory {
         guard let policy = body.policy else { return write(key, secret: body.secret) }
         let isRoots = parentName(ofUser: key.iamUser) == rootName
         var translation = PolicyTranslation(policy, for: isRoots ? .renamed(rootName) : .user)
-        translation.addOtherDenials(of: policy)
+        translation.addOtherActions(of: policy, in: account.name)
         guard let document = translation.keyDocument(source: policy.text) else {
             throw MinIOError.malformedPolicy(
                 "it needs more than \(PolicyLimits.keyBytesMax) bytes here")
@@ -100,10 +98,11 @@ extension MinIODirectory {
     /// The user that holds the root user's service accounts. An import has one of its own, which
     /// it may restrict or remove.
     private mutating func rootHolder() throws -> IAMEntity {
-        var user = try newEntity(.user, "minio", variant: Self.rootVariant)
+        let digest = account.importedID(.user, named: rootName).digest
+        var user = try newEntity(.user, "minio", variant: "-root-" + digest.prefix(10))
         if let existing = account[id: user.id] { return existing }
-        (user.minio.name, user.minio.isRoot) = (user.name, true)
-        user.inlinePolicies = try documents(of: .fullAccess).map { document in
+        (user.minio.name, user.minio.isRoot) = (rootName, true)
+        user.inlinePolicies = try documents(of: .rootAccess).map { document in
             .with { ($0.name, $0.document) = ("minio-root", document) }
         }
         put(user)

@@ -27,6 +27,12 @@ extension MinIODirectory {
     }
 
     package mutating func putPolicy(_ name: String, document: [UInt8]) throws {
+        if let builtIn = policy(name).first, builtIn.isBuiltIn, !holders(of: [builtIn.id]).isEmpty {
+            throw MinIOError(
+                400, "XMinioIAMPolicyInUse",
+                "The cluster's built-in policy \(name) is in use. Detach it, or choose another name."
+            )
+        }
         let value: JSONValue
         do { value = try JSONValue.read(document) } catch {
             throw MinIOError.malformedPolicy(error.description)
@@ -89,7 +95,7 @@ extension MinIODirectory {
     mutating func documents(of policy: SourcePolicy) throws -> [String] {
         var translation = PolicyTranslation(policy, for: .user)
         translation.confine(to: account.name, protecting: [])
-        translation.addOtherDenials(of: policy)
+        translation.addOtherActions(of: policy, in: account.name)
         let documents = translation.documents()
         try accept(translation)
         return documents.isEmpty ? [Statement.emptyPolicy] : documents
@@ -127,6 +133,9 @@ extension MinIODirectory {
     }
 
     private mutating func idsToAttach(_ name: String, to holder: IAMEntity) throws -> [String] {
+        if let source = CannedPolicies.all[name], canned(name) != nil {
+            try accept(PolicyTranslation(source, for: .user))
+        }
         if let id = canned(name)?.id, holder.attachedPolicies.contains(id) { return [id] }
         if policy(name).isEmpty {
             guard let canned = CannedPolicies.all[name] else { throw MinIOError.noSuchPolicy }

@@ -35,7 +35,9 @@ package struct MinIODirectory: Sendable {
     /// MinIO's names are case-sensitive.
     package func find(_ kind: ProtoEntityKind, _ name: String) -> IAMEntity? {
         account[id: account.importedID(kind, named: name).id]
-            ?? account.entity(kind, named: name).flatMap { $0.minIOName == name ? $0 : nil }
+            ?? account.entity(kind, named: name).flatMap {
+                $0.minIOName == name && !$0.minio.isRoot ? $0 : nil
+            }
     }
 
     func user(_ name: String) throws(MinIOError) -> IAMEntity {
@@ -66,8 +68,8 @@ package struct MinIODirectory: Sendable {
 
     /// Keys of the account itself count as the root user's.
     package func parentName(ofUser id: String) -> String {
-        guard let user = account[id: id], !user.minio.isRoot else { return rootName }
-        return user.minIOName
+        guard let user = account[id: id] else { return rootName }
+        return user.minio.isRoot ? user.rootKeyID ?? rootName : user.minIOName
     }
 
     func newEntity(_ kind: ProtoEntityKind, _ name: String, variant: String = "") throws(MinIOError)

@@ -107,11 +107,13 @@ extension ImportPlanner {
 
     private mutating func addRoot(_ name: String) -> Owner {
         var user = entity(.user, for: "minio", variant: "-root")
-        if target.hasAdminAPI { (user.minio.name, user.minio.isRoot) = (user.name, true) }
+        if target.hasAdminAPI {
+            (user.minio.name, user.minio.isRoot) = (name == target.rootAccessKey ? name : "", true)
+        }
         var owner = Owner(
             id: user.id, caller: .renamed(name), remarks: Self.remarks(on: user, named: name))
         owner.losses = ["only the S3 rights of MinIO's root user are imported"]
-        owner.losses += inline(.fullAccess, for: owner.caller, in: &user)
+        owner.losses += inline(.rootAccess, for: owner.caller, in: &user)
         record(
             .user, name, isChanged: put(user), losses: owner.losses,
             remarks: owner.remarks + ["its own key is not in the archive"])
@@ -138,7 +140,7 @@ extension ImportPlanner {
         var key = ImportKey(.with { ($0.id, $0.iamUser) = (id, owner.id) })
         if let policy = source.policy {
             var translation = PolicyTranslation(policy, for: owner.caller)
-            if target.hasAdminAPI { translation.addOtherDenials(of: policy) }
+            if target.hasAdminAPI { translation.addOtherActions(of: policy, in: account.name) }
             guard
                 let document = translation.keyDocument(
                     source: target.hasAdminAPI ? policy.text : "")

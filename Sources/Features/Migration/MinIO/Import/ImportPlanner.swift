@@ -138,7 +138,11 @@ struct ImportPlanner {
     func translation(of policy: SourcePolicy, for caller: Caller) -> PolicyTranslation {
         var translation = PolicyTranslation(policy, for: caller)
         translation.confine(to: account.name, protecting: protectedBuckets)
-        if target.hasAdminAPI { translation.addOtherDenials(of: policy) }
+        if target.hasAdminAPI {
+            translation.addOtherActions(of: policy, in: account.name)
+        } else {
+            translation.addScraping(of: policy, isPossible: false)
+        }
         return translation
     }
 

@@ -67,12 +67,15 @@ extension PolicyAction {
 }
 
 extension SourcePolicy.Statement {
+    /// Whether it names one of MinIO's actions.
+    var actionMatcher: (String) -> Bool {
+        let (included, excluded) = (Self.matcher(actions), Self.matcher(notActions))
+        return { (actions.isEmpty || included($0)) && !excluded($0) }
+    }
+
     /// The actions that it applies to here.
     var localActions: Set<PolicyAction> {
-        let (included, excluded) = (Self.matcher(actions), Self.matcher(notActions))
-        func names(_ action: String) -> Bool {
-            (actions.isEmpty || included(action)) && !excluded(action)
-        }
+        let names = actionMatcher
         let isComplete = notActions.isEmpty && actions.contains { $0 == "*" || $0 == "s3:*" }
         return Set(PolicyAction.allCases).filter { action in
             switch action.counterpart {
@@ -85,7 +88,7 @@ extension SourcePolicy.Statement {
     }
 
     /// Names are case-sensitive, and `s3:GetObjectVersion` includes `s3:GetObject`.
-    static func matcher(_ list: [String]) -> (String) -> Bool {
+    private static func matcher(_ list: [String]) -> (String) -> Bool {
         let names = Set(list + (list.contains("s3:GetObjectVersion") ? ["s3:GetObject"] : []))
         let patterns = list.map { Pattern($0) }.filter(\.hasWildcards)
         return { name in

@@ -28,37 +28,6 @@ extension PolicyTranslation {
         note("its wildcards exclude buckets that did not come from MinIO: \(names.abridged)")
     }
 
-    /// Keeps each `Deny` of what a user can do without an `Allow` in this policy: self-service, STS,
-    /// and the admin actions of another policy.
-    mutating func addOtherDenials(of policy: SourcePolicy) {
-        for source in policy.statements where source.isDeny {
-            let named = source.actions.filter { $0.hasPrefix("admin:") || $0.hasPrefix("sts:") }
-            let isUnscoped =
-                source.resources.isEmpty
-                || source.resources.contains {
-                    $0 == "*" || $0 == Statement.arnPrefix + "*"
-                }
-            guard isUnscoped || !named.isEmpty else { continue }
-            let included = SourcePolicy.Statement.matcher(source.actions)
-            let excluded = SourcePolicy.Statement.matcher(source.notActions)
-            var actions = SelfService.allCases.filter {
-                let name = "admin:" + $0.rawValue
-                return (source.actions.isEmpty || included(name)) && !excluded(name)
-            }.map(\.action)
-            if named.isEmpty, !actions.isEmpty { actions.append("admin:*") }
-            actions += Set(
-                named.map { SourcePolicy.problem(withAction: $0) == nil ? $0 : "admin:*" }
-            ).sorted()
-            guard !actions.isEmpty, let conditions = conditions(of: source, tags: .request) else {
-                continue
-            }
-            statements.append(
-                Statement(
-                    isDeny: true, actions: [], resources: [], conditions: conditions,
-                    otherActions: actions))
-        }
-    }
-
     /// The policy of an access key, whose `Id` is the source if that fits.
     ///
     /// - Returns: `nil` if it is too large.

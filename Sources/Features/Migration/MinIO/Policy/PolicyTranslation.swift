@@ -29,7 +29,9 @@ struct PolicyTranslation: Sendable {
 
     private mutating func add(_ source: SourcePolicy.Statement) {
         var source = source
-        let others = source.actions.filter { !$0.hasPrefix("s3:") }
+        let others = source.actions.filter {
+            !$0.hasPrefix("s3:") && $0 != AdminAction.prometheus.name
+        }
         if !source.isDeny, bucket == nil, !others.isEmpty {
             note("actions outside S3 are dropped: \(others.abridged)")
         }

@@ -19,6 +19,9 @@ struct SourcePolicy: Sendable {
     var text = ""
 
     static let fullAccess = SourcePolicy(statements: [.init(actions: ["s3:*"], resources: ["*"])])
+    /// What the root user's service accounts may do here.
+    static let rootAccess = SourcePolicy(
+        statements: fullAccess.statements + [.init(actions: [AdminAction.prometheus.name])])
 
     /// Its statements, resources, condition values and wildcard actions, which decide how long a
     /// translation takes. A text counts once more for every 100 bytes.

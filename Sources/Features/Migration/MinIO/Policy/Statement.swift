@@ -1,6 +1,6 @@
 import S3
 
-/// A statement of a translated policy. It can allow only S3 actions.
+/// A statement of a translated policy.
 struct Statement: Sendable {
     static let arnPrefix = "arn:aws:s3:::"
     static let denyAll = Statement(
@@ -13,7 +13,7 @@ struct Statement: Sendable {
     var conditions: [Condition] = []
     /// In a bucket policy.
     var hasPrincipal = false
-    /// Of a `Deny` that has no S3 actions.
+    /// Of a statement that has no S3 actions.
     var otherActions: [String] = []
 
     /// A policy needs a statement. No request has this action.
