@@ -55,7 +55,8 @@ package struct HTTPDeclarations: Sendable {
 extension SettingFormat<[String]> {
     /// In lower case; empty for `none`.
     fileprivate static let origins = Self { text, _ in
-        let origins = text.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init)
+        let origins = text.lowercased().split(separator: ",")
+            .map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }
         let isValid = origins.allSatisfy {
             $0.utf8.count <= 255 && $0.utf8.allSatisfy { (0x21...0x7E).contains($0) }
         }
