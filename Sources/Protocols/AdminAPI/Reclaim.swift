@@ -1,7 +1,11 @@
 package struct ReclaimRequest: Codable, Sendable, Equatable {
     package var isDryRun: Bool
+    /// Begin although something can be read only by MinIO, which then no longer starts.
+    package var acceptFailures: Bool?
 
-    package init(isDryRun: Bool) { self.isDryRun = isDryRun }
+    package init(isDryRun: Bool, acceptFailures: Bool) {
+        (self.isDryRun, self.acceptFailures) = (isDryRun, acceptFailures)
+    }
 }
 
 /// The running or last deletion of MinIO's files since the node started.

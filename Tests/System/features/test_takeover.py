@@ -164,7 +164,8 @@ class Takeover(TakeoverCase):
         wait_until("it knows the bucket", lambda: self.error(other.list_objects_v2, Bucket="broken") == 503)
         self.assertEqual(self.cluster.dstnode("migrate", "reclaim", "--yes", gateway=1).returncode, 1)
 
-        self.migrate("reclaim", "--yes", "--wait", code=2)
+        self.assertIn("Nothing was deleted", self.migrate("reclaim", "--yes", "--wait", code=1))
+        self.migrate("reclaim", "--yes", "--wait", "--accept-failures", code=2)
         shutil.rmtree(files.pop().parent)
         for path in files:
             damage(path)
@@ -242,7 +243,7 @@ class Rollback(TakeoverCase):
         self.old.put_object_legal_hold(**hold)
         self.restart()
         self.assertEqual(self.failures(), {"locked/held-later"})
-        self.assertEqual(self.migrate("reclaim", "--dry-run", "--json", code=2)["keptCount"], 1)
+        self.assertEqual(self.migrate("reclaim", "--dry-run", "--accept-failures", "--json", code=2)["keptCount"], 1)
         self.new.put_object_legal_hold(**hold)
         self.migrate("finish")
 
@@ -314,7 +315,7 @@ class Reclaim(TakeoverCase):
         self.take_over()
         self.assertEqual(self.failures(), {"stuck/key"})
         back_up(self.minio.directory / "backup")
-        self.assertEqual(self.migrate("reclaim", "--yes", "--json")["pending"]["versions"], 1)
+        self.assertEqual(self.migrate("reclaim", "--yes", "--accept-failures", "--json")["pending"]["versions"], 1)
         self.assertEqual(differences(expected, record(self.new, "history")), [])
         self.node.kill()
         restore(self.minio.directory / "backup")

@@ -60,7 +60,7 @@ package struct MigrationService: Worker {
                 .invalidRequest,
                 "This node has no readable MinIO volume. Use the node that was started on one.")
         }
-        return try reclaimer.start(isDryRun: request.isDryRun)
+        return try reclaimer.start(request)
     }
 
     /// The volume of a take-over that has ended, while it is whole.

@@ -31,6 +31,8 @@ extension MigrateCommand {
         var dryRun = false
         @Flag(help: "Repeat in steps while the copy proceeds, until MinIO's files are gone.")
         var wait = false
+        @Flag(help: "Begin although something cannot be copied. MinIO can then not serve it.")
+        var acceptFailures = false
         @Flag(help: "Do not ask for confirmation.")
         var yes = false
         @OptionGroup var options: ReportOptions
@@ -83,7 +85,8 @@ extension MigrateCommand {
             _ client: inout RetryingClient, adding earlier: MigrationStatus.Size
         ) async throws -> ReclaimStatus {
             var status = try await client.call(
-                adminAPI.migration.reclaim.sending(ReclaimRequest(isDryRun: dryRun)))
+                adminAPI.migration.reclaim.sending(
+                    ReclaimRequest(isDryRun: dryRun, acceptFailures: acceptFailures)))
             var progress = ProgressLine()
             let id = status.id
             while true {

@@ -15,7 +15,7 @@ final class VolumeReclaim: Sendable {
     private let runner: MigrationRunner
     private let volume: TakeoverVolume
     private let requests = AsyncStream.makeStream(
-        of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        of: ReclaimRequest.self, bufferingPolicy: .bufferingNewest(1))
     private let shared = Mutex(ReclaimStatus())
     private let lockOut = Mutex<Task<Void, any Error>?>(nil)
 
@@ -28,26 +28,26 @@ final class VolumeReclaim: Sendable {
     var status: ReclaimStatus { shared.withLock { $0 } }
 
     /// Joins a run of the same kind.
-    func start(isDryRun: Bool) throws -> ReclaimStatus {
+    func start(_ request: ReclaimRequest) throws -> ReclaimStatus {
         try shared.withLock {
             if $0.isRunning {
-                if $0.isDryRun == isDryRun { return $0 }
+                if $0.isDryRun == request.isDryRun { return $0 }
                 throw S3Error(.operationAborted, "Another reclaim is running. Try again later.")
             }
             $0 = ReclaimStatus()
             $0.id = Hex.encode(Randomness.system.next().bigEndianBytes)
-            ($0.isRunning, $0.isDryRun) = (true, isDryRun)
-            requests.continuation.yield()
+            ($0.isRunning, $0.isDryRun) = (true, request.isDryRun)
+            requests.continuation.yield(request)
             return $0
         }
     }
 
     func run() async {
-        for await _ in requests.stream {
+        for await request in requests.stream {
             var failure: String?
             lockOut.withLock { $0 = nil }
             do {
-                if !volume.isRemoved { try await reclaimVolume() }
+                if !volume.isRemoved { try await reclaimVolume(request) }
             } catch {
                 failure = MigrationFault(error).text
             }
@@ -66,7 +66,7 @@ final class VolumeReclaim: Sendable {
         }
     }
 
-    private func reclaimVolume() async throws {
+    private func reclaimVolume(_ request: ReclaimRequest) async throws {
         let timeline = context.follower.state.timeline
         try requireTrustedCluster(timeline)
         guard volume.layout.drives.count == volume.layout.driveCount,
@@ -89,7 +89,9 @@ final class VolumeReclaim: Sendable {
             try await volume.onDrives { try $0.dropIntents() }
         }
         let names = try await volume.store.buckets().map(\.name)
-        if !record.isFinished, volume.reclaims == 0 { try await requireSpace(for: names) }
+        if !record.isFinished, volume.reclaims == 0 {
+            try await checkFirstRun(request, buckets: names)
+        }
         for name in names {
             do {
                 try await reclaim(name, timeline)
@@ -139,12 +141,22 @@ final class VolumeReclaim: Sendable {
     }
 
     /// The first deletion ends the way back to MinIO, so the copy must be able to finish.
-    private func requireSpace(for buckets: [String]) async throws {
-        var remaining = RemainingCopies()
+    private func checkFirstRun(_ request: ReclaimRequest, buckets: [String]) async throws {
+        var remaining = RemainingCopies(seenUntilMs: volume.record.seenUntilMs ?? .max)
         for name in buckets {
             guard let target = try await volume.target(name, context) else { continue }
             try await remaining.add(
                 target, context.objects, copies: context.follower.state.replicationFactor)
+        }
+        let (progress, record) = (try await runner.readState().progress, volume.record)
+        let hasFailed = progress.failures > 0 || progress.failedBuckets > 0
+        let known: String? = record.problems.values.first ?? record.userProblems.first
+        let failure = hasFailed ? "see `dstnode migrate failures`" : remaining.failure ?? known
+        if let failure, request.acceptFailures != true {
+            throw MigrationFault(
+                .permanent,
+                "not everything can be copied (\(failure)), and MinIO does not start after a "
+                    + "reclaim. Nothing was deleted. Resolve that, or use --accept-failures")
         }
         let shortage = try await volume.shortage(for: remaining, buckets: buckets)
         guard shortage > 0 else { return }
