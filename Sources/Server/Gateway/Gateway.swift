@@ -147,9 +147,7 @@ package final class Gateway: Service {
         let (keyCheck, ring) = (keyRing.check, keyRing.check.ring)
         let cluster = Self.clusterView(configuration)
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
-        let access = AccessStore(
-            follower: follower, catalogue: catalogue, logger: base.logger,
-            rootKeyID: configuration.rootKey?.id)
+        let access = Self.accessStore(configuration, follower, catalogue, base)
         let startup = StartupProvisioning(configuration.provisioning, directory: base.directory)
         providers = IdentityProviders(registeredIn: access, on: base)
         let refusals = RefusalReporter(
@@ -210,6 +208,15 @@ package final class Gateway: Service {
         ClusterByWatch(
             zone: configuration.node.zone, address: configuration.node.address,
             inlineBytesMax: configuration.settings[.data.inlineLimit])
+    }
+
+    private static func accessStore(
+        _ configuration: Configuration, _ follower: ClusterFollower, _ catalogue: any CatalogueDoor,
+        _ base: Foundation
+    ) -> AccessStore {
+        AccessStore(
+            follower: follower, catalogue: catalogue, logger: base.logger,
+            rootKeyID: configuration.rootKey?.id)
     }
 
     private static func follower(on base: Foundation) -> ClusterFollower {

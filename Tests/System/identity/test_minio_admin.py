@@ -225,7 +225,8 @@ class Everyday(AdminCase):
         self.assertEqual(self.mc(f"user svcacct add s {self.key[0]}", ("ann", SECRET)), (1, ["AccessDenied"]))
 
         # A policy may name a user that does not exist yet.
-        arn = "arn:aws:iam::root:user/wide"
+        arn = [f"arn:aws:iam::dstorage:user/{name}" for name in ("wide", "given")]
+        self.mc(f"user svcacct add s ann --access-key given --secret-key {SECRET}")
         self.new.create_bucket(Bucket="named")
         statements = [
             {**allow("ListBucket", "named"), "Principal": {"AWS": arn}},
@@ -234,6 +235,7 @@ class Everyday(AdminCase):
         self.new.put_object(Bucket="named", Key="a")
         self.new.put_bucket_policy(Bucket="named", Policy=json.dumps(document(statements)))
         self.assertEqual((self.get("wide", "/named"), self.get("wide", "/named/a")), (403, 403))
+        self.assertEqual((self.get("given", "/named"), self.get("given", "/named/a")), (200, 200))
 
         ann.delete_service_account("wide")
         ann.user_add("ann", "password-2")
