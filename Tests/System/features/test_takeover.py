@@ -13,6 +13,7 @@ from cluster import DSTNODE, plain_environment, s3_client, wait_until
 from content import MIB, content
 from mounts import Mounts
 from openapi import CheckedClient
+from source_stores import MinIO
 from takeover_case import TakeoverCase, contents, minio_files, put_all
 
 BODIES = {"small": b"hello", "dir/large": content("large", MIB), "deleted": b"old", "replaced": b"old"}
@@ -129,8 +130,11 @@ class Takeover(TakeoverCase):
         system, aside = self.minio.data / "4/.minio.sys", self.minio.directory / "aside"
         system.rename(aside)
         self.assertIn("drives is missing", self.migrate("reclaim", "--yes", code=1))
-        aside.rename(system)
-        self.migrate("reclaim", "--yes")
+        for bucket in ("data", "gateway"):
+            shutil.rmtree(self.minio.data / "4" / bucket)
+        self.restart()
+        self.assertIn(str(system.parent), self.migrate("reclaim", "--yes", code=1))
+        self.migrate("reclaim", "--yes", "--accept-failures")
         self.assertEqual(minio_files(self.minio.data), {})
         self.restart()
         self.assertEqual(contents(self.new, "data"), BODIES)
@@ -247,6 +251,24 @@ class Rollback(TakeoverCase):
         self.new.put_object_legal_hold(**hold)
         self.migrate("finish")
 
+    def test_beside_a_network_migration(self):
+        self.fill(data=BODIES)
+        self.take_over()
+        self.migrate("status", "--wait")
+        other = MinIO()
+        self.addCleanup(other.close)
+        other.start().client().create_bucket(Bucket="remote")
+        source = {"url": other.url, "accessKey": other.access_key, "secretKey": other.secret_key}
+        CheckedClient(self.cluster)("migration_start", source)
+        self.node.kill()
+        put_all(self.minio.start().client(), "data", {"theirs": b"x"})
+        self.restart()
+        self.assertEqual(contents(self.new, "data"), BODIES)
+        self.assertIn("not served until", " ".join(self.cluster.status()["problems"]))
+        self.migrate("finish")
+        wait_until("the merge", lambda: "minio-volume" in self.migrate("status") and self.node.is_ready())
+        self.assertEqual(contents(self.new, "data"), BODIES | {"theirs": b"x"})
+
     def test_after_the_finish(self):
         self.fill(data=BODIES, emptied={"key": b"x"}, gone={"key": b"x"})
         sample.add_users(self.minio, "data")
@@ -281,7 +303,7 @@ class Reclaim(TakeoverCase):
         self.prepare()
         self.node.command[:0] = mounts.inside
         self.restart()
-        wait_until("the copy waits", lambda: "too full" in self.migrate("status"))
+        wait_until("the copy waits", lambda: "too full" in " ".join(self.cluster.status()["problems"]))
         bodies["149"] = content("replaced", 20 * MIB)
         self.new.put_object(Bucket="data", Key="149", Body=bodies["149"])
         self.new.delete_object(Bucket="data", Key="148")

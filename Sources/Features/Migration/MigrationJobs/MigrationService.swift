@@ -89,6 +89,12 @@ package struct MigrationService: Worker {
         var status = MigrationStatus(state, now: context.clocks.wall)
         let nodes = context.follower.state.nodes
         status.gateway = NodeID(bytes: state.lease.holder).flatMap { nodes[$0]?.label }
+        if state.migration.isActive, let record = context.sources.volume?.record, record.isUnmerged,
+            record.source != state.migration.source.url
+        {
+            status.problems.append(
+                "MinIO's volume has changes that are not served until this migration ends")
+        }
         if state.migration.isTakeover, state.migration.isCopying, !runner.canWork {
             let others = context.follower.state.liveGateways.map(\.id)
                 .filter { $0 != context.base.pool.identity.node }

@@ -39,7 +39,8 @@ extension MigrationStatus {
             problems.append("the migration has \(failed): see `dstnode migrate failures`")
         }
         let waited = now.milliseconds - progress.obstacleSinceMs
-        if let waitingReason, waited >= Self.waitMillisecondsMax {
+        if let waitingReason, waited >= Self.waitMillisecondsMax || waitingReason == Self.lacksSpace
+        {
             problems.append("the migration has waited for \(waited / 60_000) min: \(waitingReason)")
         }
     }

@@ -86,6 +86,14 @@ struct TakeoverController: Sendable {
         }
         let state = try await runner.readState()
         try await reconcile(with: state.migration, timeline: timeline)
+        if state.migration.isActive, state.migration.source.url != url, volume.record.isUnmerged {
+            // That may take days, and the cluster has served without the volume until now.
+            runner.gate.unreadiness = nil
+            try await poll { !runner.lastState.migration.isActive }
+            try await context.clocks.sleep(for: TakeoverLimits.resultTime)
+            runner.gate.unreadiness = TakeoverGate.starting
+            throw MigrationFault(.cluster, "another migration has just ended")
+        }
         let isRunning = state.migration.isActive && state.migration.source.url == url
         // The restart may have fixed the cause, with a drive or a key.
         let retries = !state.progress.hasPass && state.progress.lastPass.failures > 0

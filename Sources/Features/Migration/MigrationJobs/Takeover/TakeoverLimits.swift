@@ -12,6 +12,8 @@ enum TakeoverLimits {
     static let retries = Backoff(from: .milliseconds(50), to: .seconds(5))
     /// Passes repeat only while something fails.
     static let passIntervalSeconds = 600
+    /// For the commands that wait for a migration to read its end, before a take-over replaces it.
+    static let resultTime = Duration.seconds(5)
     static let diskJobsMax = 1_024
     /// Problems in the record, and kept keys in the report of a reclaim.
     static let listedMax = 1_000

@@ -46,6 +46,8 @@ struct TakeoverRecord: Codable, Equatable, Sendable {
     var isImportingUsers = false
     var userProblems: [String] = []
 
+    var isUnmerged: Bool { needsStart || !isFinished }
+
     init(source: String) { self.source = source }
 
     /// The catalogue may have lost anything, so absence there no longer proves a deletion.

@@ -69,11 +69,16 @@ final class VolumeReclaim: Sendable {
     private func reclaimVolume(_ request: ReclaimRequest) async throws {
         let timeline = context.follower.state.timeline
         try requireTrustedCluster(timeline)
-        guard volume.layout.drives.count == volume.layout.driveCount,
+        guard
+            volume.layout.drives.count == volume.layout.driveCount
+                || request.acceptFailures == true,
             try await volume.onDrives({ [volume] in $0.areMounted(volume.layout.drives) })
         else {
             throw MigrationFault(
-                .permanent, "one of MinIO's drives is missing: mount it, and restart this node")
+                .permanent,
+                "one of MinIO's drives is missing: mount it, and restart this node. If it is lost "
+                    + "permanently, restart and use --accept-failures. "
+                    + volume.layout.warnings.joined(separator: "; "))
         }
         let migration = try await runner.readState().migration
         try await volume.noteEnd(of: migration, context)
