@@ -19,9 +19,11 @@ struct ImportPlanTests {
     private var account: IAMAccount { directory[account: UserName.builtIn] }
 
     @discardableResult
-    private mutating func run(rootUser: String? = nil) throws -> ImportPlan {
+    private mutating func run(rootUser: String? = nil, isTakeover: Bool = false) throws
+        -> ImportPlan
+    {
         var target = ImportTarget(account: account.name, directory: directory, now: now)
-        target.keys = keys
+        (target.keys, target.isTakeover) = (keys, isTakeover)
         let plan = try ImportPlan(archive, target: target, rootUser: rootUser)
         for id in plan.keysToDelete { keys[id] = nil }
         for change in plan.changes + plan.deletions {
@@ -119,6 +121,13 @@ struct ImportPlanTests {
         for name in names { archive.groupPolicies[name] = ["all"] }
         #expect(try run().keysToDelete == ["bob"])
         #expect(keys.count == 2)
+    }
+
+    @Test mutating func onlyATakeoverReplacesWhatWasTakenOver() throws {
+        try run(isTakeover: true)
+        archive = IAMArchive()
+        #expect(throws: S3Error.self) { try run() }
+        #expect(try run(isTakeover: true).keysToDelete == ["bob"])
     }
 
     @Test mutating func tooManyKeysAreRefused() {

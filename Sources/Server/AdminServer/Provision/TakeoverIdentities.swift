@@ -12,7 +12,7 @@ package struct TakeoverIdentities: IdentityImporter {
     package init(_ provisioner: Provisioner) {
         importer = AdminIAMImport(
             context: provisioner.context, keys: provisioner.keys,
-            rootAccessKey: provisioner.rootAccessKey)
+            rootAccessKey: provisioner.rootAccessKey, isTakeover: true)
     }
 
     package func digest() async throws -> String {

@@ -22,6 +22,7 @@ struct AdminIAMImport: AdminHandlers {
     let context: AdminContext
     let keys: AccessKeys
     let rootAccessKey: String?
+    var isTakeover = false
 
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.iamImport.run) { try await run($0) }
@@ -103,6 +104,7 @@ struct AdminIAMImport: AdminHandlers {
             account: account, directory: try await context.access.directory(),
             now: context.clocks.wall)
         target.rootAccessKey = rootAccessKey
+        target.isTakeover = isTakeover
         target.hasAdminAPI = cluster.featureVersion >= FeatureVersion.integrity
         target.buckets = Array(cluster.bucketsByName.values)
         for (id, record) in cluster.accessKeys {

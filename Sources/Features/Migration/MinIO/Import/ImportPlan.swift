@@ -20,6 +20,13 @@ package struct ImportPlan: Sendable {
         _ archive: IAMArchive, target: ImportTarget, rootUser: String? = nil,
         allowedBuckets: [String] = []
     ) throws(S3Error) {
+        if !target.isTakeover, let entity = target.takenOverEntity {
+            throw S3Error(
+                .invalidRequest,
+                "The import would replace or delete what was taken over from a MinIO volume, such "
+                    + "as \(entity.title). Nothing was changed. Import into another account with "
+                    + "--account, or add the users with `mc admin`.")
+        }
         if let entity = target.entityOfAdminAPI(namedIn: archive) {
             throw S3Error(
                 .invalidRequest,

@@ -92,6 +92,7 @@ struct ImportPlanner {
             ?? account.newEntity(
                 kind, forMinIO: name, variant: variant, now: target.now, isReserved: isNameInUse)
         if target.hasAdminAPI { entity.minio = .with { $0.name = name } }
+        if target.isTakeover { entity.summary = ImportTarget.takeoverSummary }
         return entity
     }
 

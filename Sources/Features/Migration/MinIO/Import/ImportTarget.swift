@@ -38,6 +38,10 @@ package struct ImportTarget: Sendable {
     package var rootAccessKey: String?
     /// Whether feature version 5 is active, so that entities can hold what the admin API needs.
     package var hasAdminAPI = false
+    /// The archive comes from a volume that is taken over.
+    package var isTakeover = false
+    /// The description that marks the entities of such an import.
+    static let takeoverSummary = "Taken over from a MinIO volume"
     /// All of the cluster.
     package var buckets: [ProtoBucket] = []
 
@@ -54,6 +58,14 @@ package struct ImportTarget: Sendable {
 
     var importedEntities: [IAMEntity] {
         [.user, .group, .policy].flatMap(account.all).filter(\.isFromArchive)
+    }
+
+    /// MinIO's built-in policies do not count, since every archive has them.
+    var takenOverEntity: IAMEntity? {
+        importedEntities.first {
+            $0.summary == Self.takeoverSummary
+                && ($0.kind != .policy || CannedPolicies.all[$0.minio.name] == nil)
+        }
     }
 
     /// It has the id that the archive's would get, and its users would get other rights.
