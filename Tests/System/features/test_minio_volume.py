@@ -244,7 +244,7 @@ class VolumeTests(TakeoverCase):
         self.assertEqual(self.failures(), {"first/k"})
         self.new.put_object(Bucket="first", Key="k", Body=b"replaces only the null version")
         self.assertIn("first/k", self.migrate("finish", code=2))
-        self.assertIn("metadata cannot be read", self.migrate("reclaim", "--yes", "--wait", code=2))
+        self.assertIn("metadata cannot be read", self.migrate("reclaim", "--yes", "--wait", "--accept-failures", code=2))
         self.assertEqual(len(self.files("data/first/k/*/part.1")), 1)
 
     @pytest.mark.extended

@@ -269,6 +269,22 @@ class Rollback(TakeoverCase):
         wait_until("the merge", lambda: "minio-volume" in self.migrate("status") and self.node.is_ready())
         self.assertEqual(contents(self.new, "data"), BODIES | {"theirs": b"x"})
 
+    def test_changes_on_both_sides(self):
+        def change(s3, team):
+            s3.put_bucket_tagging(Bucket="data", Tagging={"TagSet": [{"Key": "team", "Value": team}]})
+            s3.put_object(Bucket="data", Key="mirrored", Body=b"same")
+
+        self.fill(data=BODIES)
+        self.take_over()
+        self.migrate("status", "--wait")
+        change(self.new, "ours")
+        self.node.kill()
+        change(self.minio.start().client(), "theirs")
+        self.restart()
+        self.assertEqual(self.failures(), {"data/"})
+        change(self.new, "theirs")
+        self.migrate("finish")
+
     def test_after_the_finish(self):
         self.fill(data=BODIES, emptied={"key": b"x"}, gone={"key": b"x"})
         sample.add_users(self.minio, "data")

@@ -105,6 +105,7 @@ extension MigrationJob {
         let observer = JournalObserver(journal: journal, start: start)
         try await BucketPass(objects: context.objects, target, options: options, observer: observer)
             .run(after: Array(start.cursor))
+        try await reportSettingConflicts(in: bucket)
         if options.failsSuspects, record.hasMoreHiddenNames_p, checked.hidesKeys {
             throw MigrationFault(.permanent, Self.tooManyHiddenNames)
         }

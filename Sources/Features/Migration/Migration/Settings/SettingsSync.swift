@@ -68,6 +68,19 @@ package struct SettingsSync: Sendable {
         return result
     }
 
+    /// The names of the settings that both sides have changed, in different ways.
+    package func conflicts(
+        with source: SourceSettings, in bucket: BucketInfo, applied: Data
+    ) async throws -> [String] {
+        let sides = [
+            SettingsDigests(source), SettingsDigests(stored: applied),
+            try await digests(of: bucket),
+        ]
+        return SettingsDigests.settings
+            .filter { setting in Set(sides.map { $0[setting] }).count == sides.count }.map(
+                \.subject)
+    }
+
     func digests(of bucket: BucketInfo) async throws -> SettingsDigests {
         SettingsDigests(try await current(bucket), try await objects.settings(of: bucket))
     }

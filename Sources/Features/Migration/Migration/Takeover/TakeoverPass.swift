@@ -70,7 +70,8 @@ extension KeyHistory {
         let written = local.first { !$0.hasOrigin }
         let hidden = VersionPair.all(of: self).first { pair in
             guard let time = pair.source?.modifiedMs, time > seenUntilMs else { return false }
-            return written.map { $0.modifiedMs < time } ?? (pair.isOverridden && pair.copy == nil)
+            return written.map { $0.modifiedMs < time && $0.etag != pair.source?.etag }
+                ?? (pair.isOverridden && pair.copy == nil)
         }
         return hidden.map {
             ObjectFailure(

@@ -26,6 +26,24 @@ extension MigrationJob {
         return pass
     }
 
+    /// After a rollback: MinIO's change, which may revoke access, must not be dropped silently.
+    func reportSettingConflicts(in bucket: BucketInfo) async throws {
+        guard let volume, volume.record.seenUntilMs != nil else { return }
+        let source = try await SourceSettings.read(
+            volume.store, bucket: bucket.name, for: context.settingsTarget)
+        let applied = try await context.catalogue.settings(of: bucket.name).applied
+        let names = try await SettingsSync(objects: context.objects, access: context.base.access)
+            .conflicts(with: source, in: bucket, applied: applied)
+        guard !names.isEmpty else { return }
+        let reason =
+            "changed both in MinIO and here, where they stay: \(names.joined(separator: ", ")). "
+            + "Repeat MinIO's changes here, and accept the failure"
+        journal.update {
+            _ = $0.add(ObjectFailure(key: [], version: nil, reason: reason), in: bucket.name)
+            $0[bucket.name].counts.failed += 1
+        }
+    }
+
     /// The pass over ``TakeoverRecord/systemRow``.
     func reportProblems(of record: TakeoverRecord) {
         let users = record.userProblems.enumerated().map { ("config/iam #\($0 + 1)", $1) }
