@@ -102,7 +102,8 @@ struct MigrationJob: Sendable {
 
     private func conclude(_ pass: ProtoMigrationPass) async throws {
         try await requireNoBackup()
-        if let volume, pass.failures == 0 || migration.acceptsFailures {
+        let accepts = try await context.sources.migration().acceptsFailures
+        if let volume, pass.failures == 0 || accepts && journal.ledger.isExhaustive {
             try await volume.requireStoppedMinIO()
             try await copyQuotas(from: volume)
         }

@@ -15,6 +15,8 @@ package struct TakeoverPass: Sendable {
     package var keepsCopies: @Sendable () -> Bool = { true }
     /// Whether the copies of a key are read back.
     package var verifies: @Sendable ([UInt8]) -> Bool = { _ in false }
+    /// Called before a key is reported for a failed verification.
+    package var willFail: @Sendable ([UInt8]) async throws -> Void = { _ in }
     /// Runs a copy once there is space for it.
     package var admit: Admission = { try await $1() }
 
@@ -43,8 +45,9 @@ package struct TakeoverPass: Sendable {
         guard verifies(history.key) else { return nil }
         if !uncopied.isEmpty { history = try await objects.refreshed(history, in: target) }
         let result = try await CopyCheck(objects: objects, target: target).run(history)
-        if case .differs(let failure) = result { return failure }
-        return nil
+        guard case .differs(let failure) = result else { return nil }
+        try await willFail(history.key)
+        return failure
     }
 }
 

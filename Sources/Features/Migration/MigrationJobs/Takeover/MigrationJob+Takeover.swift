@@ -19,6 +19,11 @@ extension MigrationJob {
         pass.seenUntilMs = volume.record.seenUntilMs ?? .max
         pass.keepsCopies = { volume.keepsCopies }
         pass.verifies = { migration.phase == .lastPass || failed.contains($0) }
+        // An operator has accepted only what was listed, unless the list is full.
+        pass.willFail = { [isFull = earlier.count >= MigrationRecordLimits.failuresMax] key in
+            guard migration.acceptsFailures, !isFull, !failed.contains(key) else { return }
+            try await change { $0.acceptsFailures = false }
+        }
         let copies = context.follower.state.replicationFactor
         pass.admit = {
             try await volume.admit(bytes: $0, copies: copies, clocks: context.clocks, $1)
