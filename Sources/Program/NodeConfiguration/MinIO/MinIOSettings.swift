@@ -23,7 +23,7 @@ struct MinIOSettings {
     private var unread: [String]
 
     /// - Parameter environment: That of `sources`, normalized.
-    /// - Parameter locatesData: Whether to find the data directory, which may wait for DNS or disks.
+    /// - Parameter locatesData: Whether to find the data directory. It may wait for DNS or disks.
     init(
         _ sources: ConfigurationSources, environment: [String: String], yaml: [String: String],
         locatesData: Bool = false

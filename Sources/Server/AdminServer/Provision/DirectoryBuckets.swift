@@ -42,7 +42,7 @@ package final class DirectoryBuckets: Sendable {
     private let wakeUps = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     private let progress = Mutex(Progress())
 
-    /// - Parameter mayCreate: Whether the gateway is ready, and so has created the declared buckets.
+    /// - Parameter mayCreate: Whether the gateway is ready, so has created the declared buckets.
     package init(
         _ drives: BucketDrives, provisioner: Provisioner, mayCreate: @escaping @Sendable () -> Bool
     ) {

@@ -8,7 +8,7 @@ extension PolicyTranslation {
         "admin:EnableGroup", "admin:DisableGroup", "admin:GetBucketTarget",
     ]
 
-    /// Keeps each `Deny` of what a user can do without an `Allow` in this policy: self-service, STS,
+    /// Keeps each `Deny` of an action that needs no `Allow` in this policy: self-service, STS,
     /// and the admin actions of another policy.
     mutating func addOtherActions(of policy: SourcePolicy, in account: String) {
         addScraping(of: policy, isPossible: account == UserName.builtIn)
