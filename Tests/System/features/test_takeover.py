@@ -256,6 +256,23 @@ class Rollback(TakeoverCase):
         self.new.put_object_legal_hold(**hold)
         self.migrate("finish")
 
+    def test_backdated_replicas_do_not_count_as_deleted(self):
+        self.fill(data={"deleted": b"x"})
+        self.old.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": "Enabled"})
+        self.take_over()
+        self.migrate("status", "--wait")
+        self.new.delete_object(Bucket="data", Key="deleted", VersionId="null")
+        self.node.kill()
+        replicator = self.minio.start().client()
+        replicator.meta.events.register(
+            "before-sign", lambda request, **_: request.headers.add_header("x-minio-source-mtime", "2020-01-01T00:00:00Z")
+        )
+        put_all(replicator, "data", {"alone": b"replica", "covered": b"replica"})
+        put_all(self.old, "data", {"covered": b"newer"})
+        self.restart()
+        self.assertEqual(self.failures(), {"data/alone", "data/covered"})
+        self.assertEqual(self.migrate("reclaim", "--dry-run", "--accept-failures", "--json", code=2)["keptCount"], 2)
+
     def test_beside_a_network_migration(self):
         self.fill(data=BODIES)
         self.take_over()

@@ -13,6 +13,8 @@ package struct TakeoverPass: Sendable {
     package var seenUntilMs = Int64.max
     /// Whether a copy stays although the source lacks its version.
     package var keepsCopies: @Sendable () -> Bool = { true }
+    /// Whether the key's files have changed during a rollback from a finished take-over.
+    package var wasRewritten: @Sendable ([UInt8]) async throws -> Bool = { _ in false }
     /// Whether the copies of a key are read back.
     package var verifies: @Sendable ([UInt8]) -> Bool = { _ in false }
     /// Called before a key is reported for a failed verification.
@@ -42,6 +44,9 @@ package struct TakeoverPass: Sendable {
         guard isCopied else { return nil }
         if let failure = history.unknownVersions { return failure }
         if let conflict = history.conflict(after: seenUntilMs) { return conflict }
+        if let doubt = history.presumedDeletion, try await wasRewritten(history.key) {
+            return doubt
+        }
         guard verifies(history.key) else { return nil }
         if !uncopied.isEmpty { history = try await objects.refreshed(history, in: target) }
         let result = try await CopyCheck(objects: objects, target: target).run(history)
@@ -59,6 +64,18 @@ extension KeyHistory {
             key: key, version: nil,
             reason: "its metadata cannot be read, so it may have versions without a copy. Repair "
                 + "or delete its files on MinIO's drives")
+    }
+
+    /// After a finish, an old version without a copy counts as deleted here. But a replica that
+    /// MinIO received later has an old time too.
+    var presumedDeletion: ObjectFailure? {
+        VersionPair.all(of: self).first { $0.source != nil && $0.local == nil && $0.isOverridden }
+            .map {
+                ObjectFailure(
+                    key: key, version: VersionID(bytes: $0.id),
+                    reason: "it was either deleted here or replicated to MinIO after the take-over "
+                        + "began. If it is needed, download it from MinIO. Then accept the failure")
+            }
     }
 
     /// Copies that follow a version which the source lacks.

@@ -18,6 +18,14 @@ extension MigrationJob {
         var pass = TakeoverPass()
         pass.seenUntilMs = volume.record.seenUntilMs ?? .max
         pass.keepsCopies = { volume.keepsCopies }
+        if volume.record.seenUntilMs != nil, case let copied = volume.record.copiedUntilMs,
+            copied != 0
+        {
+            pass.wasRewritten = {
+                try await volume.store.changeTime(of: ObjectKey($0), in: bucket).milliseconds
+                    > copied
+            }
+        }
         pass.verifies = { migration.phase == .lastPass || failed.contains($0) }
         // An operator has accepted only what was listed, unless the list is full.
         pass.willFail = { [isFull = earlier.count >= MigrationRecordLimits.failuresMax] key in

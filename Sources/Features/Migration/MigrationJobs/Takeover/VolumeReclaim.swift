@@ -212,7 +212,11 @@ final class VolumeReclaim: Sendable {
             // a file that was there when everything was copied.
             if record.copiedUntilMs == 0 { return isActive }
             let changed = try await owner.volume.store.changeTime(of: key, in: bucket).milliseconds
-            let isFromRollback = history.source.contains { $0.modifiedMs > record.firstStartMs }
+            // An older version in a rewritten file may be a replica that arrived during a rollback.
+            let stored = Set(history.local.map(\.version))
+            let isFromRollback = history.source.allSatisfy {
+                stored.contains($0.version) || $0.modifiedMs > record.firstStartMs
+            }
             return changed <= (isFromRollback ? record.copiedUntilMs : record.firstStartMs)
         }
 
