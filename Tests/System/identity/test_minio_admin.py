@@ -80,6 +80,7 @@ policy info s nothing
 policy remove s plain
 policy remove s nothing
 policy attach s nothing --user app
+policy attach s readonly,writeonly --user app
 policy attach s plain --user nobody
 policy attach s plain --group nothing
 policy detach s home --user app

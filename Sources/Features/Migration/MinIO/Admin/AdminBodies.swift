@@ -82,8 +82,7 @@ package struct AttachmentBody: Sendable {
             guard !names.isEmpty, let holder = user ?? group, user == nil || group == nil else {
                 throw MinIOError.invalidArgument("Name policies, and either a user or a group.")
             }
-            self = Self(
-                policies: names.joined(separator: ","), holder: holder, isGroup: user == nil)
+            (policies, self.holder, isGroup) = (Set(names).sorted(), holder, user == nil)
         }
     }
 }
