@@ -275,19 +275,21 @@ class Rollback(TakeoverCase):
 
     def test_beside_a_network_migration(self):
         self.fill(data=BODIES)
-        self.take_over()
-        self.migrate("status", "--wait")
         other = MinIO()
         self.addCleanup(other.close)
         other.start().client().create_bucket(Bucket="remote")
         source = {"url": other.url, "accessKey": other.access_key, "secretKey": other.secret_key}
-        CheckedClient(self.cluster)("migration_start", source)
+        self.take_over()
+        client = CheckedClient(self.cluster)
+        wait_until("the finish", lambda: self.migrate("status", "--json")["state"] == "finished", pause=0)
+        client("migration_start", source)
+        self.assertEqual(self.migrate("status", "--json")["problems"], [])
         self.node.kill()
         put_all(self.minio.start().client(), "data", {"theirs": b"x"})
         self.restart()
         self.assertEqual(contents(self.new, "data"), BODIES)
         self.assertIn("not served until", " ".join(self.cluster.status()["problems"]))
-        self.migrate("finish")
+        self.assertIn("until its take-over continues", self.migrate("finish"))
         wait_until("the merge", lambda: "minio-volume" in self.migrate("status") and self.node.is_ready())
         self.assertEqual(contents(self.new, "data"), BODIES | {"theirs": b"x"})
 

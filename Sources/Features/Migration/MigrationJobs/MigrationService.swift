@@ -89,11 +89,13 @@ package struct MigrationService: Worker {
         var status = MigrationStatus(state, now: context.clocks.wall)
         let nodes = context.follower.state.nodes
         status.gateway = NodeID(bytes: state.lease.holder).flatMap { nodes[$0]?.label }
-        if state.migration.isActive, let record = context.sources.volume?.record, record.isUnmerged,
+        if state.migration.id != 0, let record = context.sources.volume?.record, record.isUnmerged,
             record.source != state.migration.source.url
         {
             status.problems.append(
-                "MinIO's volume has changes that are not served until this migration ends")
+                "MinIO's volume has changes that are not served until "
+                    + (state.migration.isActive
+                        ? "this migration ends" : "its take-over continues, in a few seconds"))
         }
         if state.migration.isTakeover, state.migration.isCopying, !runner.canWork {
             let others = context.follower.state.liveGateways.map(\.id)
@@ -216,6 +218,12 @@ package struct MigrationService: Worker {
                 .invalidRequest,
                 refusals.prefix(Self.refusalsShownMax).joined(separator: " ")
                     + (rest > 0 ? " --dry-run lists \(rest) more causes." : ""))
+        }
+        // The new migration replaces the only evidence that a take-over has just finished.
+        if let volume = context.sources.volume,
+            volume.preparedTimeline == context.follower.state.timeline
+        {
+            try await volume.noteEnd(of: preflight.running, context)
         }
         let source = try context.sources.encrypt(preflight.request)
         let id = max(1, Randomness.system.next())
