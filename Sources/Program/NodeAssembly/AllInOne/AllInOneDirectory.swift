@@ -63,8 +63,8 @@ package enum AllInOneDirectory {
         for name in try DataDirectory.files(in: drive)
         where !name.hasPrefix(".") && BucketDirectories.holdsMinIOObjects("\(drive)/\(name)") {
             throw Refusal(
-                description: "\(drive)/\(name.printable) holds MinIO's data, but \(drive) is not a "
-                    + "MinIO drive; nothing was changed. Name the directories that MinIO had, or "
+                description: "\(drive)/\(name.printable) holds MinIO's data, but \(drive) has no "
+                    + ".minio.sys; nothing was changed. Name the directories that MinIO had, or "
                     + "copy the objects from the running MinIO with `dstnode migrate start`")
         }
     }
