@@ -46,14 +46,17 @@ private func metadataFile(_ content: [UInt8], minor: UInt8) -> [UInt8] {
             "ID": id, "DDir": id, "EcAlgo": [1], "CSumAlgo": [1], "EcM": [1], "EcN": [1],
             "EcBSize": [9], "EcIndex": [2], "PartNums": [0x91, 1], "PartSizes": [0x91, 1],
             "PartASizes": [0x91, 1], "Size": [1], "MTime": [1], "MetaUsr": headers,
-            "MetaSys": system,
+            "MetaSys": system, "EcDist": [0x92, 1, 2],
         ])
         return map(["Type": [1], "V2Obj": object])
     }
     let legacy = map([
         "Stat": map(["Size": [1], "ModTime": time]),
         "Parts": [0x91] + map(["n": [1], "s": [1], "as": [1]]),
-        "Erasure": map(["DataBlocks": [1], "ParityBlocks": [0], "BlockSize": [9], "Index": [1]]),
+        "Erasure": map([
+            "DataBlocks": [1], "ParityBlocks": [0], "BlockSize": [9], "Index": [1],
+            "Distribution": [0x91, 1],
+        ]),
     ])
     let list: [UInt8] = [3, 3, 1] + binary([0x91] + id) + binary(objects[0])
     return objects + [
@@ -73,9 +76,12 @@ private func feedMetadata(_ input: [UInt8]) {
             guard let object = try? VolumeObject(version, bucket: "b", key: [1], staticKey: key),
                 let part = object.layout.parts.first
             else { continue }
-            if let head = try? object.described().head { check(head.size == object.size, "size") }
+            if let head = try? object.described(checksETag: true).head {
+                check(head.size == object.size, "size")
+            }
             let stored = ErasurePart(count: part.storedSize, layout: object.layout) { slot in
-                guard slot >= version.shard.slot, let shard = try file.inlineData(named: ["null"])
+                guard slot >= version.shard.slot(at: 1) ?? 0,
+                    let shard = try file.inlineData(named: ["null"])
                 else { throw VolumeFault("missing") }
                 return shard
             }

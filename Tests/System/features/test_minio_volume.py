@@ -14,8 +14,9 @@ from bucket_record import differences, object_listing, record
 from cluster import s3_client
 from content import KIB, MIB, content
 from migration_case import put_parts
+from minio_rights import send
 from source_stores import MinIO
-from takeover_case import TakeoverCase, put_all
+from takeover_case import TakeoverCase, contents, put_all
 
 STATIC_KEY = {"MINIO_KMS_SECRET_KEY": "static:" + base64.b64encode(bytes(range(32))).decode()}
 COMPRESSION = {"MINIO_COMPRESSION_ENABLE": "on", "MINIO_COMPRESSION_ALLOW_ENCRYPTION": "on"}
@@ -160,11 +161,41 @@ class VolumeTests(TakeoverCase):
     def test_etags_that_are_not_digests(self):
         self.minio.command.insert(2, "--no-compat")
         self.fill(first={"whole": b"x"})
-        put_parts(self.old, "first", "parts", [b"x"])
+        put_parts(self.old, "first", "parts", [bytes(5 * MIB), b"x"])
         expected = record(self.old, "first")
-        self.assertNotIn(hashlib.md5(b"x").hexdigest(), expected[1]["ETag"])
-        self.take_over_paused()
-        self.assert_served_and_copied({"first": expected})
+        self.assertNotIn(hashlib.md5(b"x").hexdigest(), self.old.head_object(Bucket="first", Key="whole")["ETag"])
+        self.take_over()
+        self.assertEqual(self.failures(), {"first/parts"})
+        self.assertIn("--no-compat", self.migrate("failures"))
+        self.node.command.append("--no-compat")
+        self.restart()
+        self.migrate("status", "--wait")
+        self.assertEqual(differences(expected, record(self.new, "first")), [])
+
+    def test_copies_onto_the_same_key_on_four_drives(self):
+        """MinIO then records each drive's position in place of its shard's index."""
+        self.start_minio("{1...4}")
+        self.old.create_bucket(Bucket="first")
+        bodies = {f"{number}-{size}": content(str(number), size) for number in range(4) for size in (KIB, 300 * KIB)}
+        put_all(self.old, "first", bodies)
+        for key in bodies:
+            self.old.copy_object(
+                Bucket="first", Key=key, CopySource=f"first/{key}", MetadataDirective="REPLACE", ContentType="image/png"
+            )
+        self.take_over()
+        self.migrate("status", "--wait")
+        self.assertTrue(contents(self.new, "first") == bodies)
+
+    @pytest.mark.extended
+    def test_intact_shards_of_another_object_fail_the_etag(self):
+        self.fill(first={})
+        for key in "ab":
+            send(self.minio.url, (self.minio.access_key, self.minio.secret_key), "PUT", f"/first/{key}", body=content(key, MIB))
+        self.minio.kill()
+        shutil.copy(*self.files("data/first/?/*/part.1"))
+        self.take_over()
+        self.assertEqual(self.failures(), {"first/b"})
+        self.assertIn("do not match its ETag", self.migrate("failures"))
 
     @pytest.mark.extended
     def test_encrypted_identities_keep_their_rights(self):

@@ -38,6 +38,20 @@ struct ReadingTests {
         #expect(await failure { try await store.get("k") } == "unreadable")
     }
 
+    @Test(arguments: 0..<4)
+    func `the distribution places shards, whatever their index`(rotation: Int) async throws {
+        try four.put("put", [TestVersion(body: body, rotation: rotation)])
+        try four.put("copied", [TestVersion(body: body, rotation: rotation, indexes: [1, 2, 3, 4])])
+        for key in ["put", "copied"] { #expect(try await four.store().get(key) == body) }
+    }
+
+    @Test func `a shard from another drive is not used`() async throws {
+        try four.put("k", [TestVersion(body: body)])
+        let other = try Data(contentsOf: URL(filePath: "\(four.root)/2/bucket/k/xl.meta"))
+        try four.write("0/bucket/k/xl.meta", Array(other))
+        #expect(try await four.store().get("k") == body)
+    }
+
     @Test func `a stale drive is outvoted`() async throws {
         try four.put("deleted", on: [0])
         try four.put("failed")

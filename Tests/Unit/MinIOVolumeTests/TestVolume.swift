@@ -37,12 +37,18 @@ struct TestVersion {
     var metadata: [String: String] = [:]
     var isInline = true
     var isLegacy = false
+    /// The slot of the first drive.
+    var rotation = 0
+    /// The index that each drive records, if it is not that of its slot.
+    var indexes: [Int]?
 
     var id: StoredID { StoredID(bytes: .init(repeating: number, count: 16)) }
     var directory: String { isLegacy ? "legacy" : id.uuid }
 
-    func entry(slot: Int, of width: Int) -> [String: Any] {
+    func entry(drive: Int, of width: Int) -> [String: Any] {
         let (data, parity) = (width - width / 2, width / 2)
+        let distribution = (0..<width).map { ($0 + rotation) % width + 1 }
+        let index = (indexes ?? distribution)[drive]
         var fields: [String: Any] = [
             "ID": Data(id.bytes), "MTime": seconds * 1_000_000_000, "MetaSys": metadata,
         ]
@@ -53,16 +59,17 @@ struct TestVersion {
             ]
             fields["Stat"] =
                 ["Size": size, "ModTime": WallTime(milliseconds: 1_000)] as [String: Any]
-            fields["Erasure"] = [
+            let erasure: [String: Any] = [
                 "DataBlocks": data, "ParityBlocks": parity, "BlockSize": Self.blockSize,
-                "Index": slot + 1,
+                "Index": index, "Distribution": distribution,
             ]
+            fields["Erasure"] = erasure
             return ["Type": 3, "V1Obj": fields]
         }
         let rest: [String: Any] = [
             "DDir": Data(id.bytes), "EcAlgo": 1, "CSumAlgo": 1, "EcM": data, "EcN": parity,
-            "EcBSize": Self.blockSize, "EcIndex": slot + 1, "PartNums": [1], "PartSizes": [size],
-            "Size": size, "MetaUsr": ["etag": "e"],
+            "EcBSize": Self.blockSize, "EcIndex": index, "PartNums": [1], "PartSizes": [size],
+            "Size": size, "MetaUsr": ["etag": "e"], "EcDist": distribution,
         ]
         return ["Type": 1, "V2Obj": fields.merging(rest) { $1 }]
     }
@@ -127,15 +134,15 @@ final class TestVolume {
         _ key: String, _ versions: [TestVersion] = [TestVersion()], on drives: [Int]? = nil,
         minor: UInt8 = 3, bucket: String = "bucket"
     ) throws {
-        for slot in drives ?? Array(0..<width) {
+        for drive in drives ?? Array(0..<width) {
             let name = key.hasSuffix("/") ? "\(key.dropLast())__XLDIR__" : key
-            let directory = "\(slot)/\(bucket)/\(name)"
+            let directory = "\(drive)/\(bucket)/\(name)"
             var inline: [String: Data] = [:]
             var content: [UInt8] = [3, 3] + packed(versions.count)
             for version in versions {
                 content += packed(Data(packed([Data(version.id.bytes)])))
-                content += packed(Data(packed(version.entry(slot: slot, of: width))))
-                let shard = version.shardFile(slot: slot, of: width)
+                content += packed(Data(packed(version.entry(drive: drive, of: width))))
+                let shard = version.shardFile(slot: (drive + version.rotation) % width, of: width)
                 if version.isInline {
                     inline[version.id.description] = Data(shard)
                 } else {
@@ -143,7 +150,7 @@ final class TestVolume {
                 }
             }
             if minor < 3 {
-                content = packed(["Versions": versions.map { $0.entry(slot: slot, of: width) }])
+                content = packed(["Versions": versions.map { $0.entry(drive: drive, of: width) }])
             }
             var file = Array("XL2 ".utf8) + [1, 0, minor, 0] + packed(Data(content))
             if minor >= 2 {

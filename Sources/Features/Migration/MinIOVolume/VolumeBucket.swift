@@ -18,7 +18,8 @@ struct VolumeBucket: ObjectSource {
 
     func head(_ key: ObjectKey, version: VersionID?) async throws(SourceError) -> SourceObject {
         try await store.withBucket(name) {
-            try $0.object(key.bytes, version: version).object.described()
+            try $0.object(key.bytes, version: version).object
+                .described(checksETag: store.checksETags)
         }
     }
 
@@ -46,7 +47,8 @@ struct VolumeBucket: ObjectSource {
             guard found.object.etag == etag, range.lowerBound >= 0,
                 range.upperBound <= found.object.size
             else { throw SourceError.changed }
-            return (try found.object.described(), VolumeBody(found, range: range, pool: store.pool))
+            let object = try found.object.described(checksETag: store.checksETags)
+            return (object, VolumeBody(found, range: range, pool: store.pool))
         }
     }
 }

@@ -5,15 +5,18 @@ import ObjectStore
 
 /// The drives of a stopped MinIO, as the source of a migration.
 package final class VolumeStore: SourceStore {
-    let layout: VolumeLayout
+    package let layout: VolumeLayout
     let staticKey: StaticKey
+    let checksETags: Bool
     let pool = DiskPool()
     let folders = FolderCache()
 
     /// Does no I/O.
     ///
     /// - Parameter staticKey: The bytes of `MINIO_KMS_SECRET_KEY`.
-    package init(_ layout: VolumeLayout, staticKey: [UInt8]?) {
+    /// - Parameter checksETags: `false` if MinIO ran with `--no-compat`, which makes them random.
+    package init(_ layout: VolumeLayout, staticKey: [UInt8]?, checksETags: Bool = true) {
+        self.checksETags = checksETags
         (self.layout, self.staticKey) = (layout, StaticKey(bytes: staticKey))
     }
 

@@ -50,9 +50,10 @@ enum TakeoverCheck {
         for drive in layout.drives where mkdir("\(drive)/\(own)", 0o700) == 0 {
             try DurableFile.syncDirectory(drive)
         }
-        return TakeoverVolume(
-            layout, drives: drives, activity: activity.times,
-            staticKey: configuration.minio.staticKey?.bytes.value)
+        let store = VolumeStore(
+            layout, staticKey: configuration.minio.staticKey?.bytes.value,
+            checksETags: !configuration.minio.hasRandomETags)
+        return TakeoverVolume(store, drives: drives, activity: activity.times)
     }
 
     private static func requireStoppedMinIO(

@@ -29,6 +29,8 @@ package struct MinIOService: Sendable, Equatable {
     /// `REQUIRE_MOUNTS` is off only by default, so that the drives may share a file system.
     package var toleratesSharedFileSystem = false
     package var printsBanner = false
+    /// `--no-compat`.
+    package var hasRandomETags = false
     /// Of each server in the URLs; empty unless they name several.
     var driveCounts: [Int] = []
     var erasure = ErasureRequest()

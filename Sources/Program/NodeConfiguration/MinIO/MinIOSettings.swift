@@ -75,6 +75,7 @@ struct MinIOSettings {
         }
         service.isService = arguments != nil || hasRootKey || hasMinIODefaults
         service.printsBanner = hasMinIODefaults && flag("json") == nil && flag("quiet") == nil
+        service.hasRandomETags = flag("no-compat") != nil
         if locatesData { translateBuckets() }
         for name in unread {
             if let refusal = MinIOVariables.refusal(

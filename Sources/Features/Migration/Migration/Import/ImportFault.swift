@@ -12,7 +12,9 @@ enum ImportFault: Error, Equatable {
 
     static func mismatch(_ digest: String) -> Self {
         let reason = "its bytes do not match its \(digest); repair or delete it at the source"
-        let hint = ", or start with --no-etag-check if the source's ETags are not MD5 digests"
+        let hint =
+            ". If the source's ETags are not MD5 digests, start with --no-etag-check, or in a "
+            + "take-over start the server with --no-compat"
         return .failed(digest == "ETag" ? reason + hint : reason)
     }
 

@@ -42,7 +42,6 @@ package final class TakeoverVolume: Sendable {
     }
 
     let store: VolumeStore
-    let layout: VolumeLayout
     /// MinIO's last writes when this process started.
     let activity: Set<Int64>
     private let drives: TakeoverDrives
@@ -50,11 +49,8 @@ package final class TakeoverVolume: Sendable {
     private let state: Mutex<State>
 
     /// Blocks.
-    package init(
-        _ layout: VolumeLayout, drives: TakeoverDrives, activity: Set<Int64>, staticKey: [UInt8]?
-    ) {
-        (self.layout, self.drives, self.activity) = (layout, drives, activity)
-        store = VolumeStore(layout, staticKey: staticKey)
+    package init(_ store: VolumeStore, drives: TakeoverDrives, activity: Set<Int64>) {
+        (self.store, self.drives, self.activity) = (store, drives, activity)
         var record = TakeoverRecord(source: store.url)
         if let stored = drives.record() {
             if stored.source == record.source { record = stored }
@@ -63,6 +59,7 @@ package final class TakeoverVolume: Sendable {
         state = Mutex(State(record: record, reclaims: drives.reclaims()))
     }
 
+    var layout: VolumeLayout { store.layout }
     var record: TakeoverRecord { state.withLock { $0.record } }
     var reclaims: Int { state.withLock { $0.reclaims } }
     var isRemoved: Bool { state.withLock { $0.isRemoved } }

@@ -51,8 +51,10 @@ struct LocatedObject: Sendable {
     }
 
     private func shardFile(slot: Int, part: Int) throws -> any ByteRanges {
-        guard let (drive, shard) = copies.first(where: { $0.shard.slot == slot }),
-            let directory = try Directory.root(drive)?.descend([Array(bucket.utf8)] + path.names)
+        let copy = copies.first { $0.shard.slot(at: $0.drive.format.position) == slot }
+        guard let (drive, shard) = copy,
+            let directory = try Directory.root(drive.path)?
+                .descend([Array(bucket.utf8)] + path.names)
         else { throw VolumeFault("no drive has shard \(slot + 1)") }
         func inline() throws -> (any ByteRanges)? {
             guard object.parts.count == 1 else { return nil }
@@ -64,7 +66,7 @@ struct LocatedObject: Sendable {
         }
         // Not every release has set the flag reliably.
         guard let file = try shard.isInline ? inline() ?? separate() : separate() ?? inline() else {
-            throw VolumeFault("part \(part) is missing on \(drive.printable)")
+            throw VolumeFault("part \(part) is missing on \(drive.path.printable)")
         }
         return file
     }

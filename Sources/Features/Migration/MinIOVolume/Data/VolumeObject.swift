@@ -13,6 +13,7 @@ struct VolumeObject {
     ]
     private static let multipartFlag = 0x40
     private static let fullObjectFlag = 0x200
+    private static let replicaHeader = "x-amz-replication-status"
 
     let version: StoredVersion
     let layout: StoredVersion.Layout
@@ -93,7 +94,7 @@ struct VolumeObject {
     }
 
     /// Goes through the headers that MinIO would send, to agree with a migration over the network.
-    func described() throws -> SourceObject {
+    func described(checksETag: Bool) throws -> SourceObject {
         var headers = S3Headers([
             ("etag", etag), ("last-modified", HTTPDate.format(version.time)),
             ("content-length", "\(size)"), ("x-amz-version-id", version.id.description),
@@ -110,12 +111,19 @@ struct VolumeObject {
         }
         try addChecksum(to: &headers)
         var object = try SourceObject(minIOHeaders: headers)
-        // ETags are random under `--no-compat`, and a replica keeps its source's. The volume does
-        // not record that, and the bitrot hashes cover the bytes.
-        object.isETagDigest = false
+        // The bitrot hashes cover each shard, but only the ETag shows that they are in order.
+        if !checksETag || !hasDigestETag { object.isETagDigest = false }
         let tags = try tags()
         (object.tags, object.head.tagCount) = (tags, UInt32(tags.count))
         return object
+    }
+
+    /// A replica keeps its source's ETag. Random ones, which early releases wrote by default, end
+    /// in `-1` unless the object has parts. Encrypted data is authenticated instead.
+    private var hasDigestETag: Bool {
+        let status = version[internal: "replica-status"] ?? version.metadata[Self.replicaHeader]
+        return status?.text != "REPLICA" && !etag.hasSuffix("-1") && objectKey == nil
+            && version.shard.directory != "legacy"
     }
 
     private static func isHeader(_ name: String, isEmpty: Bool) -> Bool {

@@ -75,7 +75,7 @@ struct OpenBucket {
                     let found = try root.descend(path.names).map {
                         try Self.versions(in: $0, id: id)
                     }
-                    quorum.add(found ?? [], drive: drive.path, isHealing: drive.isHealing)
+                    quorum.add(found ?? [], drive: drive)
                 } catch let fault as VolumeFault {
                     quorum.fault = fault
                 }

@@ -3,7 +3,7 @@
 /// A version exists if a quorum has it. Otherwise it is the remnant of a deletion or a failed write
 /// if a quorum lacks it, and unreadable if not.
 struct VersionQuorum {
-    typealias Copy = (drive: String, shard: StoredVersion.Shard)
+    typealias Copy = (drive: Drive, shard: StoredVersion.Shard)
     typealias Decided = (version: StoredVersion, copies: [Copy])
 
     private struct Write: Hashable {
@@ -29,8 +29,8 @@ struct VersionQuorum {
 
     init(quorum: Int) { self.quorum = quorum }
 
-    mutating func add(_ versions: [StoredVersion], drive: String, isHealing: Bool) {
-        if !isHealing { witnesses += 1 }
+    mutating func add(_ versions: [StoredVersion], drive: Drive) {
+        if !drive.isHealing { witnesses += 1 }
         for version in versions {
             let write = Write(id: version.id, modified: version.modified, layout: version.layout)
             let index = positions[write] ?? tallies.count
@@ -38,9 +38,9 @@ struct VersionQuorum {
                 positions[write] = index
                 tallies.append(Tally())
             }
-            guard tallies[index].copies.last?.drive != drive else { continue }
+            guard tallies[index].copies.last?.drive.path != drive.path else { continue }
             tallies[index].copies.append((drive, version.shard))
-            if !isHealing { tallies[index].witnesses += 1 }
+            if !drive.isHealing { tallies[index].witnesses += 1 }
             let same = tallies[index].variants.firstIndex {
                 $0.version.metadata == version.metadata
             }

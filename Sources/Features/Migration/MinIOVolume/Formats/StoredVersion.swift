@@ -51,9 +51,21 @@ struct StoredVersion {
 
     /// Where one drive has its shard.
     struct Shard {
-        var slot = 0
+        /// The slot of each drive of the erasure set, from 1.
+        var distribution: [Int] = []
+        /// This drive's slot from 1, or its position from 1 after a copy onto the same key.
+        var index = 0
         var directory = ""
         var isInline = false
+
+        /// - Parameter position: Of the drive in its erasure set.
+        /// - Returns: `nil` if the shard was written for another drive.
+        func slot(at position: Int) -> Int? {
+            guard position < distribution.count,
+                index == distribution[position] || index == position + 1
+            else { return nil }
+            return distribution[position] - 1
+        }
     }
 
     static let internalPrefix = "x-minio-internal-"
@@ -121,7 +133,8 @@ extension StoredVersion {
             try Part(numbers[$0], sizes[$0], actual: $0 < actual.count ? actual[$0] : nil)
         }
         try setLayout(
-            ["EcM", "EcN", "EcBSize", "EcIndex"].map { fields[$0] }, parts, size: fields["Size"])
+            ["EcM", "EcN", "EcBSize", "EcIndex", "EcDist"].map { fields[$0] }, parts,
+            size: fields["Size"])
         shard.directory = try StoredID(fields["DDir"]).uuid
         shard.isInline = self[internal: "inline-data"] != nil
         partIndexes = try fields["PartIdx"].elements().map { Array(try $0.bytes()) }
@@ -142,8 +155,8 @@ extension StoredVersion {
                 : try Part(part["n"], part["s"], actual: part["as"])
         }
         try setLayout(
-            ["DataBlocks", "ParityBlocks", "BlockSize", "Index"].map { erasure[$0] }, parts,
-            size: status["Size"])
+            ["DataBlocks", "ParityBlocks", "BlockSize", "Index", "Distribution"]
+                .map { erasure[$0] }, parts, size: status["Size"])
         shard.directory = "legacy"
         let streamingHighwayHash = 3
         for checksum in try erasure["Checksums"].elements()
@@ -152,7 +165,7 @@ extension StoredVersion {
         }
     }
 
-    /// - Parameter erasure: Data shards, parity shards, block size, and this drive's shard from 1.
+    /// - Parameter erasure: Data shards, parity shards, block size, index and distribution.
     private mutating func setLayout(_ erasure: [MessagePack], _ parts: [Part], size: MessagePack)
         throws
     {
@@ -161,7 +174,11 @@ extension StoredVersion {
             dataCount: try erasure[0].integer(in: 1...VolumeLimits.setDrives),
             parityCount: try erasure[1].integer(in: 0...VolumeLimits.setDrives),
             blockSize: try erasure[2].integer(in: VolumeLimits.blockBytes), parts: parts)
-        shard.slot = try erasure[3].integer(in: 1...layout.width) - 1
+        shard.index = try erasure[3].integer(in: 1...layout.width)
+        shard.distribution = try erasure[4].elements().map { try $0.integer() }
+        guard shard.distribution.sorted().elementsEqual(1...layout.width) else {
+            throw VolumeFault.invalid("shard distribution")
+        }
         self.layout = layout
         if try size.integer() != parts.reduce(0, { $0 + $1.storedSize }) {
             fault = VolumeFault("its parts do not add up to its size")

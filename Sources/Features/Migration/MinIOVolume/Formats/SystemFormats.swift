@@ -25,6 +25,8 @@ struct DriveFormat: Equatable, Sendable {
     let driveID: String
     /// The ids of all drives of its pool, by erasure set.
     let sets: [[String]]
+    /// In its erasure set.
+    let position: Int
 
     /// - Throws: ``VolumeRefusal`` for another format, and `VolumeFault` for a damaged file.
     init(_ bytes: ArraySlice<UInt8>, drive: String) throws {
@@ -43,10 +45,12 @@ struct DriveFormat: Equatable, Sendable {
             throw damage
         }
         let all = Array(body.xl.sets.joined())
-        guard all.contains(body.xl.this), Set(all).count == all.count,
+        guard let place = body.xl.sets.compactMap({ $0.firstIndex(of: body.xl.this) }).first,
+            Set(all).count == all.count,
             body.xl.sets.allSatisfy({ (1...VolumeLimits.setDrives).contains($0.count) })
         else { throw damage }
         (deploymentID, driveID, sets) = (body.id ?? all[0], body.xl.this, body.xl.sets)
+        position = place
     }
 }
 
