@@ -235,13 +235,13 @@ class VolumeTests(TakeoverCase):
         put_all(self.old, "first", {"inline": b"x", "metadata": b"x", "part": bytes(MIB), "no-part": bytes(MIB)})
         customer = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
         self.old.put_object(Bucket="first", Key="sse-c", Body=b"x", **customer)
-        self.old.put_object(Bucket="first", Key="other-key", Body=b"x", ServerSideEncryption="AES256")
+        self.old.put_object(Bucket="first", Key="without-key", Body=b"x", ServerSideEncryption="AES256")
         sizes = {entry["Key"]: entry["Size"] for entry in object_listing(self.old, "first")}
         self.minio.kill()
         for pattern, offset in {"inline/xl.meta": -1, "metadata/xl.meta": 100, "part/*/part.1": -1}.items():
             flip(self.files(f"data/first/{pattern}")[0], offset)
         self.files("data/first/no-part/*/part.1")[0].unlink()
-        self.take_over(**STATIC_KEY)
+        self.take_over()
         unreadable = set(sizes) - {"intact"}
         self.assertEqual(self.failures(), {f"first/{key}" for key in unreadable})
         listed = {entry["Key"]: entry["Size"] for entry in object_listing(self.new, "first")}
@@ -288,7 +288,12 @@ class VolumeTests(TakeoverCase):
 
         self.start_minio(**STATIC_KEY, MINIO_API_ROOT_ACCESS="on")
         self.minio.mc("admin", "config", "set", "source", "api", "root_access=off", "cors_allow_origin=https://a.test")
-        self.prepare(**STATIC_KEY, DEFAULTS_PROFILE="minio")
+        self.minio.mc("admin", "user", "add", "source", *sample.USER)
+        self.prepare(DEFAULTS_PROFILE="minio")
+        assert_refused("MINIO_KMS_SECRET_KEY is not set")
+        self.node.environment["MINIO_KMS_SECRET_KEY"] = "static:" + base64.b64encode(bytes(range(1, 33))).decode()
+        assert_refused("MINIO_KMS_SECRET_KEY does not decrypt")
+        self.node.environment |= STATIC_KEY
         assert_refused("root_access")
         self.node.environment["MINIO_API_ROOT_ACCESS"] = "on"
         assert_refused("MINIO_API_CORS_ALLOW_ORIGIN=https://a.test")

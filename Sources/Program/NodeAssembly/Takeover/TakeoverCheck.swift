@@ -41,7 +41,8 @@ enum TakeoverCheck {
         guard configuration.isStandalone || configuration.isAllInOne && hasStarted else {
             throw TakeoverRefusal("only a single node, without seeds or discovery, can do that")
         }
-        try refuseStoredRestrictions(layout, configuration, logger: logger)
+        try refuseStoredRestrictions(
+            layout, configuration, isFirstStart: !hasStarted, logger: logger)
         try requireStoppedMinIO(paths, drives, activity, isKnown: isKnown, logger: logger)
         for warning in layout.warnings {
             logger.warning("cannot read MinIO's volume", metadata: ["reason": "\(warning)"])

@@ -15,6 +15,9 @@ struct StaticKey: Sendable {
         let algorithm: String
     }
 
+    static let mismatch = VolumeFault(
+        "it is encrypted, and MINIO_KMS_SECRET_KEY does not decrypt it")
+
     /// `nil`: it is not set.
     let bytes: [UInt8]?
 
@@ -85,7 +88,7 @@ struct StaticKey: Sendable {
                 authenticating: Self.canonical(context))
             if let key { return key }
         }
-        throw VolumeFault("it is encrypted, and MINIO_KMS_SECRET_KEY does not decrypt it")
+        throw Self.mismatch
     }
 
     /// JSON with sorted names, and Go's escapes.
