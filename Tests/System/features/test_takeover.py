@@ -326,9 +326,19 @@ class Rollback(TakeoverCase):
         reader = s3_client(self.cluster.endpoint, *sample.USER)
         self.assertEqual(self.error(reader.get_object, Bucket="data", Key="small"), 403)
         self.migrate("finish", "--accept-failures")
-        kept = self.migrate("reclaim", "--yes", "--json", code=2)["kept"]
+        files = minio_files(self.minio.data)
+        self.assertRegex(self.migrate("reclaim", "--yes", code=1), "(?s)kept data/replaced.*Nothing was deleted")
+        self.assertEqual(minio_files(self.minio.data), files)
+        kept = self.migrate("reclaim", "--yes", "--accept-failures", "--json", code=2)["kept"]
         self.assertEqual({one["key"] for one in kept}, {"replaced", "deleted"})
-        self.assertTrue((self.minio.data / "data/replaced/xl.meta").exists())
+
+        # The manual's way to read what was kept.
+        copy = self.minio.directory / "copy"
+        shutil.copytree(self.minio.data, copy, ignore=shutil.ignore_patterns(".dstorage"))
+        layout = copy / ".minio.sys/format.json"
+        layout.write_text(layout.read_text().replace("reclaimed-by-dstorage:", ""))
+        self.minio.command[-1] = str(copy)
+        self.assertEqual(contents(self.minio.start().client(), "data"), {"replaced": b"theirs", "deleted": BODIES["deleted"]})
 
 
 @pytest.mark.extended

@@ -109,7 +109,9 @@ extension MigrateCommand {
             }
             if status.keptCount > lines.count { lines.append("kept \(status.keptCount) in all") }
             let size = MigrationText.text(of: status.reclaimed)
-            lines.append("\(dryRun ? "Would delete" : "Deleted") MinIO's files of \(size).")
+            if status.error == nil || status.reclaimed.versions > 0 {
+                lines.append("\(dryRun ? "Would delete" : "Deleted") MinIO's files of \(size).")
+            }
             if status.pending.versions > 0 {
                 lines.append("Not copied yet: \(MigrationText.text(of: status.pending)).")
             }

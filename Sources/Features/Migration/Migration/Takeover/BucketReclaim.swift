@@ -23,13 +23,20 @@ package struct BucketReclaim: Sendable {
         case kept(String)
     }
 
+    package enum Mode: Sendable {
+        /// Compares only the listings.
+        case survey
+        case dryRun
+        case delete
+    }
+
     private static let keysAtOnce = 16
     private static let unexplained =
         "a version has no copy here, and it is not certain that a client deleted it"
 
     private let objects: ObjectService
     private let files: any ReclaimedSource
-    package var isDryRun = false
+    package var mode = Mode.delete
     /// As in ``TakeoverPass``.
     package var seenUntilMs = Int64.max
 
@@ -83,11 +90,12 @@ package struct BucketReclaim: Sendable {
                 try await files.confirmsDeletion(key, history)
             else { return .kept(Self.unexplained) }
         }
+        if mode == .survey { return .reclaimable }
         if let target, case let verdict = try await secure(history, target), verdict != .reclaimable
         {
             return verdict
         }
-        if !isDryRun { try await files.remove(key) }
+        if mode == .delete { try await files.remove(key) }
         return .reclaimable
     }
 
@@ -108,7 +116,7 @@ package struct BucketReclaim: Sendable {
             .compactMap(\.copy)
         guard copies.map(\.origin) == verified.map(\.origin) else { return .pending }
         // Also those that are marked as edited: the end of a migration has dropped their overrides.
-        if !isDryRun, target.migration != 0 { try await objects.detach(copies, in: target) }
+        if mode == .delete, target.migration != 0 { try await objects.detach(copies, in: target) }
         return .reclaimable
     }
 }

@@ -97,21 +97,15 @@ final class VolumeReclaim: Sendable {
         if !record.isFinished, volume.reclaims == 0 {
             try await checkFirstRun(request, buckets: names)
         }
-        for name in names {
-            do {
-                try await reclaim(name, timeline)
-            } catch ObjectStoreError.invalidBucketState {
-                // The migration has just finished.
-                try await reclaim(name, timeline)
-            } catch SourceError.unreadable(let reason), SourceError.refused(let reason) {
-                keep(name, because: reason)
-            }
+        if record.isFinished, volume.reclaims == 0, !status.isDryRun, request.acceptFailures != true
+        {
+            try await reclaim(names, timeline, .survey)
+            guard status.keptCount == 0 else { throw Self.refusal("some files must be kept") }
         }
-        guard record.isFinished, status.keptCount == 0, status.pending.versions == 0 else { return }
-        if record.incomplete.contains(TakeoverRecord.systemRow) {
-            return keep(TakeoverRecord.systemRow, because: "failures in it were accepted")
-        }
-        if status.isDryRun { return }
+        try await reclaim(names, timeline, status.isDryRun ? .dryRun : .delete)
+        guard record.isFinished, !status.isDryRun, status.keptCount == 0,
+            status.pending.versions == 0
+        else { return }
         try await permitDeletion(timeline)
         for name in names {
             if let file = try await volume.onDrives({ try $0.removeDirectories(of: name) }) {
@@ -121,7 +115,30 @@ final class VolumeReclaim: Sendable {
         if status.keptCount == 0 { try await volume.removeMetadata(buckets: names) }
     }
 
-    private func reclaim(_ name: String, _ timeline: UInt64) async throws {
+    private func reclaim(_ names: [String], _ timeline: UInt64, _ mode: BucketReclaim.Mode)
+        async throws
+    {
+        for name in names {
+            do {
+                try await reclaim(name, timeline, mode)
+            } catch ObjectStoreError.invalidBucketState {
+                // The migration has just finished.
+                try await reclaim(name, timeline, mode)
+            } catch SourceError.unreadable(let reason), SourceError.refused(let reason) {
+                keep(name, because: reason)
+            }
+        }
+        let record = volume.record
+        if record.isFinished, status.keptCount == 0,
+            record.incomplete.contains(TakeoverRecord.systemRow)
+        {
+            keep(TakeoverRecord.systemRow, because: "failures in it were accepted")
+        }
+    }
+
+    private func reclaim(_ name: String, _ timeline: UInt64, _ mode: BucketReclaim.Mode)
+        async throws
+    {
         guard context.follower.state.nodeWithUnreadableData == nil else {
             throw MigrationFault(.cluster, "copied data is unavailable: see `dstnode status`")
         }
@@ -129,7 +146,7 @@ final class VolumeReclaim: Sendable {
         let isActive = target?.migration == record.migration
         if let target, !isActive, target.migration != 0 || !record.isFinished {
             // Its deletions can be judged once the end is recorded.
-            return shared.withLock { $0.pending.versions += 1 }
+            return shared.withLock { $0.pending.versions += mode == .survey ? 0 : 1 }
         }
         var isWhole = record.buckets.contains(name) && !record.incomplete.contains(name)
         if let target, !isActive, isWhole {
@@ -138,9 +155,10 @@ final class VolumeReclaim: Sendable {
             isWhole = settings.pastMigration.finishedMs != 0
         }
         let files = Files(
-            owner: self, bucket: name, timeline: timeline, isActive: isActive, isWhole: isWhole)
+            owner: self, bucket: name, timeline: timeline, isActive: isActive, isWhole: isWhole,
+            mode: mode)
         var reclaim = BucketReclaim(objects: context.objects, files: files)
-        (reclaim.isDryRun, reclaim.seenUntilMs) = (status.isDryRun, record.seenUntilMs ?? .max)
+        (reclaim.mode, reclaim.seenUntilMs) = (mode, record.seenUntilMs ?? .max)
         if let target { return try await reclaim.run(target) }
         try await reclaim.run(withoutCopy: volume.store.bucket(name))
     }
@@ -157,18 +175,20 @@ final class VolumeReclaim: Sendable {
         let hasFailed = progress.failures > 0 || progress.failedBuckets > 0
         let known: String? = record.problems.values.first ?? record.userProblems.first
         let failure = hasFailed ? "see `dstnode migrate failures`" : remaining.failure ?? known
-        if let failure, request.acceptFailures != true {
-            throw MigrationFault(
-                .permanent,
-                "not everything can be copied (\(failure)), and MinIO does not start after a "
-                    + "reclaim. Nothing was deleted. Resolve that, or use --accept-failures")
-        }
+        if let failure, request.acceptFailures != true { throw Self.refusal(failure) }
         let shortage = try await volume.shortage(for: remaining, buckets: buckets)
         guard shortage > 0 else { return }
         throw MigrationFault(
             .permanent,
             "the copy would lack about \(ByteSize.format((shortage >> 20 + 1) << 20)) even without "
                 + "MinIO's files, so none were deleted. Enlarge the disks, or delete objects")
+    }
+
+    private static func refusal(_ cause: String) -> MigrationFault {
+        MigrationFault(
+            .permanent,
+            "not everything can be copied (\(cause)), and MinIO does not start after a reclaim. "
+                + "Nothing was deleted. Resolve that, or use --accept-failures")
     }
 
     private func requireTrustedCluster(_ timeline: UInt64) throws {
@@ -204,6 +224,7 @@ final class VolumeReclaim: Sendable {
         let isActive: Bool
         /// The bucket here has lost nothing but what clients deleted.
         let isWhole: Bool
+        let mode: BucketReclaim.Mode
 
         func confirmsDeletion(_ key: ObjectKey, _ history: KeyHistory) async throws -> Bool {
             let record = owner.volume.record
@@ -230,6 +251,7 @@ final class VolumeReclaim: Sendable {
                 let key = String(decoding: history.key, as: UTF8.self)
                 return owner.keep(bucket, key: key, because: reason)
             }
+            if mode == .survey { return }
             let bytes = history.source.reduce(0) { $0 &+ $1.size }
             owner.shared.withLock {
                 let sum = verdict == .pending ? \ReclaimStatus.pending : \.reclaimed
