@@ -425,6 +425,10 @@ class Clients(AdminCase):
         self.root.policy_remove("plain")
         self.migrate(*command[:-1])
         self.assertEqual(self.get("local"), 200)
+        self.user("later", "readwrite")
+        for policy in document([ALL]), document([ALL, deny("PutObject")]):
+            self.root.policy_add("readwrite", policy=policy)
+            self.assertEqual(self.get("later"), 403, "the bucket did not come from MinIO")
         self.migrate(*command)
         self.assertEqual((self.get("local"), self.get("job", "/data/open/a"), self.get("inherits")), (200, 403, 403))
         self.on_both("user info s app; policy info s home; user svcacct info s job")

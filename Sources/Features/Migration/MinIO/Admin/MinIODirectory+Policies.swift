@@ -92,10 +92,42 @@ extension MinIODirectory {
         ])
     }
 
-    mutating func documents(of policy: SourcePolicy) throws -> [String] {
+    private func translation(of policy: SourcePolicy, protecting buckets: [String])
+        -> PolicyTranslation
+    {
         var translation = PolicyTranslation(policy, for: .user)
-        translation.confine(to: account.name, protecting: [])
+        translation.confine(to: account.name, protecting: buckets)
         translation.addOtherActions(of: policy, in: account.name)
+        return translation
+    }
+
+    /// The buckets that an import has kept from a policy's wildcards. Its document denies them in
+    /// statements that the translation of its source lacks.
+    private func protectedBuckets(of parts: [IAMEntity]) throws -> [String] {
+        func denials(_ documents: [String]) throws -> Set<[String]> {
+            let policies = try documents.map { try SourcePolicy(JSONValue.read(Array($0.utf8))) }
+            let statements = policies.flatMap(\.statements).filter(\.isDeny)
+            return Set(statements.map { $0.resources + $0.actions })
+        }
+        let versions = parts.compactMap { part in
+            part.versions.first { $0.number == part.defaultVersion }
+        }
+        // Without a source, the API shows those statements as part of the policy.
+        guard parts.first?.isFromArchive == true, let source = versions.first?.minioSource,
+            !source.isEmpty
+        else { return [] }
+        var plain = translation(
+            of: try SourcePolicy(JSONValue.read(Array(source.utf8))), protecting: [])
+        let added = try denials(versions.map(\.document)).subtracting(denials(plain.documents()))
+        let arns = added.joined().filter { $0.hasPrefix(Statement.arnPrefix) }
+        return Set(arns.map { String($0.trimmingPrefix(Statement.arnPrefix)) })
+            .filter(BucketName.isValid).sorted()
+    }
+
+    mutating func documents(of policy: SourcePolicy, protecting buckets: [String] = []) throws
+        -> [String]
+    {
+        var translation = translation(of: policy, protecting: buckets)
         let documents = translation.documents()
         try accept(translation)
         return documents.isEmpty ? [Statement.emptyPolicy] : documents
@@ -152,7 +184,7 @@ extension MinIODirectory {
         _ policy: SourcePolicy, as name: String
     ) throws {
         let old = storedPolicy(name).filter { $0.minio.origin != .canned }
-        let documents = try documents(of: policy)
+        let documents = try documents(of: policy, protecting: try protectedBuckets(of: old))
         var parts = old
         if old.count != documents.count {
             parts = try documents.indices.map { index in
