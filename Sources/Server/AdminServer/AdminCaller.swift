@@ -24,7 +24,10 @@ package struct AdminCaller: Sendable {
         audit?.decided(action.name, decision)
         guard !decision.isAllowed else { return }
         let rule = "This request needs an administrator, who is allowed every admin action. "
-        throw S3Error(
-            .accessDenied, (needed == .administer ? rule : "") + "\(action.name) is \(decision).")
+        let remedy =
+            " MinIO's policies, such as consoleAdmin, grant no admin rights here: attach viewer, "
+            + "operator or administrator."
+        let text = (needed == .administer ? rule : "") + "\(action.name) is \(decision)."
+        throw S3Error(.accessDenied, text + (secret.isEmpty ? "" : remedy))
     }
 }

@@ -105,6 +105,11 @@ package struct RestoreRun {
             if case .target = record.kind {
                 note("All targets are paused. `dstnode target resume NAME` starts delivery.")
             }
+            if case .entity(let user) = record.kind, user.minio.isRoot, !user.minio.name.isEmpty {
+                note(
+                    "The service accounts of MinIO's root user work only while the root key's id "
+                        + "is \(user.minio.name.printable).")
+            }
             guard index >= start else { continue }
             if case .bucket(let bucket) = record.kind {
                 record.bucket = plan.destination(
@@ -194,21 +199,24 @@ package struct RestoreRun {
         if fill.usesKMS {
             note("SSE-KMS objects need the transit keys of the old cluster's Vault.")
         }
-        noteDifferences(of: new, from: old, content, documents)
+        try noteDifferences(of: new, from: old, content, documents)
     }
 
     private mutating func noteDifferences(
         of new: ProtoBucket, from old: ProtoBucket, _ content: RangeExport.Bucket,
         _ documents: [ProtoDocument]
-    ) {
+    ) throws {
         if let profile = ErasureProfile(code: old.erasureProfile), !new.hasErasureProfile {
             note("\(new.name) uses the cluster's erasure setting: \(profile) does not fit here.")
         }
         if old.migration == .active {
+            let remedy =
+                try system.migration().source.url.hasPrefix(MigrationStatus.volumeScheme)
+                ? "Restore a later backup, or copy the others from MinIO with an S3 client."
+                : "`dstnode migrate start` from the same source continues the migration."
             note(
                 "\(new.name) was being migrated, and has only the objects copied until then. "
-                    + "Its imported lifecycle rules are disabled. `dstnode migrate start` from the "
-                    + "same source continues the migration.")
+                    + "Its imported lifecycle rules are disabled. \(remedy)")
         }
         if plan.isWhole, content.undelivered > 0 {
             note(

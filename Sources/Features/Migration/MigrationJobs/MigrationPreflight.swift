@@ -142,8 +142,9 @@ struct MigrationPreflight: Sendable {
         if BucketName.isValid(name) { return }
         throw MigrationFault(
             .permanent,
-            "\"\(name.prefix(255))\" is not a valid bucket name here. Name the other buckets with "
-                + "--bucket, and copy this one to a valid name with an S3 client")
+            "\"\(name.prefix(255))\" is not a valid bucket name here. At the source, copy it to a "
+                + "valid name with an S3 client. Then delete it there, or name the other buckets "
+                + "with --bucket")
     }
 
     static func check(_ bucket: BucketInfo, belongsTo account: String) throws(MigrationFault) {

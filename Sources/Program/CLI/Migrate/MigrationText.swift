@@ -102,7 +102,7 @@ enum MigrationText {
         case .cancelled:
             "the buckets here may be incomplete: go back to MinIO, or restart the node to continue"
         case .finished where status.failures == 0:
-            "create a backup. `dstnode migrate reclaim` deletes what is left of MinIO's files"
+            "create a backup. `dstnode migrate reclaim --dry-run` shows if MinIO's files are left"
         case .none, .finished, .cancelling: nil
         case _ where status.isPaused: "continue with `dstnode migrate resume`"
         case _ where status.waitingReason != nil: nil

@@ -115,8 +115,9 @@ extension BackupCommand {
                 let search = try BackupKeySearch(values: access.encryptionKeys, vault: access.vault)
             else {
                 throw CommandFailure(
-                    "the backup is encrypted: set ENCRYPTION_KEY, ENCRYPTION_KEY_FILE or the "
-                        + "KMS_VAULT_ settings as the gateways of its cluster had them")
+                    "the backup is encrypted: set ENCRYPTION_KEY, ENCRYPTION_KEY_FILE, "
+                        + "MINIO_KMS_SECRET_KEY or the KMS_VAULT_ settings as the gateways of its "
+                        + "cluster had them")
             }
             let (reader, keys) = try await keyOptions.unlock(backup, with: search) {
                 await BackupKeyOptions.keyRing(from: options.connection)

@@ -65,6 +65,10 @@ struct TakeoverUsers {
         for entity in report.entities where [.narrowed, .skipped].contains(entity.outcome) {
             let reason = entity.reasons.joined(separator: "; ").printable
             reasons[entity.name] = reason
+            // Every MinIO has them, and a user that they are attached to is named itself.
+            if entity.kind == .policy, ["consoleAdmin", "diagnostics"].contains(entity.name) {
+                continue
+            }
             logger.warning(
                 "an IAM entity has fewer rights than in MinIO",
                 metadata: [entity.kind.rawValue: "\(entity.name.printable)", "reason": "\(reason)"])

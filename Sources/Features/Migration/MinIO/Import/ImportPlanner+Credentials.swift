@@ -101,6 +101,9 @@ extension ImportPlanner {
             user.groups += groups.compactMap { groupIDs[$0] }
             owner.losses = rights(of: all).losses
         }
+        let lost = (target.account[id: user.id]?.references ?? [])
+            .filter { !user.references.contains($0) }.compactMap { account[id: $0]?.minIOName }
+        if !lost.isEmpty { owner.remarks.append("it no longer has \(lost.abridged)") }
         owner.isChanged = put(user)
         return owner
     }
@@ -163,6 +166,7 @@ extension ImportPlanner {
         if let suspension { remarks.append("the key is disabled: " + suspension) }
         if hasExpired(source) { remarks.append("the key has expired") }
         let old = target.keys[id]
+        if let old, old.secret != source.secret { remarks.append("its secret is replaced") }
         let staysDisabled = old?.isDisabledLocally == true
         if staysDisabled { losses.append("the key was disabled here, and stays disabled") }
         key.secret = source.secret
