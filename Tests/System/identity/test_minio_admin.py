@@ -502,6 +502,29 @@ class Revocation(AdminCase):
         with self.refused("AccessDenied"):
             sts.assume_role(RoleArn=role["Arn"], RoleSessionName="two")
 
+    def test_sessions_end_when_a_key_loses_its_policy(self):
+        self.user("wide", "readwrite")
+        (self.source.directory / "empty.json").write_text("{}")
+        self.mc("user svcacct add s wide --access-key narrow --secret-key password-1 --policy prefix-only.json")
+        sts = aws_client("sts", self.cluster.endpoint, ("narrow", SECRET))
+        session = key_of(sts.get_session_token())
+        self.assertEqual(send(self.cluster.endpoint, session, "GET", "/data/open/a")[0], 200)
+        self.assertEqual(self.mc("user svcacct edit s narrow --policy empty.json")[0], 0)
+        self.assertEqual(self.get("narrow"), 200)
+        self.assertIn(send(self.cluster.endpoint, session, "GET", "/data/secret/a")[0], (400, 403))
+
+    def test_a_status_covers_all_keys_of_the_user(self):
+        self.user("leaver", "readonly").add_service_account(access_key="leaver-job", secret_key=SECRET)
+        for key, status in ("leaver", "enabled"), ("leaver-job", "disabled"):
+            self.cluster.dstnode("key", "disable", key).check_returncode()
+            self.assertEqual(json.loads(self.root.user_info("leaver"))["status"], status)
+        self.cluster.dstnode("key", "expire", "leaver", "--in", "1s").check_returncode()
+        self.cluster.dstnode("key", "enable", "leaver").check_returncode()
+        wait_until("the key has expired", lambda: self.get("leaver") != 200)
+        for change in lambda: self.root.user_enable("leaver"), lambda: self.root.user_add("leaver", SECRET):
+            with self.assertRaisesRegex(MinioAdminException, "has expired"):
+                change()
+
     def test_provisioning_enables_no_user(self):
         self.user("declared", "readonly").add_service_account(access_key="declared-job", secret_key=SECRET)
         self.root.user_disable("declared")
@@ -534,7 +557,7 @@ class Revocation(AdminCase):
         with self.fails("XMinioIAMPolicyInUse"):
             self.root.policy_add("administrator", policy=document([ALL]))
         for name, status in ("diagnostics", 200), ("consoleAdmin", 200), ("readwrite", 403):
-            with self.fails("AccessDenied"):
+            with self.assertRaisesRegex(MinioAdminException, "AccessDenied.*attach viewer"):
                 self.user(name, name).user_list()
             token = self.mc("prometheus generate s", (name, SECRET))[1][0]["bearerToken"]
             headers = {"authorization": "Bearer " + token}

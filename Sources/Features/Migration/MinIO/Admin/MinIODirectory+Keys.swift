@@ -147,15 +147,19 @@ extension MinIODirectory {
         }
     }
 
+    func hasExpired(_ key: ProtoAccessKey) -> Bool {
+        key.expiresMs != 0 && key.expiresMs <= now.milliseconds
+    }
+
     mutating func write(_ key: ProtoAccessKey, secret: String? = nil, policy: [UInt8] = []) {
         var write = KeyWrite(secret: secret)
         (write.command.key, write.command.policy) = (key, .init(policy))
         if let old = keys[key.id] {
-            let isRevoked = secret != nil || !policy.isEmpty
+            let isRevoked =
+                secret != nil || !policy.isEmpty || key.policyRevision != old.policyRevision
             guard isRevoked || old != key else { return }
             write.command.replaces = old
-            let hasExpired = old.expiresMs != 0 && old.expiresMs <= now.milliseconds
-            if isRevoked || hasExpired || !key.isEnabled {
+            if isRevoked || hasExpired(old) || !key.isEnabled {
                 write.command.key.sessionGeneration &+= 1
             }
         }

@@ -13,11 +13,16 @@ extension MinIODirectory {
 
     package var userNames: [String] { users.map(\.minIOName) }
 
-    package var userList: String { JSON.object(users.map { ($0.minIOName, info(of: $0)) }) }
+    package var userList: String {
+        let active = usersWithEnabledKey
+        return JSON.object(users.map { ($0.minIOName, info(of: $0, active: active)) })
+    }
 
     package var groupList: String { JSON.list(account.all(.group).map(\.minIOName)) }
 
-    package func userInfo(_ name: String) throws -> String { info(of: try user(name)) }
+    package func userInfo(_ name: String) throws -> String {
+        info(of: try user(name), active: usersWithEnabledKey)
+    }
 
     package func groupInfo(_ name: String) throws -> String {
         let group = try group(name)
@@ -30,9 +35,14 @@ extension MinIODirectory {
         ])
     }
 
-    private func info(of user: IAMEntity) -> String {
+    private var usersWithEnabledKey: Set<String> {
+        Set(keys.values.filter(\.isEnabled).map(\.iamUser))
+    }
+
+    /// In MinIO, `disabled` means that no service account of the user works either.
+    private func info(of user: IAMEntity, active: Set<String>) -> String {
         let policies = names(user.attachedPolicies).joined(separator: ",")
-        let isDisabled = user.isDisabled || ownKey(of: user)?.isEnabled == false
+        let isDisabled = user.isDisabled || ownKey(of: user) != nil && !active.contains(user.id)
         return JSON.object([
             ("policyName", policies.isEmpty ? nil : JSON.string(policies)),
             ("status", JSON.string(isDisabled ? "disabled" : "enabled")),

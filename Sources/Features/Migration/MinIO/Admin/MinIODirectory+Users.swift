@@ -22,7 +22,7 @@ extension MinIODirectory {
         if body.isEnabled { user.enable() } else { user.disable() }
         put(user)
         var key = old ?? newKey(name, of: user, label: "user")
-        key.isEnabled = body.isEnabled
+        try set(&key, isEnabled: body.isEnabled)
         let isSame = old != nil && oldSecret?.utf8.elementsEqual(body.secret.utf8) == true
         write(key, secret: isSame ? nil : body.secret)
     }
@@ -32,8 +32,17 @@ extension MinIODirectory {
         if isEnabled { user.enable() } else { user.disable() }
         put(user)
         guard var key = keys[name], key.iamUser == user.id else { return }
-        key.isEnabled = isEnabled
+        try set(&key, isEnabled: isEnabled)
         write(key)
+    }
+
+    /// MinIO's users have no expiry, so its clients would report a user that works.
+    private func set(_ key: inout ProtoAccessKey, isEnabled: Bool) throws {
+        guard !isEnabled || !hasExpired(key) else {
+            throw MinIOError.invalidArgument(
+                "The user's key has expired. Change that with `dstnode key expire` first.")
+        }
+        key.isEnabled = isEnabled
     }
 
     /// With its service accounts.
