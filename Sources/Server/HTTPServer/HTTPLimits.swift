@@ -7,6 +7,9 @@ package enum HTTPLimits {
     package static let noticeTime = Duration.seconds(2)
     /// How often it looks whether its clients have all that they asked for.
     static let stopCheck = Duration.milliseconds(20)
+    /// From the start of the service. Below the timeouts of S3 clients.
+    static let startupHold = Duration.seconds(20)
+    static let startupCheck = Duration.milliseconds(20)
     /// A connection on which nothing happens for so long is closed.
     package static let idleTimeout = TimeAmount.seconds(75)
     /// A paced response is sent in pieces of this size.

@@ -16,6 +16,8 @@ package struct HTTPOptions: Sendable {
     package var consolePort: Int?
     /// `/minio/health/live` fails until the node has been ready: compose files start clients on it.
     package var isLiveOnlyOnceReady = false
+    /// See ``StartupHold``.
+    package var holdsRequestsAtStart = false
 
     package init() {}
 }

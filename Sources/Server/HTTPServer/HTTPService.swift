@@ -43,6 +43,7 @@ package final class HTTPService: Sendable {
 
     private let endpoints: NodeEndpoints
     private let minioProbes: MinIOProbes
+    private let startup: StartupHold
     private let application: (any HTTPApplication)?
     private let options: HTTPOptions
     private let clocks: any Clocks
@@ -66,6 +67,7 @@ package final class HTTPService: Sendable {
     ) {
         self.endpoints = endpoints
         minioProbes = MinIOProbes(endpoints, options: options)
+        startup = StartupHold(isEnabled: options.holdsRequestsAtStart && application != nil)
         self.application = application
         self.options = options
         self.logger = logger
@@ -152,6 +154,8 @@ package final class HTTPService: Sendable {
         {
             try await exchange.send(redirect)
         } else if let application {
+            // Our own admin API shows why a node is not ready.
+            if startup.isActive, !head.path.hasPrefix("/-/") { await startup.wait() }
             try await application.respond(to: exchange)
         } else {
             try await exchange.send(.text(404, "This node serves no clients; gateways do.\n"))
@@ -165,6 +169,7 @@ package final class HTTPService: Sendable {
     /// Looks for answers whose reader has gone to sleep, and for bodies that do not come. Runs
     /// until its task is cancelled.
     package func run() async {
+        await startup.run(until: endpoints.isReady)
         while !Task.isCancelled {
             try? await SystemClocks().tick(every: HTTPLimits.stallCheck)
             let now = clocks.monotonic.milliseconds

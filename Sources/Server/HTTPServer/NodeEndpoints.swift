@@ -48,6 +48,8 @@ package struct NodeEndpoints: Sendable {
         self.metrics = metrics
     }
 
+    func isReady() async -> Bool { await readiness() == .fine }
+
     /// Not a signed request: that is about a bucket which happens to have one of these names.
     static func serves(_ head: S3RequestHead) -> Bool {
         switch head.path {

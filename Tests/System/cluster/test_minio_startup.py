@@ -114,6 +114,15 @@ class SingleNode(ServiceCase):
                 s3.head_bucket(Bucket="empty")
                 node.wait_for_log("its name is not a valid bucket name")
 
+    def test_the_first_request_that_connects_works(self):
+        cluster, node = self.service()
+        s3 = cluster.s3(attempts=1)
+        for first in lambda: self.store(s3, "key"), lambda: self.assert_holds(s3, "key"):
+            node.start()
+            wait_until("the port serves HTTP", lambda: http_get(node.address, "/metrics")[0] == 200, pause=0.002)
+            first()
+            node.kill()
+
     def test_a_generated_root_user_signs_in_every_way(self):
         cluster, _ = self.service(user="a+b/c=:%2F&#@!$" + "x" * 110, S3_ALLOW_SIGV2="true")
         self.assertEqual(cluster.start().dstnode("bucket", "list").returncode, 0)

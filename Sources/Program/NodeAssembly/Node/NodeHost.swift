@@ -150,6 +150,7 @@ package struct NodeHost: Sendable {
         options.metricsAuth = configuration.settings[.http.metricsAuth]
         options.consolePort = configuration.http.consoleAddress?.port
         options.isLiveOnlyOnceReady = configuration.isStandalone
+        options.holdsRequestsAtStart = configuration.minio.isService
         return options
     }
 }
