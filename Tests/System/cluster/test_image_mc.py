@@ -24,11 +24,11 @@ class ImageClient(ClusterCase):
         self.key = f"{self.cluster.access_key} {self.cluster.secret_key}"
         self.mc(f"alias set -- s {self.cluster.endpoint} {self.key}")
 
-    def run_mc(self, line, program=DSTNODE, **variables):
+    def run_mc(self, line, program=DSTNODE, cwd=None, **variables):
         environment = {**plain_environment(), "MC_UPDATE": "off", "TZ": "UTC", **variables}
         return subprocess.run(
             ["mc", "-C", self.cluster.directory / "mc", *line.split()], executable=program, env=environment,
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=False,
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=False, cwd=cwd,
         )
 
     def mc(self, line, code=0, **options):
@@ -84,6 +84,15 @@ class ImageClient(ClusterCase):
         self.s3.put_bucket_policy(Bucket="wide", Policy=json.dumps({"Version": "2012-10-17", "Statement": [allow]}))
         for level in ("download", "private"):
             self.assertIn("still allows more", self.mc(f"anonymous set {level} s/wide", 1))
+
+    def test_directories_on_a_drive(self):
+        data, elsewhere = self.cluster.nodes[0].data, self.cluster.directory
+        self.mc("mb -p relative", cwd=data)
+        self.mc(f"mb {data}/absolute")
+        for line, cwd in ("mb misspelt", elsewhere), ("mb misspelt/bucket", data), ("mb --with-lock locked", data), ("mb s", data):
+            self.mc(line, 1, cwd=cwd)
+        names = {path.name for path in (*data.iterdir(), *elsewhere.iterdir())}
+        self.assertEqual(names & {"relative", "absolute", "misspelt", "locked", "s"}, {"relative", "absolute"})
 
     def test_anything_else_is_refused(self):
         for line in ("admin user add s app top-secret", "cp a s/b", "ls --json s", "anonymous get s/b", "alias list"):

@@ -64,16 +64,20 @@ struct MCAliases: Codable {
     }
 
     /// Unless it is set, `local` is the node in this container, without a key.
-    static func resolve(_ name: String, in directory: String) throws -> MCAlias {
+    static func find(_ name: String, in directory: String) throws -> MCAlias? {
         if let text = ProcessInfo.processInfo.environment["MC_HOST_\(name)"] {
             return MCAlias(variable: text)
         }
         if let alias = try MCAliases(directory: directory).aliases[name] { return alias }
-        guard name == "local" else {
+        return name == "local" ? MCAlias(url: "http://\(LocalNode.address())") : nil
+    }
+
+    static func resolve(_ name: String, in directory: String) throws -> MCAlias {
+        guard let alias = try find(name, in: directory) else {
             throw CommandFailure(
                 "No such alias, and local paths are not supported. Run 'mc alias set' first.")
         }
-        return MCAlias(url: "http://\(LocalNode.address())")
+        return alias
     }
 }
 

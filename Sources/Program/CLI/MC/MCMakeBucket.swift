@@ -1,4 +1,6 @@
 import ArgumentParser
+import Foundation
+import NodeConfiguration
 import S3Base
 
 struct MCMakeBucket: AsyncParsableCommand {
@@ -14,13 +16,37 @@ struct MCMakeBucket: AsyncParsableCommand {
     var withVersioning = false
     @Option(help: "The bucket's region. Default: the server's.")
     var region = ""
-    @Argument(help: "ALIAS/BUCKET[/FOLDER]") var targets: [String]
+    @Argument(help: "ALIAS/BUCKET[/FOLDER], or a directory on a drive") var targets: [String]
 
     func run() async throws {
         try await MCCommand.forEach(targets, failure: "Unable to make bucket") { text in
-            try await make(MCTarget(text))
+            if try isDirectory(text) {
+                try makeDirectory(text)
+            } else {
+                try await make(MCTarget(text))
+            }
             Terminal.say("Bucket created successfully `\(text)`.")
         }
+    }
+
+    /// MinIO's client takes any unknown alias for a directory, which hides a misspelt one. Here a
+    /// relative name must be that of a bucket on a node's drive.
+    private func isDirectory(_ text: String) throws -> Bool {
+        if text.hasPrefix("/") || text.hasPrefix("./") { return true }
+        let target = MCTarget(text)
+        let places = [".", MinIOService.ownDirectoryName]
+        return try target.bucket.isEmpty && places.contains { AllInOneLayout(path: $0).exists }
+            && MCAliases.find(target.alias, in: options.directory) == nil
+    }
+
+    private func makeDirectory(_ path: String) throws {
+        guard !withLock, !withVersioning else {
+            throw CommandFailure("A directory cannot have these settings. Use ALIAS/BUCKET.")
+        }
+        guard BucketName.isValid(URL(filePath: path).lastPathComponent) else {
+            throw CommandFailure("The directory's name is not a valid bucket name.")
+        }
+        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     }
 
     private func make(_ target: MCTarget) async throws {
