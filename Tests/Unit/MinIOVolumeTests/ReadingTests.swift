@@ -41,7 +41,8 @@ struct ReadingTests {
     @Test(arguments: 0..<4)
     func `the distribution places shards, whatever their index`(rotation: Int) async throws {
         try four.put("put", [TestVersion(body: body, rotation: rotation)])
-        try four.put("copied", [TestVersion(body: body, rotation: rotation, indexes: [1, 2, 3, 4])])
+        try four.put(
+            "copied", [TestVersion(body: body, rotation: rotation, indexes: [1, 2, 3, 4])])
         for key in ["put", "copied"] { #expect(try await four.store().get(key) == body) }
     }
 
