@@ -257,7 +257,7 @@ class Rollback(TakeoverCase):
         self.migrate("finish")
 
     def test_backdated_replicas_do_not_count_as_deleted(self):
-        self.fill(data={"deleted": b"x"})
+        self.fill(data={"deleted": b"x"}, plain={"replaced": b"x"})
         self.old.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": "Enabled"})
         self.take_over()
         self.migrate("status", "--wait")
@@ -268,10 +268,11 @@ class Rollback(TakeoverCase):
             "before-sign", lambda request, **_: request.headers.add_header("x-minio-source-mtime", "2020-01-01T00:00:00Z")
         )
         put_all(replicator, "data", {"alone": b"replica", "covered": b"replica"})
+        put_all(replicator, "plain", {"replaced": b"replica"})
         put_all(self.old, "data", {"covered": b"newer"})
         self.restart()
-        self.assertEqual(self.failures(), {"data/alone", "data/covered"})
-        self.assertEqual(self.migrate("reclaim", "--dry-run", "--accept-failures", "--json", code=2)["keptCount"], 2)
+        self.assertEqual(self.failures(), {"data/alone", "data/covered", "plain/replaced"})
+        self.assertEqual(self.migrate("reclaim", "--dry-run", "--accept-failures", "--json", code=2)["keptCount"], 3)
 
     def test_beside_a_network_migration(self):
         self.fill(data=BODIES)
@@ -377,6 +378,19 @@ class Reclaim(TakeoverCase):
         self.migrate("reclaim", "--yes", "--wait")
         self.assertEqual([path.name for path in mounts.seen("disk").iterdir()], [".dstorage"])
         self.assertTrue(contents(self.new, "data") == bodies)
+
+    def test_edited_copies_and_foreign_files(self):
+        self.fill(data=BODIES)
+        (self.minio.data / "data/foreign").write_text("not an object")
+        self.take_over()
+        self.migrate("status", "--wait")
+        for key in BODIES:
+            self.new.copy_object(Bucket="data", Key=key, CopySource=f"data/{key}", MetadataDirective="REPLACE")
+        (kept,) = self.migrate("reclaim", "--yes", "--json", code=2)["kept"]
+        self.assertRegex(kept["reason"], "foreign belongs to no object.*delete the bucket's directory")
+        shutil.rmtree(self.minio.data / "data")
+        self.assertTrue(self.migrate("reclaim", "--yes", "--json")["isComplete"])
+        self.assertEqual(contents(self.new, "data"), BODIES)
 
     def assert_survives(self, back_up, restore):
         """The older catalogue has the copies, but not the record that MinIO's files are gone."""

@@ -90,7 +90,11 @@ struct CopyCheck: Sendable {
 extension VersionPair {
     /// The stored version, if it is the source's write.
     var copy: ProtoListedVersion? {
-        guard let source, let local, local.isSameWrite(as: source) else { return nil }
-        return local
+        guard var source, let local else { return nil }
+        // A client's copy onto the same key keeps the content and the origin, with a new time.
+        if local.hasOrigin, !local.isMarker {
+            source.modifiedMs = max(source.modifiedMs, local.modifiedMs)
+        }
+        return local.isSameWrite(as: source) ? local : nil
     }
 }

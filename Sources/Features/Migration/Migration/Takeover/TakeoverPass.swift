@@ -66,16 +66,19 @@ extension KeyHistory {
                 + "or delete its files on MinIO's drives")
     }
 
-    /// After a finish, an old version without a copy counts as deleted here. But a replica that
-    /// MinIO received later has an old time too.
+    /// After a finish, an old version without a copy counts as deleted here. But a replica or an
+    /// extracted file that MinIO received later has an old time too.
     var presumedDeletion: ObjectFailure? {
-        VersionPair.all(of: self).first { $0.source != nil && $0.local == nil && $0.isOverridden }
-            .map {
-                ObjectFailure(
-                    key: key, version: VersionID(bytes: $0.id),
-                    reason: "it was either deleted here or replicated to MinIO after the take-over "
-                        + "began. If it is needed, download it from MinIO. Then accept the failure")
-            }
+        let pair = VersionPair.all(of: self).first {
+            $0.source != nil && $0.isOverridden && $0.copy == nil && $0.local?.hasOrigin != false
+        }
+        return pair.map {
+            ObjectFailure(
+                key: key, version: VersionID(bytes: $0.id),
+                reason: "it was either deleted here, or written to MinIO with an earlier time "
+                    + "after the take-over began. If it is needed, download it from MinIO. Then "
+                    + "accept the failure")
+        }
     }
 
     /// Copies that follow a version which the source lacks.

@@ -109,7 +109,10 @@ final class VolumeReclaim: Sendable {
         try await permitDeletion(timeline)
         for name in names {
             if let file = try await volume.onDrives({ try $0.removeDirectories(of: name) }) {
-                keep(name, because: "\(file) belongs to no object: move or delete it")
+                keep(
+                    name,
+                    because: "\(file) belongs to no object, and there may be more. Save what you "
+                        + "need, and delete the bucket's directory on each drive")
             }
         }
         if status.keptCount == 0 { try await volume.removeMetadata(buckets: names) }
