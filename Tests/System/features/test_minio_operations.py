@@ -248,6 +248,19 @@ class Operations(OperationsCase):
         targets.run(self.cluster, "target", "remove", self.target_list()[0]["name"])
 
     @pytest.mark.extended
+    def test_minio_cannot_add_this_cluster_as_a_target(self):
+        store = MinIO()
+        self.addCleanup(store.close)
+        store.start().client().create_bucket(Bucket=self.bucket)
+        for s3 in self.s3, store.client():
+            s3.put_bucket_versioning(Bucket=self.bucket, VersioningConfiguration={"Status": "Enabled"})
+        remote = f"{with_key(self.cluster.endpoint, self.root)}/{self.bucket}"
+        process = self.mc_process(f"replicate add m/{self.bucket} --remote-bucket {remote}")
+        process["env"]["MC_HOST_m"] = with_key(store.url, (store.access_key, store.secret_key))
+        self.assertEqual(subprocess.run(**process, timeout=60, check=False).returncode, 1)
+        self.cluster.node("g1").wait_for_log("MinIO cannot replicate to this cluster")
+
+    @pytest.mark.extended
     def test_replicate_to_minio(self):
         store = MinIO()
         self.addCleanup(store.close)

@@ -104,6 +104,9 @@ struct MinIORemoteTargets: AdminHandlers {
         guard settings.versioning == .enabled else {
             throw InvalidTarget("The bucket needs versioning. Run `mc version enable` first.")
         }
+        guard target.revision != 0 || !bucket.readsThrough else {
+            throw InvalidTarget("The bucket cannot be replicated until its migration has ended.")
+        }
         if change.secrets != nil {
             let edit = try TargetEdit(change, to: TargetDefinition(target, secrets: [:])) { "" }
             let spec = ProtoConsumerSpec(
