@@ -65,7 +65,7 @@ package struct AdminContext: JobContext {
 extension AdminRouter {
     package init(
         _ context: AdminContext, keys: AccessKeys, jobs: BackgroundJobs, traffic: TrafficCounters,
-        keyRing: KeyRingController, provisioner: Provisioner,
+        keyRing: KeyRingController, provisioner: Provisioner, startupFiles: StartupFiles,
         localProblems: @escaping @Sendable () -> [String]
     ) {
         let follower = context.follower
@@ -107,7 +107,7 @@ extension AdminRouter {
             MinIOQuotas(buckets: AdminBuckets(context: context)),
             MinIOAccountInfo(context: context, monitor: monitor),
             MinIORemoteTargets(context: context, targets: targets),
-            MinIOServiceControl(logger: context.logger),
+            MinIOServiceControl(logger: context.logger, files: startupFiles),
             AdminIAMImport(
                 context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey),
             AdminProvision(provisioner: provisioner),

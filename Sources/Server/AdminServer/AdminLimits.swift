@@ -15,6 +15,8 @@ enum AdminLimits {
     static let targetProbeTimeout = Duration.seconds(20)
     /// A target that takes longer is offline for `mc replicate status`.
     static let linkProbeTimeout = Duration.seconds(5)
+    /// Of each of ``StartupFiles``.
+    static let startupFileBytes = 64 << 10
     /// How long scrapes at MinIO's paths share one survey of the cluster.
     static let scrapeReuseMilliseconds: UInt64 = 2_000
     /// Of a definition, which leaves space for its revision and for pausing it.

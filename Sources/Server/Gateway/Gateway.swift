@@ -51,6 +51,7 @@ package final class Gateway: Service {
         package var backupSchedule: BackupSchedule?
         /// Names the secrets that a restore needs, if only the data directory holds them.
         package var secretsWarning: String?
+        package var startupFiles = StartupFiles([])
         package var http = HTTPOptions()
         package var audit: AuditLog?
         /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
@@ -185,8 +186,9 @@ package final class Gateway: Service {
             context, keys: keys, rootAccessKey: configuration.rootKey?.id, kmsRules: kms?.rules,
             audit: configuration.audit)
         let admin = AdminRouter(
-            context, keys: keys, jobs: jobs, traffic: traffic,
-            keyRing: keyRing, provisioner: provisioner, localProblems: base.problems)
+            context, keys: keys, jobs: jobs, traffic: traffic, keyRing: keyRing,
+            provisioner: provisioner, startupFiles: configuration.startupFiles,
+            localProblems: base.problems)
         listeners = Self.listeners(configuration, context, jobs)
         var settings = Self.settings(configuration, traffic, refusals, kms, limiter, follower)
         (settings.delivery, settings.listeners) = (jobs.delivery, listeners)

@@ -14,6 +14,9 @@ import pytest
 import urllib3
 from botocore.config import Config
 from botocore.exceptions import ClientError
+from minio import MinioAdmin
+from minio.credentials import StaticProvider
+from minio.error import MinioAdminException
 
 from all_in_one import AllInOneCluster
 from cluster import DSTNODE, http_get, plain_environment, wait_until
@@ -122,6 +125,21 @@ class SingleNode(ServiceCase):
             wait_until("the port serves HTTP", lambda: http_get(node.address, "/metrics")[0] == 200, pause=0.002)
             first()
             node.kill()
+
+    def test_a_service_restart_fails_if_it_would_apply_a_file(self):
+        cluster, node = self.service(user="root")
+        password, certificate = cluster.directory / "password", cluster.directory / ".minio/certs/public.crt"
+        password.write_text(node.environment.pop("MINIO_ROOT_PASSWORD"))
+        node.environment["MINIO_ROOT_PASSWORD_FILE"] = str(password)
+        cluster.start()
+        admin = MinioAdmin(endpoint=node.address, credentials=StaticProvider("root", cluster.secret_key), secure=False)
+        admin.service_restart()
+        certificate.parent.mkdir(parents=True)
+        for path in certificate, password:
+            path.write_text("something-new-0123456789")
+            with self.assertRaisesRegex(MinioAdminException, f"{path.name}.*Restart the process"):
+                admin.service_restart()
+            path.unlink()
 
     def test_a_generated_root_user_signs_in_every_way(self):
         cluster, _ = self.service(user="a+b/c=:%2F&#@!$" + "x" * 110, S3_ALLOW_SIGV2="true")

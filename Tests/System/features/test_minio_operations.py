@@ -4,6 +4,7 @@ import base64
 import hmac
 import json
 import re
+import subprocess
 import urllib.error
 import urllib.request
 
@@ -251,11 +252,9 @@ class Operations(OperationsCase):
     def test_minio_cannot_add_this_cluster_as_a_target(self):
         store = MinIO()
         self.addCleanup(store.close)
-        store.start().client().create_bucket(Bucket=self.bucket)
-        for s3 in self.s3, store.client():
-            s3.put_bucket_versioning(Bucket=self.bucket, VersioningConfiguration={"Status": "Enabled"})
-        remote = f"{with_key(self.cluster.endpoint, self.root)}/{self.bucket}"
-        process = self.mc_process(f"replicate add m/{self.bucket} --remote-bucket {remote}")
+        source = versioned(store.start().client(), "source")
+        remote = f"{with_key(self.cluster.endpoint, self.root)}/{versioned(self.s3, 'from-minio')}"
+        process = self.mc_process(f"replicate add m/{source} --remote-bucket {remote}")
         process["env"]["MC_HOST_m"] = with_key(store.url, (store.access_key, store.secret_key))
         self.assertEqual(subprocess.run(**process, timeout=60, check=False).returncode, 1)
         self.cluster.node("g1").wait_for_log("MinIO cannot replicate to this cluster")

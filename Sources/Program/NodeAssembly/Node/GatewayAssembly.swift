@@ -25,6 +25,7 @@ enum GatewayAssembly {
         settings.provisioning = configuration.provisioning.value
         settings.bucketDrives = bucketDrives(base)
         settings.volume = base.shared?.volume
+        settings.startupFiles = StartupFiles(configuration.minio.startupFiles)
         settings.monitorsBackups = true
         settings.secretsWarning = GeneratedSecrets.backupWarning(configuration)
         settings.http = base.host.httpOptions

@@ -31,6 +31,8 @@ package struct MinIOService: Sendable, Equatable {
     package var printsBanner = false
     /// `--no-compat`.
     package var hasRandomETags = false
+    /// The secrets and missing certificates that are read only at the start.
+    package var startupFiles: [String] = []
     /// Of each server in the URLs; empty unless they name several.
     var driveCounts: [Int] = []
     var erasure = ErasureRequest()

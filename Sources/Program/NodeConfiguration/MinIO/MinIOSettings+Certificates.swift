@@ -14,21 +14,31 @@ extension MinIOSettings {
             if scheme != nil { return }
             if own(.http.tlsRequired).map(MinIOVariables.isOff) != false {
                 service.emptyCertificateDirectory = absolute(given.text)
+                service.startupFiles.append(absolute(given.text) + "/public.crt")
                 return
             }
         }
-        guard let directory = directory ?? defaultCertificateDirectory else { return }
+        guard let directory = directory ?? defaultCertificateDirectory else {
+            if let parent = configDirectory {
+                service.startupFiles += [parent + "/certs/public.crt"]
+            }
+            return
+        }
         map(.http.tlsCertFile, (absolute(directory.text) + "/public.crt", directory.place))
         map(.http.tlsKeyFile, (absolute(directory.text) + "/private.key", directory.place))
         requireTLS(directory.place)
     }
 
-    private var defaultCertificateDirectory: Given? {
+    /// `nil` if its certificate would not be used.
+    private var configDirectory: String? {
         guard arguments != nil, !isSet(.http.tlsCertFile) else { return nil }
         let home = sources.machine.isImage ? "/root" : environment["HOME"]
-        let parent = flag("config-dir")?.text ?? home.map { $0 + "/.minio" }
+        return flag("config-dir")?.text ?? home.map { $0 + "/.minio" }
+    }
+
+    private var defaultCertificateDirectory: Given? {
         // A mounted directory that this user cannot search may hold a certificate too.
-        guard let parent, access(parent, F_OK) == 0,
+        guard let parent = configDirectory, access(parent, F_OK) == 0,
             access(parent + "/certs/public.crt", F_OK) == 0 || errno == EACCES
         else { return nil }
         return (parent + "/certs", "MinIO's certificate directory")

@@ -77,6 +77,7 @@ extension MinIOSettings {
     }
 
     private mutating func read(_ path: String, place: String) -> Given? {
+        service.startupFiles.append(path)
         do {
             let text = try TextFile.secret(path)
             if !text.isEmpty { return (text, place) }

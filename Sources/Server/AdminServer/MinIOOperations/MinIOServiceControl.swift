@@ -7,6 +7,7 @@ import S3
 /// was accepted is in effect already, so the request succeeds, and lists no restarted server.
 struct MinIOServiceControl: AdminHandlers {
     let logger: Logger
+    let files: StartupFiles
 
     func register(in router: inout AdminRouter) {
         router.minIO("POST /service", .serviceRestart, resource: "action") { call in
@@ -15,6 +16,11 @@ struct MinIOServiceControl: AdminHandlers {
                     "A service action other than restart",
                     "Stop a node with SIGTERM, and an account's requests with "
                         + "`dstnode user disable`.")
+            }
+            if let path = try await files.firstChanged() {
+                throw MinIOUnsupported.error(
+                    "A restart that applies the change to \(path)",
+                    "Restart the process or its container.")
             }
             let query: S3Query = try call.query()
             logger.notice("service restart skipped: changes through the admin API need no restart")

@@ -1,6 +1,7 @@
 import HTTPServer
 import Core
 import HTTPTypes
+import Logging
 import Messages
 import ObjectStore
 import S3
@@ -8,7 +9,7 @@ import S3
 /// A bucket's versioning state. The catalogue reads it at each commit, so no gateway caches it.
 extension S3Application {
     func getBucketVersioning(_ request: S3Request) async throws -> Reply {
-        // MinIO checks a new remote target with this request. Its later writes would all be refused.
+        // MinIO checks a new remote target with this request. Its writes would all be refused.
         guard request.headers["user-agent"]?.contains("minio-replication-target/") != true else {
             logger.warning("MinIO cannot replicate to this cluster: use `dstnode migrate start`")
             throw S3Error.notImplemented("replication from MinIO")

@@ -167,6 +167,7 @@ extension ImportPlanner {
         if hasExpired(source) { remarks.append("the key has expired") }
         let old = target.keys[id]
         if let old, old.secret != source.secret { remarks.append("its secret is replaced") }
+        if let old, old.policy != key.policy { remarks.append("its policy is replaced") }
         let staysDisabled = old?.isDisabledLocally == true
         if staysDisabled { losses.append("the key was disabled here, and stays disabled") }
         key.secret = source.secret
