@@ -256,6 +256,9 @@ class ServerURLs(ServiceCase):
         self.assert_holds(cluster.s3(2), "before", "degraded")
         shutil.rmtree(node.data)
         self.wait_healthy(cluster.start(120))
+        key = StaticProvider(cluster.access_key, cluster.secret_key)
+        admin = MinioAdmin(endpoint=node.address, credentials=key, secure=False)
+        wait_until("the old drives no longer count", lambda: json.loads(admin.info())["backend"]["offlineDisks"] == 0)
         cluster.kill_all()
         shutil.rmtree(cluster.nodes[1].data / "d1/.dstorage")
         cluster.secret_key = "another long password"

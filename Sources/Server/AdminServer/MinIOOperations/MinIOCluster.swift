@@ -7,6 +7,7 @@ import Messages
 /// The cluster in MinIO's terms: a server is a process, and a drive is a storage node. Pure.
 struct MinIOCluster {
     let report: ClusterReport
+    let drives: [ClusterReport.Node]
     /// How many fragments or copies of a new object can be lost.
     private let parity: Int
     /// By address.
@@ -19,13 +20,11 @@ struct MinIOCluster {
         let isCoded = report.erasure.map { !$0.fallbackProfiles.contains($0.profile) } ?? true
         parity =
             (isCoded ? profile?.parityCount : nil) ?? max(0, survey.state.replicationFactor - 1)
-        servers = Dictionary(
-            grouping: report.nodes.filter { $0.membership != "left" }, by: \.address)
+        let all: [ClusterReport.Node] = report.nodes
+        let present = all.filter { $0.membership != "left" && !$0.isReplaced(among: all) }
+        servers = Dictionary(grouping: present, by: \.address)
+        drives = present.filter { $0.role == "storage" }
         uptimes = Dictionary(survey.details.map { ("\($0)", $1.uptimeMs / 1000) }) { $1 }
-    }
-
-    var drives: [ClusterReport.Node] {
-        report.nodes.filter { $0.role == "storage" && $0.membership != "left" }
     }
 
     var onlineDrives: Int { drives.count(where: \.isOnline) }
@@ -81,6 +80,15 @@ struct MinIOCluster {
 
 extension ClusterReport.Node {
     fileprivate var isOnline: Bool { state == "up" && membership != "lost" }
+
+    /// Another node runs in its place, and its data has been rebuilt.
+    fileprivate func isReplaced(among nodes: [Self]) -> Bool {
+        guard membership == "lost", partitions == 0 else { return false }
+        return nodes.contains { other in
+            let isSameServer = other.address == address || machine != nil && other.machine == machine
+            return isSameServer && other.isOnline && other.role == role && other.disk == disk
+        }
+    }
 
     fileprivate var drive: JSONObject {
         var drive: JSONObject = [
