@@ -194,6 +194,7 @@ class Takeover(TakeoverCase):
         self.restart()
         source = self.migrate("cancel", "--yes", "--json")["source"]
         self.assertIn("cancelled", self.migrate("reclaim", "--yes", code=1))
+        self.assertIn("take-over was cancelled", " ".join(self.cluster.status()["problems"]))
         call = CheckedClient(self.cluster)
         for url in (source, str(self.minio.data), f"file://{self.minio.data}"):
             call("migration_start", {"url": url, "accessKey": "a", "secretKey": "b"}, error="InvalidRequest")

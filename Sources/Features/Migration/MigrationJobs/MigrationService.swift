@@ -58,7 +58,8 @@ package struct MigrationService: Worker {
         guard let reclaimer else {
             throw S3Error(
                 .invalidRequest,
-                "This node has no readable MinIO volume. Use the node that was started on one.")
+                "This node has no readable MinIO volume. Either a reclaim has already deleted all "
+                    + "of it, or another node was started on it.")
         }
         return try reclaimer.start(request)
     }
@@ -119,6 +120,12 @@ package struct MigrationService: Worker {
 
     package func describe(in report: inout ClusterReport) {
         if let reason = gate.unreadiness { report.problems.append(reason) }
+        let last = runner.lastState.migration
+        if last.phase == .cancelled, context.sources.volume(of: last) != nil {
+            report.problems.append(
+                "the take-over was cancelled, so objects without a copy are not served: restart "
+                    + "the node to continue it, or go back to MinIO")
+        }
         guard context.follower.isFresh, let status = recentStatus else { return }
         report.migration = status
         report.problems += status.problems
