@@ -85,7 +85,8 @@ extension ClusterReport.Node {
     fileprivate func isReplaced(among nodes: [Self]) -> Bool {
         guard membership == "lost", partitions == 0 else { return false }
         return nodes.contains { other in
-            let isSameServer = other.address == address || machine != nil && other.machine == machine
+            let isSameServer =
+                other.address == address || machine != nil && other.machine == machine
             return isSameServer && other.isOnline && other.role == role && other.disk == disk
         }
     }
