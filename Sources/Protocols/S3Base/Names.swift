@@ -2,8 +2,7 @@ import Core
 
 /// Bucket names ("Bucket naming rules", Amazon S3 User Guide).
 package enum BucketName {
-    /// 3...63 of `a-z 0-9 . -`, letters or digits at both ends, no `..`, not an IP address, none of
-    /// S3's reserved prefixes and suffixes.
+    /// 3...63 of `a-z 0-9 . -`, letters or digits at both ends, no `..`, not an IP address.
     package static func isValid(_ name: String) -> Bool {
         let bytes = Array(name.utf8)
         guard (3...63).contains(bytes.count), isLetterOrDigit(bytes[0]),
@@ -17,11 +16,7 @@ package enum BucketName {
             if byte == dot && previous == dot { return false }
             previous = byte
         }
-        if isAddress(bytes) { return false }
-        return !["xn--", "sthree-", "amzn-s3-demo-"].contains { name.hasPrefix($0) }
-            && !["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"].contains {
-                name.hasSuffix($0)
-            }
+        return !isAddress(bytes)
     }
 
     private static let dot = UInt8(ascii: ".")

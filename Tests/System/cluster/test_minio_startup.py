@@ -141,6 +141,16 @@ class SingleNode(ServiceCase):
                 admin.service_restart()
             path.unlink()
 
+    def test_only_minios_defaults_allow_the_names_that_aws_reserves(self):
+        cluster, node = self.service()
+        s3, names = cluster.start().s3(), {"xn--abc", "abc-s3alias", "warehouse--table-s3"}
+        for name in names:
+            self.assertRaisesRegex(ClientError, "InvalidBucketName", s3.create_bucket, Bucket=name)
+        restart(node, DEFAULTS_PROFILE="minio")
+        for name in names:
+            s3.create_bucket(Bucket=name)
+        self.assertEqual(bucket_names(s3), names | {"first"})
+
     def test_a_generated_root_user_signs_in_every_way(self):
         cluster, _ = self.service(user="a+b/c=:%2F&#@!$" + "x" * 110, S3_ALLOW_SIGV2="true")
         self.assertEqual(cluster.start().dstnode("bucket", "list").returncode, 0)

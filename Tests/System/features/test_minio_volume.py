@@ -231,7 +231,7 @@ class VolumeTests(TakeoverCase):
         self.minio = MinIO(https=True, kms=True)
         self.addCleanup(self.minio.close)
         self.old = self.minio.client()
-        self.fill(first={"intact": b"intact"})
+        self.fill(first={"intact": b"intact"}, **{"reserved--table-s3": {"intact": b"intact"}})
         put_all(self.old, "first", {"inline": b"x", "metadata": b"x", "part": bytes(MIB), "no-part": bytes(MIB)})
         customer = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
         self.old.put_object(Bucket="first", Key="sse-c", Body=b"x", **customer)

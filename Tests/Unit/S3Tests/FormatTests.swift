@@ -58,8 +58,8 @@ import Testing
     ]) func `good bucket names`(name: String) { #expect(BucketName.isValid(name)) }
 
     @Test(arguments: [
-        "", "ab", "Abc", "a_b", "-ab", "ab-", ".ab", "a..b", "192.168.5.4", "xn--abc",
-        "abc-s3alias", "a/b", "bücket", String(repeating: "a", count: 64), "-",
+        "", "ab", "Abc", "a_b", "-ab", "ab-", ".ab", "a..b", "192.168.5.4",
+        "a/b", "bücket", String(repeating: "a", count: 64), "-",
     ]) func `bad bucket names`(name: String) { #expect(!BucketName.isValid(name)) }
 
     @Test func `copy sources`() throws {

@@ -60,10 +60,18 @@ extension S3Application {
         return xml.bytes
     }
 
+    /// AWS reserves these names. MinIO does not, so its buckets can have them.
+    private func isReserved(bucketName name: String) -> Bool {
+        guard configuration.settings[.node.defaultsProfile] != .minio else { return false }
+        return ["xn--", "sthree-", "amzn-s3-demo-"].contains(where: name.hasPrefix)
+            || ["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"]
+                .contains(where: name.hasSuffix)
+    }
+
     func createBucket(_ request: S3Request) async throws -> Reply {
         guard let user = request.user else { throw S3Error(.accessDenied) }
         let name = try request.bucket()
-        guard BucketName.isValid(name) else {
+        guard BucketName.isValid(name), !isReserved(bucketName: name) else {
             throw S3Error(.invalidBucketName, details: [("BucketName", name)])
         }
         if let wanted = request.newBucket.locationConstraint, !configuration.isRegion(wanted) {
