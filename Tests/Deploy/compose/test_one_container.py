@@ -120,6 +120,20 @@ class MinIODefaults(ContainerCase):
         self.assert_kept()
 
     @pytest.mark.extended
+    def test_bitnami_service_inherits_its_anonymous_volume(self):
+        """Compose hands on the volumes that both images declare."""
+        self.start(*self.service, "-e", "DATA_PATH=/bitnami/minio/data")
+        self.write()
+        volume = next(one["Name"] for one in inspect(self.name)["Mounts"] if one["Destination"] == "/bitnami/minio/data")
+        old = f"{self.name}-old"
+        docker("stop", self.name)
+        docker("rename", self.name, old)
+        self.addCleanup(docker, "rm", "--volumes", old)
+        self.addCleanup(self.remove)
+        self.start(*self.service, "-v", f"{volume}:/bitnami/minio/data")
+        self.assert_kept()
+
+    @pytest.mark.extended
     def test_user_from_variables(self):
         user = (f"--env=MINIO_{pair}" for pair in ("USERNAME=a", "GROUPNAME=a", "UID=4321", "GID=4322"))
         self.start(*self.service, *user, command=("server", "/tmp/objects"))

@@ -170,6 +170,8 @@ struct MinIOSettingTests {
         let both = try load("server /data", "\(variables) ENCRYPTION_KEY=\(own)")
         #expect(both.configuration.encryptionKeys.map(\.value[0]) == [0xFF, 0])
         #expect("\(both.warnings)".contains("in place of MINIO_KMS_SECRET_KEY"))
+        let shared = try load("server /data", "DEFAULTS_PROFILE=minio ENCRYPTION_KEY=\(own)")
+        #expect("\(shared.warnings)".contains("an application's env_file"))
     }
 
     @Test func `a hidden node is never passed over`() throws {

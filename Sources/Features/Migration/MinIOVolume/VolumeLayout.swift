@@ -13,6 +13,8 @@ package enum VolumeRefusal: Error, Equatable, CustomStringConvertible {
 
     package var description: String {
         switch self {
+        case .unknownFormat(let drive, "fs"):
+            "\(drive.printable) has the file-system format of MinIO's releases before mid-2022"
         case .unknownFormat(let drive, let format):
             "\(drive.printable) has an unknown MinIO format (\(format.printable.prefix(80)))"
         case .mixedDeployments(let first, let second):

@@ -4,26 +4,35 @@ import NodeSettings
 /// The data directory of a MinIO service, and its buckets.
 extension MinIOSettings {
     private static let ownPath = "/var/lib/dstorage"
+    private static let bitnamiPath = "/bitnami/minio/data"
     /// The directories that the image prepares for a volume.
     private static let usualPaths = [
-        ownPath, "/bitnami/minio/data", "/data", "/export", "/minio_data", "/mnt/data", "/storage",
+        ownPath, bitnamiPath, "/data", "/export", "/minio_data", "/mnt/data", "/storage",
     ]
 
-    /// The usual paths with a volume. The image variant always has one at `/data`, which counts
-    /// only if the service has mounted it.
+    /// The usual paths with a volume. The image variant always has one at `/data` and at Bitnami's
+    /// path, which counts only if the service has mounted it, or an earlier container has filled it.
     var volumes: [String] {
         let machine = sources.machine
         return Self.usualPaths.filter {
-            machine.isImage && machine.isOnVolume($0) && !isImplicitVolume($0)
+            machine.isImage && machine.isOnVolume($0) && (!isImplicitVolume($0) || isInherited($0))
         }
     }
 
     /// For a service that has neither a command nor a volume.
-    var fallbackPath: String { isImplicitVolume("/data") ? "/data" : "/bitnami/minio/data" }
+    var fallbackPath: String { isImplicitVolume("/data") ? "/data" : Self.bitnamiPath }
 
     private func isImplicitVolume(_ path: String) -> Bool {
-        hasMinIODefaults && (path + "/").hasPrefix("/data/")
+        hasMinIODefaults
+            && ["/data/", Self.bitnamiPath + "/"].contains(where: (path + "/").hasPrefix)
             && sources.machine.isOnAnonymousVolume(path)
+    }
+
+    /// Compose hands an anonymous volume to the next container if both images declare its path.
+    private func isInherited(_ path: String) -> Bool {
+        guard path == Self.bitnamiPath else { return false }
+        let contents = DriveContents([path])
+        return contents.holdsNode || contents.minioDrive != nil
     }
 
     mutating func translateDataPath(isBitnami: Bool) {
@@ -35,8 +44,10 @@ extension MinIOSettings {
         warn(
             "DATA_PATH",
             "\(path) is on an anonymous volume, which a new container does not get",
-            volumes.first.map { "to keep the objects, mount the volume of \($0) at /data" }
-                ?? "to keep the objects, mount a named volume at /data")
+            volumes.first { $0 != path }.map {
+                "to keep the objects, mount the volume of \($0) at /data"
+            }
+                ?? "to keep the objects, move them to a named volume at \(path)")
     }
 
     private mutating func choosePaths(isBitnami: Bool) {

@@ -57,6 +57,12 @@ struct MinIOSettings {
         // Bitnami's image runs without a command, and has defaults of its own.
         let isBitnami =
             hasRootKey && arguments == nil && sources.machine.isImage
+        if hasRootKey, hasMinIODefaults, environment[Setting.keys.encryptionKey.name] != nil {
+            warn(
+                "environment ENCRYPTION_KEY", "encrypts this store, which needs it at every start",
+                "if it comes from an application's env_file, keep a copy and rotate to a key of "
+                    + "your own in ENCRYPTION_KEY_FILE")
+        }
         if arguments != nil { set(Setting.node.type.name, ("all", "server")) }
         if let json = flag("json") { set(Setting.log.format.name, ("json", json.place)) }
         map(.s3.region, take("SITE_REGION", "REGION", "REGION_NAME"))
