@@ -9,6 +9,7 @@ import urllib.error
 import urllib.request
 
 import pytest
+from botocore.exceptions import ClientError
 from minio import MinioAdmin
 from minio.credentials import StaticProvider
 from minio.error import MinioAdminException
@@ -256,8 +257,13 @@ class Operations(OperationsCase):
         remote = f"{with_key(self.cluster.endpoint, self.root)}/{versioned(self.s3, 'from-minio')}"
         process = self.mc_process(f"replicate add m/{source} --remote-bucket {remote}")
         process["env"]["MC_HOST_m"] = with_key(store.url, (store.access_key, store.secret_key))
-        self.assertEqual(subprocess.run(**process, timeout=60, check=False).returncode, 1)
-        self.cluster.node("g1").wait_for_log("MinIO cannot replicate to this cluster")
+        # MinIO reports any error of a target with 503, which mc retries for minutes.
+        with subprocess.Popen(**process) as client:
+            try:
+                wait_until("a retry", lambda: self.cluster.node("g1").tail(1000).count("MinIO cannot replicate") > 1)
+            finally:
+                client.kill()
+        self.assertRaisesRegex(ClientError, "NotFound", store.client().get_bucket_replication, Bucket=source)
 
     @pytest.mark.extended
     def test_replicate_to_minio(self):

@@ -165,7 +165,7 @@ class VolumeTests(TakeoverCase):
         expected = record(self.old, "first")
         self.assertNotIn(hashlib.md5(b"x").hexdigest(), self.old.head_object(Bucket="first", Key="whole")["ETag"])
         self.take_over()
-        self.assertEqual(self.failures(), {"first/parts"})
+        self.assertEqual(self.failures(), {"first/parts", "first/whole"})
         self.assertIn("--no-compat", self.migrate("failures"))
         self.node.command.append("--no-compat")
         self.restart()
