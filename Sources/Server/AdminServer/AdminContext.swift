@@ -24,13 +24,15 @@ package struct AdminContext: JobContext {
     package let region: String
     /// Warns that a restore needs secrets from this node's data directory.
     let secretsWarning: String?
+    let startupFiles: StartupFiles
     /// A budget of one: key derivations queue here, so that only one holds or waits for memory.
     let derivationTurn: MemoryBudget
 
     package init(
         pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueDoor,
         chunks: ChunksOverWire, objects: ObjectService, access: AccessStore, ring: KeyRing,
-        clocks: any Clocks, logger: Logger, region: String, secretsWarning: String?
+        clocks: any Clocks, logger: Logger, region: String, secretsWarning: String?,
+        startupFiles: StartupFiles
     ) {
         self.pool = pool
         self.follower = follower
@@ -43,6 +45,7 @@ package struct AdminContext: JobContext {
         self.logger = logger
         self.region = region
         self.secretsWarning = secretsWarning
+        self.startupFiles = startupFiles
         derivationTurn = MemoryBudget(bytesMax: 1, clocks: clocks)
     }
 
@@ -65,7 +68,7 @@ package struct AdminContext: JobContext {
 extension AdminRouter {
     package init(
         _ context: AdminContext, keys: AccessKeys, jobs: BackgroundJobs, traffic: TrafficCounters,
-        keyRing: KeyRingController, provisioner: Provisioner, startupFiles: StartupFiles,
+        keyRing: KeyRingController, provisioner: Provisioner,
         localProblems: @escaping @Sendable () -> [String]
     ) {
         let follower = context.follower
@@ -107,7 +110,7 @@ extension AdminRouter {
             MinIOQuotas(buckets: AdminBuckets(context: context)),
             MinIOAccountInfo(context: context, monitor: monitor),
             MinIORemoteTargets(context: context, targets: targets),
-            MinIOServiceControl(logger: context.logger, files: startupFiles),
+            MinIOServiceControl(logger: context.logger, files: context.startupFiles),
             AdminIAMImport(
                 context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey),
             AdminProvision(provisioner: provisioner),

@@ -170,7 +170,7 @@ package final class Gateway: Service {
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
             region: configuration.settings[.s3.region] ?? "us-east-1",
-            secretsWarning: configuration.secretsWarning)
+            secretsWarning: configuration.secretsWarning, startupFiles: configuration.startupFiles)
         kms = configuration.vault.map { KMSService(vault: $0, clocks: base.clocks) }
         jobs = BackgroundJobs(
             context, version: configuration.node.version,
@@ -187,8 +187,7 @@ package final class Gateway: Service {
             audit: configuration.audit)
         let admin = AdminRouter(
             context, keys: keys, jobs: jobs, traffic: traffic, keyRing: keyRing,
-            provisioner: provisioner, startupFiles: configuration.startupFiles,
-            localProblems: base.problems)
+            provisioner: provisioner, localProblems: base.problems)
         listeners = Self.listeners(configuration, context, jobs)
         var settings = Self.settings(configuration, traffic, refusals, kms, limiter, follower)
         (settings.delivery, settings.listeners) = (jobs.delivery, listeners)

@@ -11,7 +11,7 @@ extension MinIOSettings {
     ]
 
     /// The usual paths with a volume. The image variant always has one at `/data` and at Bitnami's
-    /// path, which counts only if the service has mounted it, or an earlier container has filled it.
+    /// path, which counts only if the service has mounted it, or an earlier container filled it.
     var volumes: [String] {
         let machine = sources.machine
         return Self.usualPaths.filter {
