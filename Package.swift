@@ -161,8 +161,7 @@ let groups: KeyValuePairs<String, [Target]> = [
             "HTTPTypes", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "ServiceLifecycle"),
         module(
             "HTTPServer", uses: "Access", "Core", "NodeSettings", "ObjectStore", "S3", "Wire",
-            "HTTPTypes", "HummingbirdCore", "Logging", "Metrics", "NIOCore", "NIOHTTP1",
-            "NIOHTTPTypes"),
+            "DequeModule", "HTTPTypes", "Logging", "Metrics", "NIOCore", "NIOHTTP1"),
         module(
             "RequestTrace", uses: "Access", "AdminAPI", "Audit", "ClusterView", "Core",
             "HTTPServer", "Messages", "S3", "Wire", "HTTPTypes", "NIOCore"),
@@ -312,7 +311,6 @@ let package = Package(
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
-        .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
         .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0", traits: []),
         .package(url: "https://github.com/apple/swift-crypto", exact: "4.5.2"),
         .package(url: "https://github.com/apple/swift-certificates", exact: "1.21.1"),
@@ -321,8 +319,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-metrics", exact: "2.13.0"),
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
-        .package(
-            url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1", traits: []),
         .package(url: "https://github.com/apple/swift-http-types", exact: "1.8.0", traits: []),
         .package(url: "https://github.com/swift-server/async-http-client", exact: "1.37.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
@@ -338,6 +334,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-atomics.git", exact: "1.3.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing.git", exact: "1.7.3"),
         .package(url: "https://github.com/apple/swift-http-structured-headers.git", exact: "1.7.0"),
+        .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
         .package(url: "https://github.com/apple/swift-nio-http2.git", exact: "1.46.0"),
         .package(url: "https://github.com/apple/swift-nio-transport-services.git", exact: "1.28.0"),
         .package(url: "https://github.com/apple/swift-numerics", exact: "1.1.1"),
@@ -350,7 +347,6 @@ let package = Package(
 let libraries: KeyValuePairs<String, [String]> = [
     "async-http-client": ["AsyncHTTPClient"],
     "hdrhistogram-swift": ["Histogram"],
-    "hummingbird": ["HummingbirdCore"],
     "jwt-kit": ["JWTKit"],
     "swift-algorithms": ["Algorithms"],
     "swift-argument-parser": ["ArgumentParser"],
@@ -367,7 +363,7 @@ let libraries: KeyValuePairs<String, [String]> = [
     "swift-log": ["Logging"],
     "swift-metrics": ["CoreMetrics", "Metrics"],
     "swift-nio": ["NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix", "NIOTLS"],
-    "swift-nio-extras": ["NIOHTTPTypes"],
+    "swift-nio-extras": ["NIOSOCKS"],
     "swift-nio-http2": ["NIOHTTP2"],
     "swift-nio-ssl": ["NIOSSL"],
     "swift-nio-transport-services": ["NIOTransportServices"],

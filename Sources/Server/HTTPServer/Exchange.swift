@@ -1,9 +1,7 @@
 import Access
 import Core
 import HTTPTypes
-import HummingbirdCore
 import NIOCore
-import NIOHTTPTypes
 import ObjectStore
 import S3
 import Synchronization
@@ -17,7 +15,8 @@ import Synchronization
 package final class Exchange: @unchecked Sendable {
     package let head: S3RequestHead
     package let id: String
-    package let channel: any Channel
+    package var channel: any Channel { connection.channel }
+    private let asksToClose: Bool
     /// For the access log.
     package private(set) var receivedBytes = 0
     package private(set) var sentBytes = 0
@@ -29,8 +28,8 @@ package final class Exchange: @unchecked Sendable {
     /// The head of a 200 has gone out, before the answer was known.
     private var hasBegun = false
     private var lateFailure = LateFailure.document
-    private var writer: ResponseWriter?
-    private var body: RequestBody.AsyncIterator
+    private var isAnswered = false
+    private let connection: HTTPConnection
     /// Milliseconds of the monotonic clock since which the client is to send or to take bytes; 0
     /// while it is not its turn.
     let waitingSince = Atomic<UInt64>(0)
@@ -60,17 +59,16 @@ package final class Exchange: @unchecked Sendable {
     private let requiresTLS: Bool
 
     init(
-        _ request: Request, writer: consuming ResponseWriter, channel: any Channel, id: String,
+        _ head: S3RequestHead, asksToClose: Bool, on connection: HTTPConnection, id: String,
         peer: HTTPPeer, requiresTLS: Bool, clocks: any Clocks
     ) {
         self.peer = peer
         self.requiresTLS = requiresTLS
-        head = S3RequestHead(request.head)
+        self.head = head
         self.id = id
-        self.channel = channel
-        self.writer = consume writer
+        self.connection = connection
         self.clocks = clocks
-        body = request.body.makeAsyncIterator()
+        self.asksToClose = asksToClose
         let length = head.headers["content-length"]
         hasUnreadBody =
             head.headers.has("transfer-encoding") || length != nil && length != "0"
@@ -98,7 +96,7 @@ package final class Exchange: @unchecked Sendable {
         guard hasUnreadBody else { return nil }
         if expectsContinue {
             expectsContinue = false
-            try await writer?.writeInformationalHead(HTTPResponse(status: .continue))
+            channel.writeAndFlush(ResponseHead.continuation, promise: nil)
         }
         if let throttle, throttle.isPaced {
             // This includes what a form has sent before its account was known.
@@ -107,9 +105,9 @@ package final class Exchange: @unchecked Sendable {
         }
         startWaiting()
         defer { stopWaiting() }
-        guard let piece = try await body.next() else {
+        guard let piece = try await connection.nextPiece() else {
             hasUnreadBody = false
-            await stopReadingIfLast()
+            stopReadingIfLast()
             return nil
         }
         receivedBytes += piece.readableBytes
@@ -145,12 +143,17 @@ package final class Exchange: @unchecked Sendable {
         var text = " "
         if !hasBegun {
             hasBegun = true
-            let head = responseHead(200, [.contentType: "application/xml"])
-            channel.write(HTTPResponsePart.head(head), promise: nil)
+            let fields: HTTPFields = [.contentType: "application/xml"]
+            channel.write(responseHead(200, fields, length: nil), promise: nil)
             text = XMLWriter.declaration
         }
-        sentBytes += text.utf8.count
-        channel.writeAndFlush(HTTPResponsePart.body(ByteBuffer(string: text)), promise: nil)
+        writeChunk(ByteBuffer(string: text))
+        channel.flush()
+    }
+
+    private func writeChunk(_ piece: ByteBuffer) {
+        sentBytes += piece.readableBytes
+        for bytes in ResponseHead.chunk(piece) { channel.write(bytes, promise: nil) }
     }
 
     /// Sends the answer. To be called once.
@@ -158,89 +161,114 @@ package final class Exchange: @unchecked Sendable {
     /// - Throws: When the connection broke, the object's bytes could not be read to the end, or an
     ///   answer was begun in vain (``AnswerBegunInVain``): the connection is to be closed.
     package func send(_ reply: Reply) async throws {
-        guard let writer = writer.take() else { preconditionFailure("a request has one answer") }
+        precondition(!isAnswered, "a request has one answer")
+        isAnswered = true
         defer { reservation = nil }
-        await stopReadingIfLast()
-        if hasBegun {
-            if reply.status >= 300, lateFailure == .brokenConnection { throw AnswerBegunInVain() }
-            return try await sendRest(of: reply.body)
+        stopReadingIfLast()
+        guard channel.isActive else { throw ChannelError.ioOnClosedChannel }
+        if hasBegun, reply.status >= 300, lateFailure == .brokenConnection {
+            throw AnswerBegunInVain()
         }
-        if expectsContinue, !hasUnreadBody, reply.status < 300 {
+        if expectsContinue, !hasUnreadBody, reply.status < 300, !hasBegun {
             // botocore expects it for an empty body too: it takes a final answer for a refusal, and
             // then misreads the next one on the connection.
             expectsContinue = false
-            try await writer.writeInformationalHead(HTTPResponse(status: .continue))
-        }
-        var head = responseHead(reply.status, reply.fields)
-        if let length = reply.contentLength {
-            head.headerFields.append(HTTPField(name: .contentLength, value: String(length)))
+            channel.write(ResponseHead.continuation, promise: nil)
         }
         startWaiting()
         defer { stopWaiting() }
+        if hasBegun {
+            try await sendRest(of: reply.body)
+        } else if let body = wholeBody(of: reply) {
+            if let sent = sendWhole(reply, body) { try await sent.get() }
+            sentBytes = body.readableBytes
+            // An object's body holds the memory that its bytes were given.
+            withExtendedLifetime(reply) {}
+        } else {
+            try await stream(reply)
+        }
+        connection.noteResponseEnded()
+    }
+
+    private func wholeBody(of reply: Reply) -> ByteBuffer? {
         switch reply.body {
-        case .none, .omitted: try await writer.writeResponse(head)
-        case .bytes(let bytes): try await send(head, bytes, by: writer)
-        case .stream(let produce): try await stream(head, produce)
-        case .object(let body):
-            // It holds the memory that its bytes were given.
-            defer { withExtendedLifetime(body) {} }
-            if let whole = body.whole, throttle?.isPaced != true {
-                try await send(head, whole, by: writer)
-            } else {
-                let target = try await writer.writeHead(head)
-                try await stream(body, to: target)
-            }
+        case .none, .omitted: ByteBuffer()
+        case .bytes(let bytes): bytes
+        case .object(let body): throttle?.isPaced == true ? nil : body.whole
+        case .stream: nil
         }
     }
 
-    private func responseHead(_ status: Int, _ fields: HTTPFields) -> HTTPResponse {
-        var head = HTTPResponse(status: HTTPResponse.Status(code: status), headerFields: fields)
-        head.headerFields.append(HTTPField(name: .requestID, value: id))
-        head.headerFields.append(HTTPField(name: .date, value: HTTPDate.format(clocks.wall)))
-        if variesByOrigin {
-            head.headerFields.append(HTTPField(name: .vary, value: CORSRequest.vary))
-        }
-        for (name, value) in corsHeaders ?? S3Headers() {
+    /// - Parameter length: `nil` for a chunked body.
+    private func responseHead(
+        _ status: Int, _ fields: HTTPFields, length: Int?, extraBytes: Int = 0
+    ) -> ByteBuffer {
+        var head = ResponseHead(status: status, fields, extraBytes: extraBytes)
+        head.append("x-amz-request-id", trusted: id)
+        head.append("Date", trusted: HTTPDate.format(clocks.wall))
+        if variesByOrigin { head.append("Vary", trusted: CORSRequest.vary) }
+        for (name, value) in corsHeaders?.fields ?? [] {
             guard let name = HTTPField.Name(name) else { preconditionFailure("\(name) is a token") }
-            head.headerFields.append(HTTPField(name: name, value: value))
+            head.append(HTTPField(name: name, value: value))
         }
-        if closesAfterAnswer || self.head.headers["connection"]?.lowercased() == "close" {
-            head.headerFields.append(HTTPField(name: .connection, value: "close"))
+        if closesAfterAnswer || asksToClose { head.append("Connection", trusted: "close") }
+        if status != 204, status != 304 {
+            let name = length == nil ? "Transfer-Encoding" : "Content-Length"
+            head.append(name, trusted: length.map(String.init) ?? "chunked")
         }
-        return head
+        return head.finish()
     }
 
     private func sendRest(of body: Reply.Body) async throws {
         guard case .bytes(var rest) = body else { preconditionFailure("a document was begun") }
         rest.moveReaderIndex(forwardBy: XMLWriter.declaration.utf8.count)
-        startWaiting()
-        defer { stopWaiting() }
-        sentBytes += rest.readableBytes
-        try await channel.writeAndFlush(HTTPResponsePart.body(rest))
-        channel.writeAndFlush(HTTPResponsePart.end(nil), promise: nil)
+        writeChunk(rest)
+        try await channel.writeAndFlush(ResponseHead.lastChunk).get()
     }
 
-    /// Sends an answer whose body is all there. Behind the end of an answer, a connection that is
-    /// told to stop or idle closes at once, and drops what its client has not taken yet: so what
-    /// may be more than the kernel holds is waited for.
-    private func send(
-        _ head: HTTPResponse, _ body: ByteBuffer, by writer: consuming ResponseWriter
-    ) async throws {
-        if body.readableBytes <= HTTPLimits.unawaitedBytesMax {
-            try await writer.write(response: head, body: ResponseBody(byteBuffer: body))
-        } else {
-            channel.write(HTTPResponsePart.head(head), promise: nil)
-            try await channel.writeAndFlush(HTTPResponsePart.body(body))
-            channel.writeAndFlush(HTTPResponsePart.end(nil), promise: nil)
+    /// After a response, a connection that is told to stop or idle closes at once, and drops what
+    /// its client has not taken yet. So the caller waits if the kernel may not hold it all.
+    ///
+    /// - Returns: What to wait for, if anything.
+    private func sendWhole(_ reply: Reply, _ body: ByteBuffer) -> EventLoopFuture<Void>? {
+        let isSmall = body.readableBytes <= HTTPLimits.unawaitedBytesMax
+        var bytes = responseHead(
+            reply.status, reply.fields, length: reply.contentLength,
+            extraBytes: isSmall ? body.readableBytes : 0)
+        guard isSmall else {
+            channel.write(bytes, promise: nil)
+            return channel.writeAndFlush(body)
         }
-        sentBytes = body.readableBytes
+        if body.readableBytes > 0 { bytes.writeImmutableBuffer(body) }
+        // A client that pipelines requests and reads nothing must not fill our memory.
+        guard channel.isWritable else { return channel.writeAndFlush(bytes) }
+        channel.writeAndFlush(bytes, promise: nil)
+        return nil
     }
 
-    private func stream(
-        _ body: ObjectBody, to target: consuming some ResponseBodyWriter
-    ) async throws {
-        var iterator = body.makeAsyncIterator()
-        var rest = ByteBuffer()
+    private func stream(_ reply: Reply) async throws {
+        let head = responseHead(reply.status, reply.fields, length: reply.contentLength)
+        switch reply.body {
+        case .object(let body): try await stream(body, after: channel.writeAndFlush(head))
+        case .stream(let produce):
+            try await channel.writeAndFlush(head).get()
+            stopWaiting()
+            try await produce { [self] pieces in
+                startWaiting()
+                defer { stopWaiting() }
+                for piece in pieces { writeChunk(piece) }
+                try await channel.writeAndFlush(ByteBuffer()).get()
+            }
+            channel.writeAndFlush(ResponseHead.lastChunk, promise: nil)
+        case .none, .bytes, .omitted: preconditionFailure("a whole body is not streamed")
+        }
+    }
+
+    /// One piece waits for the socket while the next is read.
+    private func stream(_ body: ObjectBody, after head: EventLoopFuture<Void>) async throws {
+        // It holds the memory that its bytes were given.
+        defer { withExtendedLifetime(body) {} }
+        var (iterator, rest, sent) = (body.makeAsyncIterator(), ByteBuffer(), head)
         while true {
             stopWaiting()
             if rest.readableBytes == 0 {
@@ -255,32 +283,14 @@ package final class Exchange: @unchecked Sendable {
             } else {
                 swap(&piece, &rest)
             }
+            startWaiting()
+            try await sent.get()
             try await grant?.check()
-            startWaiting()
             sentBytes += piece.readableBytes
-            try await target.write(piece)
+            sent = channel.writeAndFlush(piece)
         }
-        // Nothing, behind all that was written: done when the client has taken it.
         startWaiting()
-        try await channel.writeAndFlush(HTTPResponsePart.body(ByteBuffer()))
-        try await target.finish(nil)
-    }
-
-    private func stream(
-        _ head: HTTPResponse, _ produce: (@escaping Reply.Write) async throws -> Void
-    ) async throws {
-        try await channel.writeAndFlush(HTTPResponsePart.head(head))
-        stopWaiting()
-        try await produce { [self] pieces in
-            startWaiting()
-            defer { stopWaiting() }
-            for piece in pieces {
-                sentBytes += piece.readableBytes
-                channel.write(HTTPResponsePart.body(piece), promise: nil)
-            }
-            try await channel.writeAndFlush(HTTPResponsePart.body(ByteBuffer()))
-        }
-        channel.writeAndFlush(HTTPResponsePart.end(nil), promise: nil)
+        try await sent.get()
     }
 
     private func startWaiting() {
@@ -313,9 +323,10 @@ package final class Exchange: @unchecked Sendable {
 
     /// After a request that offers another protocol the decoder keeps what comes, unread and
     /// without limit: so nothing is taken from the connection any more.
-    func stopReadingIfLast() async {
+    func stopReadingIfLast() {
         guard isLast, !hasUnreadBody else { return }
-        try? await channel.setOption(.autoRead, value: false).get()
+        // It fails only for a connection that has closed.
+        _ = channel.setOption(.autoRead, value: false)
     }
 
     /// Discards the rest of the body, because closing with unread bytes resets the connection, and
@@ -351,18 +362,5 @@ package enum LateFailure {
 package struct AnswerBegunInVain: Error, CustomStringConvertible {
     package var description: String {
         "the response had begun, so the connection was closed to signal the failure"
-    }
-}
-
-extension S3RequestHead {
-    init(_ request: HTTPRequest) {
-        var headers = S3Headers()
-        headers.reserveCapacity(request.headerFields.count + 1)
-        if let authority = request.authority { headers.append("host", authority) }
-        for field in request.headerFields {
-            headers.append(field.name.canonicalName, field.value)
-        }
-        self.init(
-            method: request.method.rawValue, target: request.path ?? "/", headers: headers)
     }
 }

@@ -10,7 +10,6 @@ extension HTTPField.Name {
     }
 
     package static let accelBuffering = named("x-accel-buffering")
-    static let requestID = named("x-amz-request-id")
     package static let bucketRegion = named("x-amz-bucket-region")
     package static let serverSideEncryption = named("x-amz-server-side-encryption")
     package static let kmsKeyID = named(KMSOptions.keyIDHeader)

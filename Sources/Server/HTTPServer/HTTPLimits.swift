@@ -17,7 +17,13 @@ package enum HTTPLimits {
     /// No transfer is paced below this rate. A connection reads again only when the body that it
     /// has buffered is used up, and counts as idle until then.
     package static let pacedBytesPerSecondMin = 16 << 10
-    /// What NIO buffers of a body: 10 pieces, and 4 more from the last read, of 64 KiB each.
+    /// Parts of requests that wait for a connection's task: reading stops at the first number, and
+    /// goes on at the second.
+    static let queuedPartsHigh = 10
+    static let queuedPartsLow = 2
+    /// The first capacity of the buffer for a response's head.
+    static let usualHeadBytes = 512
+    /// What is buffered of a body: 10 pieces, and 4 more from the last read, of 64 KiB each.
     package static let bufferedBodyBytesMax = 14 * (64 << 10)
     /// What is read and dropped behind bytes that are not HTTP, so that the client reads the answer
     /// before the connection ends.

@@ -1,5 +1,4 @@
 import Core
-import HummingbirdCore
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -79,32 +78,42 @@ package final class HTTPService: Sendable {
 
     /// For `PortListener.Configuration.http`.
     package var initializer: PortListener.Initializer {
-        var configuration = HTTP1Channel.Configuration(
-            idleTimeout: HTTPLimits.idleTimeout,
-            httpDecoderConfiguration: .init(
-                maxHeaderFieldSize: HTTPLimits.decoderHeaderBytesMax,
-                maxHeaderListSize: HTTPLimits.decoderHeaderBytesMax,
-                maxHeaderFieldCount: S3Limits.headerCountMax * 2))
-        configuration.additionalChannelHandlers = { [UnreadableRequest()] }
-        return { [self, configuration] channel in
-            guard add(channel) else {
-                return channel.eventLoop.makeFailedFuture(ChannelError.ioOnClosedChannel)
-            }
-            let peer = HTTPPeer(channel, trustedProxies: options.trustedProxies)
-            let http1 = HTTP1Channel(
-                responder: { [self] request, writer, channel in
-                    try await respond(request, writer, channel, peer)
-                }, configuration: configuration)
-            return http1.setup(channel: channel, logger: logger).map { [logger] value in
+        { [self] channel in
+            channel.eventLoop.makeCompletedFuture {
+                guard add(channel) else { throw ChannelError.ioOnClosedChannel }
+                let peer = HTTPPeer(channel, trustedProxies: options.trustedProxies)
+                let connection = try HTTPConnection(installingOn: channel)
                 // One task for each connection, which ends with it; the port bounds their number,
                 // and ``shutdown(atMost:)`` waits for them.
                 let task = Task(executorPreference: EventLoopExecutor(channel.eventLoop)) {
-                    await http1.handle(value: value, logger: logger)
+                    await self.serve(connection, peer)
                 }
                 // What nobody waits for must not be done later: it would undo newer writes.
                 channel.closeFuture.whenComplete { _ in task.cancel() }
             }
         }
+    }
+
+    private func serve(_ connection: HTTPConnection, _ peer: HTTPPeer) async {
+        let channel = connection.channel
+        do {
+            while true {
+                let (head, asksToClose) = try await connection.nextRequest()
+                let exchange = Exchange(
+                    head, asksToClose: asksToClose, on: connection, id: ids.next(), peer: peer,
+                    requiresTLS: options.requiresTLS, clocks: clocks)
+                guard try await respond(to: exchange) else { return channel.close(promise: nil) }
+                if asksToClose { break }
+            }
+        } catch is HTTPParserError {
+            channel.writeAndFlush(ResponseHead.badRequest, promise: nil)
+            connection.noteResponseEnded()
+        } catch {
+            logger.trace("HTTP connection closed", metadata: ["reason": "\(error)"])
+            return channel.close(promise: nil)
+        }
+        // The client closes the rest, or else the idle timeout does.
+        channel.close(mode: .output, promise: nil)
     }
 
     private func add(_ channel: any Channel) -> Bool {
@@ -123,17 +132,12 @@ package final class HTTPService: Sendable {
         return isAdded
     }
 
-    private func respond(
-        _ request: Request, _ writer: consuming ResponseWriter, _ channel: any Channel,
-        _ peer: HTTPPeer
-    ) async throws {
-        let exchange = Exchange(
-            request, writer: writer, channel: channel, id: ids.next(), peer: peer,
-            requiresTLS: options.requiresTLS, clocks: clocks)
+    /// - Returns: Whether the connection can take another request.
+    private func respond(to exchange: Exchange) async throws -> Bool {
         let key = ObjectIdentifier(exchange)
         state.withLock { $0.exchanges[key] = exchange }
         defer { state.withLock { _ = $0.exchanges.removeValue(forKey: key) } }
-        await exchange.stopReadingIfLast()
+        exchange.stopReadingIfLast()
         let head = exchange.head
         if let scrape = Scrape(head, options: options), !scrape.isForObject(head, in: application) {
             let reply = await offEventLoop {
@@ -149,7 +153,7 @@ package final class HTTPService: Sendable {
             let reply = await offEventLoop { await minioProbes.reply(to: head) }
             application?.applyServerCORS(to: exchange)
             try await exchange.send(reply)
-        } else if let port = options.consolePort, channel.localAddress?.port == port,
+        } else if let port = options.consolePort, exchange.channel.localAddress?.port == port,
             let redirect = application?.redirect(onConsolePort: head)
         {
             try await exchange.send(redirect)
@@ -160,10 +164,9 @@ package final class HTTPService: Sendable {
         } else {
             try await exchange.send(.text(404, "This node serves no clients; gateways do.\n"))
         }
-        if exchange.closesAfterAnswer {
-            await exchange.drain()
-            throw ConnectionDone()
-        }
+        guard exchange.closesAfterAnswer else { return true }
+        await exchange.drain()
+        return false
     }
 
     /// Looks for answers whose reader has gone to sleep, and for bodies that do not come. Runs
@@ -242,9 +245,6 @@ package final class HTTPService: Sendable {
         }
     }
 }
-
-/// Thrown to end a connection after its answer is sent.
-private struct ConnectionDone: Error {}
 
 /// Sixteen hex digits, different for every request of a process and, most likely, of all.
 private final class RequestIDs: Sendable {

@@ -1,6 +1,5 @@
 import NIOCore
 import NIOHTTP1
-import NIOHTTPTypes
 
 /// What comes behind bytes that are not HTTP, or a head beyond the decoder's limits, is read and
 /// dropped for a while: a client that is still sending gets to read its 400, and the end. Without
@@ -10,8 +9,8 @@ import NIOHTTPTypes
 /// Requests before it may still be at work, and end with their connection. So that is closed only
 /// when all answers are out, the 400 being the last; a client that sends much more has to wait.
 final class UnreadableRequest: ChannelDuplexHandler, RemovableChannelHandler {
-    typealias InboundIn = HTTPRequestPart
-    typealias OutboundIn = HTTPResponsePart
+    typealias InboundIn = HTTPServerRequestPart
+    typealias OutboundIn = ByteBuffer
 
     /// Bytes dropped so far, counted anew from the last answer on; `nil` while all can be read.
     private var dropped: Int?

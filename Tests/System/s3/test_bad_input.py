@@ -205,6 +205,27 @@ class BadInput(ClusterCase):
                 answer += piece
         self.assertTrue(answer.startswith(b"HTTP/1.1 100 "), answer)
 
+    def test_absolute_target(self):
+        """a target with a scheme and a host means its path and query"""
+        bucket = self.bucket()
+        origin = f"http://{self.address}"
+        path = f"/{bucket}/k"
+        self.assertEqual(self.send("PUT", origin + path, self.signed("PUT", path, b"x"), b"x"), (200, ""))
+        self.assertEqual(self.cluster.s3().get_object(Bucket=bucket, Key="k")["Body"].read(), b"x")
+        for target, signed in [
+            (f"/{bucket}?list-type=2", f"/{bucket}?list-type=2"), ("", "/"), ("?max-buckets=1", "/?max-buckets=1"),
+        ]:
+            self.assertEqual(self.send("GET", origin + target, self.signed("GET", signed)), (200, ""), target)
+
+    def test_last_request(self):
+        """the connection ends after the response if the client asks for that"""
+        host, port = self.address.split(":")
+        for version, field in [("1.0", "Accept: */*"), ("1.1", "Connection: close"), ("1.1", "Connection: TE, close")]:
+            with socket.create_connection((host, int(port)), timeout=20) as connection:
+                connection.sendall(f"GET /ready HTTP/{version}\r\nHost: {self.address}\r\n{field}\r\n\r\n".encode())
+                with connection.makefile("rb") as answer:
+                    self.assertIn(b"\r\nconnection: close\r\n", answer.read().lower())
+
     # Requests
 
     def test_bad_requests(self):

@@ -5,7 +5,7 @@ import Testing
 @Suite struct TidyTests {
     static let pureModules = ["Core", "Raft", "Placement", "S3", "S3Base", "S3Lifecycle"]
     static let impureImports = [
-        "NIO", "AsyncHTTPClient", "Hummingbird", "SQLite", "Logging", "Metrics", "ServiceLifecycle",
+        "NIO", "AsyncHTTPClient", "SQLite", "Logging", "Metrics", "ServiceLifecycle",
         "FoundationNetworking",
     ]
     static let lineLengthMax = 100

@@ -1,0 +1,230 @@
+import DequeModule
+import NIOCore
+import NIOHTTP1
+import S3
+import Synchronization
+
+/// The last handler of a client's connection. It queues what NIO has parsed for the connection's
+/// task, stops reading while that task is behind, and closes the connection when it is idle.
+///
+/// `@unchecked Sendable`: all mutable state but `inbox` is confined to the event loop.
+final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
+    typealias InboundIn = HTTPServerRequestPart
+    typealias OutboundIn = ByteBuffer
+
+    private enum Part: Sendable {
+        case head(S3RequestHead, asksToClose: Bool)
+        case body(ByteBuffer)
+        case end
+    }
+
+    private struct Inbox {
+        var parts: Deque<Part> = []
+        /// Follows the parts.
+        var failure: (any Error)?
+        var waiter: UnsafeContinuation<Void, Never>?
+        var isReadHeld = false
+    }
+
+    let channel: any Channel
+    private let loop: any EventLoop
+    private let inbox = Mutex(Inbox())
+    private var context: ChannelHandlerContext?
+    private var unansweredCount: Int = 0
+    private var isReadingRequest = false
+    private var closesAfterResponses = false
+    /// Whether this read has brought a part. A head that trickles in does not count as activity.
+    private var hasProgress = false
+    private var lastActivity: NIODeadline
+    private var idleTimer: Scheduled<Void>?
+
+    /// On the channel's event loop.
+    init(installingOn channel: any Channel) throws {
+        self.channel = channel
+        loop = channel.eventLoop
+        lastActivity = loop.now
+        var limits = NIOHTTPDecoderLimitConfiguration()
+        limits.maxHeaderFieldSize = HTTPLimits.decoderHeaderBytesMax
+        limits.maxHeaderListSize = HTTPLimits.decoderHeaderBytesMax
+        limits.maxHeaderFieldCount = S3Limits.headerCountMax * 2
+        try channel.pipeline.syncOperations.addHandlers([
+            ByteToMessageHandler(HTTPRequestDecoder(limitConfiguration: limits)),
+            UnreadableRequest(), self,
+        ])
+    }
+
+    // MARK: The connection's task
+
+    /// Skips what is left of the last request.
+    ///
+    /// - Throws: `HTTPParserError` for bytes that are not HTTP; another error at the end.
+    func nextRequest() async throws -> (head: S3RequestHead, asksToClose: Bool) {
+        while true {
+            switch try take() {
+            case .head(let head, let asksToClose): return (head, asksToClose)
+            case .body, .end: continue
+            // The task is cancelled only when the connection closes, which ends the wait too.
+            case nil: await withUnsafeContinuation(wait)
+            }
+        }
+    }
+
+    /// - Returns: `nil` at the end of the body.
+    func nextPiece() async throws -> ByteBuffer? {
+        while true {
+            switch try take() {
+            case .body(let bytes): return bytes
+            case .end: return nil
+            case .head: preconditionFailure("a request ends before the next begins")
+            case nil:
+                await withTaskCancellationHandler {
+                    await withUnsafeContinuation(wait)
+                } onCancel: {
+                    wake()
+                }
+            }
+        }
+    }
+
+    /// After the last bytes of a response have been passed to the channel.
+    func noteResponseEnded() {
+        guard loop.inEventLoop else { return loop.execute { self.noteResponseEnded() } }
+        unansweredCount -= 1
+        lastActivity = loop.now
+        if unansweredCount <= 0, closesAfterResponses { context?.close(promise: nil) }
+    }
+
+    /// Delivers nothing to a cancelled task: a request that no client waits for must not run.
+    private func take() throws -> Part? {
+        try Task.checkCancellation()
+        let (part, resumesReading) = try inbox.withLock { inbox in
+            let part = inbox.parts.popFirst()
+            if part == nil, let failure = inbox.failure { throw failure }
+            let isLow = inbox.parts.count <= HTTPLimits.queuedPartsLow
+            return (part, isLow && exchange(&inbox.isReadHeld, with: false))
+        }
+        if resumesReading { loop.execute { self.context?.read() } }
+        return part
+    }
+
+    private func wait(_ continuation: UnsafeContinuation<Void, Never>) {
+        let isWaiting = inbox.withLock { inbox in
+            guard inbox.parts.isEmpty, inbox.failure == nil, !Task.isCancelled else { return false }
+            inbox.waiter = continuation
+            return true
+        }
+        if !isWaiting { continuation.resume() }
+    }
+
+    private func wake() { inbox.withLock { $0.waiter.take() }?.resume() }
+
+    // MARK: Channel events
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        self.context = context
+        scheduleIdleCheck(at: lastActivity + HTTPLimits.idleTimeout)
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) {
+        self.context = nil
+        idleTimer?.cancel()
+        fail(ChannelError.eof)
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        let part: Part
+        switch unwrapInboundIn(data) {
+        case .head(let head):
+            part = .head(S3RequestHead(head), asksToClose: !head.isKeepAlive)
+            unansweredCount += 1
+            isReadingRequest = true
+        case .body(let bytes): part = .body(bytes)
+        case .end:
+            part = .end
+            isReadingRequest = false
+        }
+        inbox.withLock { if $0.failure == nil { $0.parts.append(part) } }
+        hasProgress = true
+    }
+
+    func channelReadComplete(context: ChannelHandlerContext) {
+        guard exchange(&hasProgress, with: false) else { return }
+        lastActivity = loop.now
+        wake()
+    }
+
+    func read(context: ChannelHandlerContext) {
+        let isHeld = inbox.withLock { inbox in
+            if inbox.parts.count >= HTTPLimits.queuedPartsHigh { inbox.isReadHeld = true }
+            return inbox.isReadHeld
+        }
+        if !isHeld { context.read() }
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { fail(error) }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case ChannelEvent.inputClosed = event { return fail(ChannelError.eof) }
+        guard event is ChannelShouldQuiesceEvent else { return }
+        closesAfterResponses = true
+        if unansweredCount <= 0 { context.close(promise: nil) }
+    }
+
+    private func fail(_ error: any Error) {
+        inbox.withLock { if $0.failure == nil { $0.failure = error } }
+        wake()
+    }
+
+    /// A request that has arrived whole may take any time.
+    private func scheduleIdleCheck(at time: NIODeadline) {
+        idleTimer = loop.scheduleTask(deadline: time) { [self] in
+            if unansweredCount > 0, !isReadingRequest { lastActivity = loop.now }
+            let end = lastActivity + HTTPLimits.idleTimeout
+            if end > loop.now { scheduleIdleCheck(at: end) } else { context?.close(promise: nil) }
+        }
+    }
+}
+
+extension S3RequestHead {
+    fileprivate init(_ request: HTTPRequestHead) {
+        var headers = S3Headers()
+        headers.reserveCapacity(request.headers.count)
+        for (name, value) in request.headers {
+            headers.append(name.lowercasedASCII, value.trimmingOptionalWhitespace)
+        }
+        self.init(method: request.method.rawValue, target: request.uri.originForm, headers: headers)
+    }
+}
+
+extension String {
+    /// A request target without the scheme and host of its absolute form (RFC 9112, 3.2.2).
+    fileprivate var originForm: String {
+        guard utf8.first != UInt8(ascii: "/"), let scheme = firstRange(of: "://") else {
+            return self
+        }
+        let rest = self[scheme.upperBound...].drop { $0 != "/" && $0 != "?" }
+        return rest.first == "/" ? String(rest) : "/" + rest
+    }
+
+    fileprivate var lowercasedASCII: String {
+        withBytes { bytes in
+            String(unsafeUninitializedCapacity: bytes.count) { text in
+                for (index, byte) in bytes.enumerated() {
+                    text[index] = byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte
+                }
+                return bytes.count
+            }
+        }
+    }
+
+    /// RFC 9110, section 5.5.
+    fileprivate var trimmingOptionalWhitespace: String {
+        withBytes { bytes -> String? in
+            func isText(_ byte: UInt8) -> Bool { byte != 0x20 && byte != 0x09 }
+            guard let first = bytes.firstIndex(where: isText),
+                let last = bytes.lastIndex(where: isText)
+            else { return "" }
+            return first == 0 && last == bytes.count - 1 ? nil : bytes.part(first...last).text
+        } ?? self
+    }
+}
