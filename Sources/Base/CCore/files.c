@@ -5,6 +5,9 @@
 #include <fcntl.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#if defined(__linux__)
+#include <sys/sendfile.h>
+#endif
 
 int dst_preallocate(int file, int64_t bytes) {
 #if defined(__linux__)
@@ -69,5 +72,24 @@ int64_t dst_read_cached(int file, void *into, size_t bytes, int64_t offset) {
 #else
     errno = EOPNOTSUPP;
     return -1;
+#endif
+}
+
+bool dst_load_pages(int file, int64_t offset, size_t bytes) {
+#if defined(__linux__)
+    // Unlike readahead, this waits for the pages and reports a read error.
+    int sink = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (sink < 0) return false;
+    off_t position = offset;
+    while (bytes > 0) {
+        ssize_t count = sendfile(sink, file, &position, bytes);
+        if (count < 0 && errno == EINTR) continue;
+        if (count <= 0) break;
+        bytes -= (size_t)count;
+    }
+    close(sink);
+    return bytes == 0;
+#else
+    return false;
 #endif
 }

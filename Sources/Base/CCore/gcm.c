@@ -34,29 +34,46 @@ static bool start(EVP_CIPHER_CTX *context, const dst_gcm_message *message, int e
            EVP_CipherUpdate(context, NULL, &written, message->data, (int)message->data_count) == 1;
 }
 
-static bool finish(EVP_CIPHER_CTX *context, const dst_gcm_message *message) {
-    int written, count = (int)message->count;
+bool dst_gcm_update(dst_gcm *cipher, const void *input, void *output, size_t count) {
+    int written;
+    if (count == 0) return true;
+    return count <= INT_MAX &&
+           EVP_CipherUpdate((EVP_CIPHER_CTX *)cipher, output, &written, input, (int)count) == 1 &&
+           written == (int)count;
+}
+
+static bool finish(EVP_CIPHER_CTX *context) {
+    int written;
     uint8_t unused[EVP_MAX_BLOCK_LENGTH];
-    if (count > 0) {
-        if (EVP_CipherUpdate(context, message->output, &written, message->input, count) != 1)
-            return false;
-        if (written != count) return false;
-    }
     return EVP_CipherFinal_ex(context, unused, &written) == 1;
 }
 
-bool dst_gcm_encrypt(dst_gcm *cipher, dst_gcm_message message) {
+bool dst_gcm_begin(dst_gcm *cipher, const void *nonce, bool encrypts) {
+    return start((EVP_CIPHER_CTX *)cipher, &(dst_gcm_message){.nonce = nonce}, encrypts);
+}
+
+bool dst_gcm_end_encryption(dst_gcm *cipher, void *tag) {
     EVP_CIPHER_CTX *context = (EVP_CIPHER_CTX *)cipher;
-    uint8_t *tag = (uint8_t *)message.output + message.count;
-    return start(context, &message, 1) && finish(context, &message) &&
+    return finish(context) &&
            EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, tag_bytes, tag) == 1;
 }
 
-bool dst_gcm_decrypt(dst_gcm *cipher, dst_gcm_message message) {
+bool dst_gcm_encrypt(dst_gcm *cipher, dst_gcm_message message) {
+    return start((EVP_CIPHER_CTX *)cipher, &message, 1) &&
+           dst_gcm_update(cipher, message.input, message.output, message.count) &&
+           dst_gcm_end_encryption(cipher, (uint8_t *)message.output + message.count);
+}
+
+bool dst_gcm_end_decryption(dst_gcm *cipher, const void *tag) {
     EVP_CIPHER_CTX *context = (EVP_CIPHER_CTX *)cipher;
-    uint8_t tag[tag_bytes];
-    memcpy(tag, (const uint8_t *)message.input + message.count, tag_bytes);
-    return start(context, &message, 0) &&
-           EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, tag_bytes, tag) == 1 &&
-           finish(context, &message);
+    uint8_t copy[tag_bytes];
+    memcpy(copy, tag, tag_bytes);
+    return EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, tag_bytes, copy) == 1 &&
+           finish(context);
+}
+
+bool dst_gcm_decrypt(dst_gcm *cipher, dst_gcm_message message) {
+    return start((EVP_CIPHER_CTX *)cipher, &message, 0) &&
+           dst_gcm_update(cipher, message.input, message.output, message.count) &&
+           dst_gcm_end_decryption(cipher, (const uint8_t *)message.input + message.count);
 }

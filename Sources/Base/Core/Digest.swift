@@ -1,3 +1,4 @@
+import CCore
 import CLibCrypto
 
 /// A running cryptographic digest over libcrypto, in place on the caller's memory.
@@ -78,25 +79,28 @@ package struct Digest: ~Copyable, Sendable {
         digest.update(bytes)
         return digest.finish()
     }
+
+    /// Faster than ``of(_:_:)`` for a short message.
+    package static func sha256(_ bytes: [UInt8]) -> [UInt8] {
+        [UInt8](unsafeUninitializedCapacity: 32) { output, count in
+            dst_sha256(bytes, bytes.count, output.baseAddress)
+            count = 32
+        }
+    }
 }
 
 /// HMAC-SHA256 (RFC 2104) and HKDF-SHA256 (RFC 5869).
 package enum HMACSHA256 {
     /// - Returns: 32 bytes.
     package static func of(_ bytes: some Collection<UInt8>, key: [UInt8]) -> [UInt8] {
-        // Two plain digests: libcrypto's `HMAC()` looks up and sets up its algorithms at each call.
-        let blockBytes = 64
-        var pad = [UInt8](repeating: 0x36, count: blockBytes)
-        let key = key.count > blockBytes ? Digest.of(key, .sha256) : key
-        for index in key.indices { pad[index] ^= key[index] }
-        var inner = Digest(.sha256)
-        inner.update(pad)
-        inner.update(bytes)
-        for index in pad.indices { pad[index] ^= 0x36 ^ 0x5C }
-        var outer = Digest(.sha256)
-        outer.update(pad)
-        outer.update(inner.finish())
-        return outer.finish()
+        of(Array(bytes), key: key)
+    }
+
+    package static func of(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
+        [UInt8](unsafeUninitializedCapacity: 32) { output, count in
+            dst_hmac_sha256(key, key.count, bytes, bytes.count, output.baseAddress)
+            count = 32
+        }
     }
 
     /// A key of `byteCount` bytes bound to `info`.

@@ -33,14 +33,7 @@ extension Identifier128 {
     }
 
     /// Sixteen bytes, big-endian: their order is the order of the identifiers.
-    package var bytes: [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: 16) { buffer, count in
-            let raw = UnsafeMutableRawBufferPointer(buffer)
-            raw.storeBytes(of: high.bigEndian, as: UInt64.self)
-            raw.storeBytes(of: low.bigEndian, toByteOffset: 8, as: UInt64.self)
-            count = 16
-        }
-    }
+    package var bytes: [UInt8] { bigEndianBytes(high, low) }
 
     /// 32 lower-case hex digits.
     package var hex: String { Hex.encode(bytes) }
@@ -73,6 +66,11 @@ extension Identifier128 {
         var container = encoder.singleValueContainer()
         try container.encode(hex)
     }
+}
+
+/// Not generic, so that it is compiled once with all types known.
+private func bigEndianBytes(_ high: UInt64, _ low: UInt64) -> [UInt8] {
+    withUnsafeBytes(of: (high.bigEndian, low.bigEndian)) { Array($0) }
 }
 
 /// One node of the cluster: random, made once for an empty data directory, never reused.

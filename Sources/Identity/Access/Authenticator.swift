@@ -23,7 +23,8 @@ package struct Authenticator: Sendable {
         self.clocks = clocks
     }
 
-    package struct Identity: Sendable {
+    /// A class, because every layer of a request passes it on.
+    package final class Identity: Sendable {
         /// Of temporary credentials.
         package struct Session: Sendable {
             package let policy: Policy?
@@ -55,7 +56,7 @@ package struct Authenticator: Sendable {
         package let isRoot: Bool
         /// A long-term key with neither a policy nor an expiry, which a new key could not escape.
         package let isUnrestrictedKey: Bool
-        private var isKeySelfNamed = false
+        private let isKeySelfNamed: Bool
         /// It rises with a new secret or policy, and differs for a later key with the same id.
         fileprivate let keyGeneration: UInt64?
 
@@ -76,7 +77,7 @@ package struct Authenticator: Sendable {
             keyGeneration = entry?.sessionGeneration
             if let role = session?.subject {
                 (user, subject, policyRevision) = (role.account, role, 0)
-                (isRoot, isUnrestrictedKey) = (false, false)
+                (isRoot, isUnrestrictedKey, isKeySelfNamed) = (false, false, false)
                 return
             }
             guard let entry else { preconditionFailure("only a web identity has no key") }

@@ -26,14 +26,14 @@ package struct S3Query: Sendable {
         parameters.reserveCapacity(8)
         var start = 0
         while start < bytes.count {
-            let end = bytes[start...].firstIndex(of: UInt8(ascii: "&")) ?? bytes.count
+            let end = bytes.position(of: UInt8(ascii: "&"), from: start)
             let part = bytes.part(start..<end)
             start = end + 1
             if part.isEmpty { continue }
             guard parameters.count < countMax else {
                 throw S3Error(.invalidURI, "The query has too many parameters.")
             }
-            let mark = part.firstIndex(of: UInt8(ascii: "=")) ?? part.count
+            let mark = part.position(of: UInt8(ascii: "="))
             let (name, value) = (part.part(..<mark), part.part(min(mark + 1, part.count)...))
             parameters.append(
                 Parameter(
@@ -50,20 +50,24 @@ package struct S3Query: Sendable {
     }
 
     private static func text(_ bytes: TextBytes) throws(S3Error) -> String {
-        if !bytes.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) {
+        if bytes.position(of: UInt8(ascii: "%")) == bytes.count,
+            bytes.position(of: UInt8(ascii: "+")) == bytes.count
+        {
             return bytes.text
         }
         guard let decoded = PercentCoding.decode(bytes, plusIsSpace: true),
-            let text = String(validating: decoded, as: UTF8.self)
+            let text = String(validatingUTF8Bytes: decoded)
         else { throw S3Error(.invalidURI) }
         return text
     }
 
     package subscript(name: String) -> String? {
-        for parameter in parameters where parameter.name.equals(ascii: name) {
-            return parameter.value
+        parameters.withUnsafeBufferPointer { parameters in
+            for index in parameters.indices where parameters[index].name.equals(ascii: name) {
+                return parameters[index].value
+            }
+            return nil
         }
-        return nil
     }
 
     package func has(_ name: String) -> Bool { self[name] != nil }

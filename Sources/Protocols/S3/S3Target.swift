@@ -29,7 +29,7 @@ package struct S3Target: Equatable, Sendable {
         } else {
             let end = rest.firstIndex(of: UInt8(ascii: "/")) ?? rest.endIndex
             guard let name = PercentCoding.decode(rest[..<end]),
-                let text = String(validating: name, as: UTF8.self)
+                let text = String(validatingUTF8Bytes: name)
             else { throw S3Error(.invalidURI) }
             // `//key` names an empty bucket.
             guard !text.isEmpty else { throw S3Error(.invalidBucketName) }

@@ -16,14 +16,12 @@ package struct S3RequestHead: Sendable {
 
     /// - Parameter target: The request target in origin form: path, then perhaps `?` and a query.
     package init(method: String, target: String, headers: S3Headers) {
-        let utf8 = target.utf8
-        if let mark = utf8.firstIndex(of: UInt8(ascii: "?")) {
-            self.init(
-                method: method, path: String(target[..<mark]),
-                query: String(target[utf8.index(after: mark)...]), headers: headers)
-        } else {
-            self.init(method: method, path: target, headers: headers)
+        let (path, query) = target.withBytes { bytes in
+            let mark = bytes.position(of: UInt8(ascii: "?"))
+            return mark == bytes.count
+                ? (target, "") : (bytes.part(..<mark).text, bytes.part((mark + 1)...).text)
         }
+        self.init(method: method, path: path, query: query, headers: headers)
     }
 
     /// The URL that the client used, without its query. A proxy that ends TLS says so in
@@ -61,8 +59,12 @@ package struct S3Headers: Sendable, Sequence {
 
     /// The first value. - Parameter name: In lower case.
     package subscript(name: String) -> String? {
-        for field in fields where field.name.equals(ascii: name) { return field.value }
-        return nil
+        fields.withUnsafeBufferPointer { fields in
+            for index in fields.indices where fields[index].name.equals(ascii: name) {
+                return fields[index].value
+            }
+            return nil
+        }
     }
 
     package func has(_ name: String) -> Bool { self[name] != nil }

@@ -33,6 +33,11 @@ typedef struct {
 void dst_md5_compress(
     dst_md5_state *states, const uint8_t *const *messages, size_t count, size_t blocks);
 
+/// SHA-256 and HMAC-SHA256 of a message that is in memory. `output` has 32 bytes.
+void dst_sha256(const void *bytes, size_t count, uint8_t *output);
+void dst_hmac_sha256(
+    const void *key, size_t key_count, const void *bytes, size_t count, uint8_t *output);
+
 /// AES-256-GCM with one key, for one thread at a time.
 typedef struct dst_gcm dst_gcm;
 typedef struct {
@@ -54,6 +59,11 @@ void dst_gcm_free(dst_gcm *cipher);
 bool dst_gcm_encrypt(dst_gcm *cipher, dst_gcm_message message);
 /// False if the message is not authentic.
 bool dst_gcm_decrypt(dst_gcm *cipher, dst_gcm_message message);
+/// Both in steps, for a message that arrives in pieces and has no further data.
+bool dst_gcm_begin(dst_gcm *cipher, const void *nonce, bool encrypts);
+bool dst_gcm_update(dst_gcm *cipher, const void *input, void *output, size_t count);
+bool dst_gcm_end_encryption(dst_gcm *cipher, void *tag);
+bool dst_gcm_end_decryption(dst_gcm *cipher, const void *tag);
 
 /// Gives the file its size and, where the file system can, its space. 0, or -1 with errno.
 int dst_preallocate(int file, int64_t bytes);
@@ -71,6 +81,9 @@ void dst_start_writeback(int file, int64_t offset, int64_t bytes);
 /// Reads what is in the page cache and never waits for the disk. Bytes read, or -1 with errno
 /// (EAGAIN: not cached).
 int64_t dst_read_cached(int file, void *into, size_t bytes, int64_t offset);
+/// Brings a range into the page cache without copying it, and waits for the disk. False if that
+/// fails, or if the file ends before the range does.
+bool dst_load_pages(int file, int64_t offset, size_t bytes);
 
 /// Names the calling thread; the first 15 bytes count.
 void dst_name_thread(const char *name);

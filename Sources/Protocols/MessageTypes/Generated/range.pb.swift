@@ -1389,7 +1389,7 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated enum OneOf_Kind: Equatable, Sendable {
+  package nonisolated indirect enum OneOf_Kind: Equatable, Sendable {
     case putObject(ProtoPutObject)
     case deleteObjects(ProtoDeleteObjects)
     case createUpload(ProtoCreateUpload)
@@ -2524,7 +2524,7 @@ package nonisolated struct ProtoRangeQuery: Sendable {
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated enum OneOf_Kind: Equatable, Sendable {
+  package nonisolated indirect enum OneOf_Kind: Equatable, Sendable {
     case getObject(ProtoGetObject)
     case listObjects(ProtoListObjects)
     case getUpload(ProtoGetUpload)
@@ -2834,7 +2834,7 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package nonisolated enum OneOf_Kind: Equatable, Sendable {
+  package nonisolated indirect enum OneOf_Kind: Equatable, Sendable {
     case object(ProtoObjectFound)
     case objects(ProtoObjectList)
     case upload(ProtoUpload)

@@ -23,37 +23,43 @@ package enum CanonicalRequest {
         of head: S3RequestHead, signedHeaders: [String], payloadHash: String,
         pathForm: PathForm = .normalized, sortsValues: Bool = true
     ) -> [UInt8] {
-        var output: [UInt8] = []
-        output.reserveCapacity(512 + head.path.utf8.count + head.query.utf8.count)
-        output.append(contentsOf: head.method.utf8)
-        output.append(newline)
-        switch pathForm {
-        case .normalized: head.path.withBytes { appendCanonical($0, to: &output, keepsSlash: true) }
-        case .asSent: output.append(contentsOf: head.path.utf8)
-        }
-        if head.path.isEmpty { output.append(UInt8(ascii: "/")) }
-        output.append(newline)
-        head.query.withBytes { appendQuery($0, to: &output, sortsValues: sortsValues) }
-        output.append(newline)
+        // A byte may become three, and a parameter may gain its `=`.
+        var capacity = 3 * head.path.utf8.count + 4 * head.query.utf8.count + 8
+        capacity += head.method.utf8.count + payloadHash.utf8.count
         for name in signedHeaders {
-            output.append(contentsOf: name.utf8)
-            output.append(UInt8(ascii: ":"))
-            var isFirst = true
-            for field in head.headers where field.name.equals(ascii: name) {
-                if !isFirst { output.append(UInt8(ascii: ",")) }
-                isFirst = false
-                field.value.withBytes { appendFolded($0, to: &output) }
+            capacity += 2 * name.utf8.count + 3
+            for field in head.headers.fields where field.name.equals(ascii: name) {
+                capacity += field.value.utf8.count + 1
+            }
+        }
+        return ByteWriter.array(capacity: capacity) { output in
+            output.append(head.method, then: "\n")
+            switch pathForm {
+            case .normalized: head.path.withBytes { appendCanonical($0, to: &output, isPath: true) }
+            case .asSent: output.append(head.path)
+            }
+            if head.path.isEmpty { output.append(slash) }
+            output.append(newline)
+            head.query.withBytes { appendQuery($0, to: &output, sortsValues: sortsValues) }
+            output.append(newline)
+            for name in signedHeaders {
+                output.append(name, then: ":")
+                var isFirst = true
+                for field in head.headers.fields where field.name.equals(ascii: name) {
+                    if !isFirst { output.append(UInt8(ascii: ",")) }
+                    isFirst = false
+                    field.value.withBytes { appendFolded($0, to: &output) }
+                }
+                output.append(newline)
             }
             output.append(newline)
+            for (index, name) in signedHeaders.enumerated() {
+                if index > 0 { output.append(UInt8(ascii: ";")) }
+                output.append(name)
+            }
+            output.append(newline)
+            output.append(payloadHash)
         }
-        output.append(newline)
-        for (index, name) in signedHeaders.enumerated() {
-            if index > 0 { output.append(UInt8(ascii: ";")) }
-            output.append(contentsOf: name.utf8)
-        }
-        output.append(newline)
-        output.append(contentsOf: payloadHash.utf8)
-        return output
     }
 
     static let newline = UInt8(ascii: "\n")
@@ -61,61 +67,56 @@ package enum CanonicalRequest {
 
     /// Decodes and encodes in one pass; a broken percent code is taken as plain text, which no
     /// signature will match.
+    ///
+    /// - Parameter isPath: `/` is kept. Otherwise `+` is a space.
     private static func appendCanonical(
-        _ bytes: TextBytes, to output: inout [UInt8], keepsSlash: Bool,
-        plusIsSpace: Bool = false
+        _ bytes: TextBytes, to output: inout ByteWriter, isPath: Bool
     ) {
-        if bytes.allSatisfy({ PercentCoding.isUnreserved($0) || keepsSlash && $0 == slash }) {
-            return output.append(contentsOf: bytes)
+        if bytes.allSatisfy(PercentCoding.isUnreserved) { return output.append(bytes) }
+        let start = output.count
+        let isDecoded = PercentCoding.forEachDecoded(bytes, plusIsSpace: !isPath) {
+            PercentCoding.append($0, to: &output, keepsSlash: isPath)
         }
-        guard let decoded = PercentCoding.decode(bytes, plusIsSpace: plusIsSpace) else {
-            for byte in bytes {
-                PercentCoding.append(byte, to: &output, keepsSlash: keepsSlash)
-            }
-            return
-        }
-        for byte in decoded { PercentCoding.append(byte, to: &output, keepsSlash: keepsSlash) }
+        if isDecoded { return }
+        output.count = start
+        for byte in bytes { PercentCoding.append(byte, to: &output, keepsSlash: isPath) }
     }
 
     /// Parameters sorted by name, then value, both encoded; the signature itself left out.
-    private static func appendQuery(_ query: TextBytes, to output: inout [UInt8], sortsValues: Bool)
-    {
+    private static func appendQuery(
+        _ query: TextBytes, to output: inout ByteWriter, sortsValues: Bool
+    ) {
         guard !query.isEmpty else { return }
-        var text: [UInt8] = []
-        text.reserveCapacity(query.count + 32)
         // Each is `name=value` in `text`.
         var pairs: [(name: Range<Int>, value: Range<Int>)] = []
         pairs.reserveCapacity(8)
-        query.forEachPart(separator: UInt8(ascii: "&")) { part in
-            let (mark, start) = (part.firstIndex(of: UInt8(ascii: "=")) ?? part.count, text.count)
-            appendCanonical(part.part(..<mark), to: &text, keepsSlash: false, plusIsSpace: true)
-            let name = start..<text.count
-            if text.withUnsafeBufferPointer({ $0.part(name).equals("X-Amz-Signature") }) { return }
-            text.append(UInt8(ascii: "="))
-            let value = part.part(min(mark + 1, part.count)...)
-            appendCanonical(value, to: &text, keepsSlash: false, plusIsSpace: true)
-            pairs.append((name, name.upperBound + 1..<text.count))
+        let text = ByteWriter.array(capacity: 4 * query.count) { text in
+            query.forEachPart(separator: UInt8(ascii: "&")) { part in
+                let (mark, start) = (part.position(of: UInt8(ascii: "=")), text.count)
+                appendCanonical(part.part(..<mark), to: &text, isPath: false)
+                let name = start..<text.count
+                if text.written.part(name).equals("X-Amz-Signature") { return }
+                text.append(UInt8(ascii: "="))
+                appendCanonical(part.part(min(mark + 1, part.count)...), to: &text, isPath: false)
+                pairs.append((name, name.upperBound + 1..<text.count))
+            }
         }
         text.withUnsafeBufferPointer { text in
             pairs.sort { left, right in
-                if text[left.name].elementsEqual(text[right.name]) {
-                    return sortsValues
-                        && text[left.value].lexicographicallyPrecedes(text[right.value])
-                }
-                return text[left.name].lexicographicallyPrecedes(text[right.name])
+                let order = text.part(left.name).order(text.part(right.name))
+                return order != 0
+                    ? order < 0
+                    : sortsValues && text.part(left.value).order(text.part(right.value)) < 0
             }
             for (index, pair) in pairs.enumerated() {
                 if index > 0 { output.append(UInt8(ascii: "&")) }
-                output.append(contentsOf: text.part(pair.name.lowerBound..<pair.value.upperBound))
+                output.append(text.part(pair.name.lowerBound..<pair.value.upperBound))
             }
         }
     }
 
     /// Trimmed, and runs of spaces as one.
-    private static func appendFolded(_ value: TextBytes, to output: inout [UInt8]) {
-        guard value.contains(where: { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }) else {
-            return output.append(contentsOf: value)
-        }
+    private static func appendFolded(_ value: TextBytes, to output: inout ByteWriter) {
         var isAtStart = true
         var hasGap = false
         for byte in value {

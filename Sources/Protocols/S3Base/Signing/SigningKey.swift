@@ -41,15 +41,19 @@ package struct SigningKey: Sendable {
     package static func stringToSign(
         timestamp: String, scope: CredentialScope, canonicalRequest: [UInt8]
     ) -> [UInt8] {
-        var output: [UInt8] = []
-        output.reserveCapacity(160)
-        output.append(contentsOf: "AWS4-HMAC-SHA256\n".utf8)
-        output.append(contentsOf: timestamp.utf8)
-        output.append(CanonicalRequest.newline)
-        output.append(contentsOf: scope.text.utf8)
-        output.append(CanonicalRequest.newline)
-        output.append(contentsOf: Hex.encode(Digest.of(canonicalRequest, .sha256)).utf8)
-        return output
+        let digest = Hex.encode(Digest.sha256(canonicalRequest))
+        let capacity =
+            timestamp.utf8.count + scope.date.utf8.count + scope.region.utf8.count
+            + scope.service.utf8.count + 100
+        return ByteWriter.array(capacity: capacity) { text in
+            text.append("AWS4-HMAC-SHA256\n")
+            text.append(timestamp, then: "\n")
+            text.append(scope.date, then: "/")
+            text.append(scope.region, then: "/")
+            text.append(scope.service, then: "/")
+            text.append("aws4_request\n")
+            text.append(digest)
+        }
     }
 }
 

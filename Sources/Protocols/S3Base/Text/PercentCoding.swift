@@ -4,17 +4,24 @@
     private static let digits = Array("0123456789ABCDEF".utf8)
 
     package static func isUnreserved(_ byte: UInt8) -> Bool {
-        switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."),
-            UInt8(ascii: "_"), UInt8(ascii: "~"):
-            true
-        default: false
-        }
+        (byte | 0x20) &- UInt8(ascii: "a") < 26 || byte &- UInt8(ascii: "0") < 10
+            || byte == UInt8(ascii: "-") || byte == UInt8(ascii: ".") || byte == UInt8(ascii: "_")
+            || byte == UInt8(ascii: "~")
     }
 
     @usableFromInline
     package static func append(_ byte: UInt8, to output: inout [UInt8], keepsSlash: Bool) {
+        if isUnreserved(byte) || keepsSlash && byte == UInt8(ascii: "/") {
+            output.append(byte)
+        } else {
+            output.append(UInt8(ascii: "%"))
+            output.append(digits[Int(byte >> 4)])
+            output.append(digits[Int(byte & 15)])
+        }
+    }
+
+    @inline(__always)
+    static func append(_ byte: UInt8, to output: inout ByteWriter, keepsSlash: Bool) {
         if isUnreserved(byte) || keepsSlash && byte == UInt8(ascii: "/") {
             output.append(byte)
         } else {
@@ -42,20 +49,42 @@
     package static func decode(_ bytes: some Sequence<UInt8>, plusIsSpace: Bool = false)
         -> [UInt8]?
     {
-        var output: [UInt8] = []
-        output.reserveCapacity(bytes.underestimatedCount)
-        var iterator = bytes.makeIterator()
-        while let byte = iterator.next() {
-            if byte == UInt8(ascii: "%") {
-                guard let first = iterator.next().flatMap(value),
-                    let second = iterator.next().flatMap(value)
-                else { return nil }
-                output.append(first << 4 | second)
-            } else {
-                output.append(plusIsSpace && byte == UInt8(ascii: "+") ? UInt8(ascii: " ") : byte)
+        bytes.withContiguousStorageIfAvailable { decode(contiguous: $0, plusIsSpace: plusIsSpace) }
+            ?? Array(bytes).withUnsafeBufferPointer {
+                decode(contiguous: $0, plusIsSpace: plusIsSpace)
             }
+    }
+
+    @usableFromInline
+    static func decode(contiguous bytes: TextBytes, plusIsSpace: Bool) -> [UInt8]? {
+        var isDecoded = false
+        let output = ByteWriter.array(capacity: bytes.count) { output in
+            isDecoded = forEachDecoded(bytes, plusIsSpace: plusIsSpace) { output.append($0) }
         }
-        return output
+        return isDecoded ? output : nil
+    }
+
+    /// - Returns: `false` at a `%` that is not followed by two hex digits.
+    @inline(__always)
+    static func forEachDecoded(_ bytes: TextBytes, plusIsSpace: Bool, _ body: (UInt8) -> Void)
+        -> Bool
+    {
+        var index = 0
+        while index < bytes.count {
+            var byte = bytes[index]
+            if byte == UInt8(ascii: "%") {
+                guard index + 2 < bytes.count, let first = value(of: bytes[index + 1]),
+                    let second = value(of: bytes[index + 2])
+                else { return false }
+                byte = first << 4 | second
+                index += 2
+            } else if plusIsSpace, byte == UInt8(ascii: "+") {
+                byte = UInt8(ascii: " ")
+            }
+            body(byte)
+            index += 1
+        }
+        return true
     }
 
     @inlinable static func value(of digit: UInt8) -> UInt8? {

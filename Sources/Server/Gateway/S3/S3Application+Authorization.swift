@@ -40,7 +40,7 @@ extension S3Application {
         call.dropIgnoredACL(of: operation)
         var request = try await resolve(operation, call, isCurrent: false)
         do {
-            return try await run(operation, &request, call, body)
+            return try await run(operation, request, call, body)
         } catch {
             guard Self.mayStemFromStaleBucket(error, request),
                 case let current = try await resolve(operation, call, isCurrent: true),
@@ -53,7 +53,7 @@ extension S3Application {
                 throw ObjectStoreError.slowDown("the bucket was created again during the request")
             }
             request = current
-            return try await run(operation, &request, call, body)
+            return try await run(operation, request, call, body)
         }
     }
 
@@ -78,17 +78,20 @@ extension S3Application {
     }
 
     private func run<Value>(
-        _ operation: S3Operation, _ request: inout S3Request, _ call: S3Call,
+        _ operation: S3Operation, _ request: S3Request, _ call: S3Call,
         _ body: (S3Request) async throws -> Value
     ) async throws -> Value {
-        try await authorize(operation, &request, isWebsite: call.isWebsite)
+        try await authorize(operation, request, isWebsite: call.isWebsite)
         try HeaderRules.check(call.head.headers, of: operation, method: call.head.method)
-        request.encryption = try await encryption(of: request, operation)
-        if request.user == nil { try admitAnonymous(&request, isTransfer: operation.isTransfer) }
+        request.encryption = try EncryptionHeaders(request.headers, of: operation)
+        if request.encryption.asksForKMS || request.encryption.hasKey {
+            try await checkEncryption(of: request, operation)
+        }
+        if request.user == nil { try admitAnonymous(request, isTransfer: operation.isTransfer) }
         try await call.audit?.admit()
         let value: Value
         if let requester = request.requester(of: operation), hasChangeLog {
-            value = try await ChangeOrigin.$requester.withValue(requester) { [request] in
+            value = try await ChangeOrigin.$requester.withValue(requester) {
                 guard let ticket = call.exchange.ticket else { return try await body(request) }
                 return try await throttled(request, ticket, body)
             }
@@ -121,7 +124,7 @@ extension S3Application {
         if let account = call.identity?.user {
             try admit(call.exchange, for: account, isTransfer: operation.isTransfer)
         }
-        var request = S3Request(
+        let request = S3Request(
             call,
             proof: try call.identity?.proof ?? SigV4Proof(anonymous: call.head, query: call.query),
             grant: grant)
@@ -199,7 +202,7 @@ extension S3Application {
     // MARK: The permissions
 
     private func authorize(
-        _ operation: S3Operation, _ request: inout S3Request, isWebsite: Bool
+        _ operation: S3Operation, _ request: S3Request, isWebsite: Bool
     ) async throws {
         guard let requirement = operation.requirement else { throw S3Error(.accessDenied) }
         let grant = request.grant
@@ -208,7 +211,7 @@ extension S3Application {
         }
         let action = requirement.action
         guard let bucket = request.authorizedBucket else {
-            return try await authorizeAccount(operation, action, &request)
+            return try await authorizeAccount(operation, action, request)
         }
         let key = request.target.key ?? []
         let version = request.versionText
@@ -225,7 +228,7 @@ extension S3Application {
                 try grant.require(Question(action, on: key, version: version, in: bucket, .new))
             }
         case .object:
-            try await authorizeObject(operation, actions, &request, isWebsite: isWebsite)
+            try await authorizeObject(operation, actions, request, isWebsite: isWebsite)
         case .upload: try await authorizeUpload(operation, action, request, in: bucket)
         case .eachKey:
             if !grant.authorizer.mayDeleteAnyKey(in: try BucketRules(bucket)) {
@@ -245,7 +248,7 @@ extension S3Application {
                         .bypassGovernanceRetention, on: key, version: version, in: bucket, .new)
                 )
         }
-        try authorizeSource(operation, &request)
+        try authorizeSource(operation, request)
     }
 
     /// Before the upgrade is finished, there is no retention to bypass.
@@ -256,7 +259,7 @@ extension S3Application {
     /// An operation on an existing object. A body that conditions may ask about is read here:
     /// before the decision only if a policy has such a condition.
     private func authorizeObject(
-        _ operation: S3Operation, _ actions: [PolicyAction], _ request: inout S3Request,
+        _ operation: S3Operation, _ actions: [PolicyAction], _ request: S3Request,
         isWebsite: Bool
     ) async throws {
         let (grant, bucket) = (request.grant, try request.bucketAccess())
@@ -267,26 +270,28 @@ extension S3Application {
             && ConditionKey.inDocuments.contains { authorizer.usesCondition($0, in: rules) }
         if readsFirst, request.user == nil {
             try await beforeAuthentication(request.exchange) {
-                try await readDocument(of: operation, &request)
+                try await readDocument(of: operation, request)
             }
         } else if readsFirst {
-            try await readDocument(of: operation, &request)
+            try await readDocument(of: operation, request)
         }
         request.read(
             checkedBy: try authorizeRead(
                 actions, request.target.key ?? [], version: request.versionText, in: bucket, grant,
                 isWebsite: isWebsite))
-        if !readsFirst { try await readDocument(of: operation, &request) }
+        if !readsFirst, operation.conditionalDocumentBytesMax != nil {
+            try await readDocument(of: operation, request)
+        }
     }
 
-    private func readDocument(of operation: S3Operation, _ request: inout S3Request) async throws {
+    private func readDocument(of operation: S3Operation, _ request: S3Request) async throws {
         guard let bytesMax = operation.conditionalDocumentBytesMax else { return }
         let document = try await settings(of: request, bytesMax: bytesMax)
         request.document = document
         request.grant.changeContext { $0.readSettings(of: operation, document: document) }
     }
 
-    private func authorizeSource(_ operation: S3Operation, _ request: inout S3Request)
+    private func authorizeSource(_ operation: S3Operation, _ request: S3Request)
         throws(S3Error)
     {
         guard let (bucket, source) = request.source else { return }
@@ -308,7 +313,7 @@ extension S3Application {
     }
 
     private func authorizeAccount(
-        _ operation: S3Operation, _ action: PolicyAction, _ request: inout S3Request
+        _ operation: S3Operation, _ action: PolicyAction, _ request: S3Request
     ) async throws {
         let grant = request.grant
         let resource = request.target.bucket.map { PolicyResource(bucket: $0) } ?? .service

@@ -8,13 +8,12 @@ import S3
 
 /// Server-side encryption: the headers of requests and responses, and a bucket's configuration.
 extension S3Application {
-    /// The encryption headers of an authorized request, if this gateway and the bucket accept them.
-    func encryption(
-        of request: S3Request, _ operation: S3Operation
-    ) async throws(S3Error) -> EncryptionHeaders {
-        let headers = try EncryptionHeaders(request.headers, of: operation)
+    /// Refuses the encryption headers of an authorized request unless this gateway and the bucket
+    /// accept them.
+    func checkEncryption(of request: S3Request, _ operation: S3Operation) async throws(S3Error) {
+        let headers = request.encryption
         if headers.asksForKMS { _ = try await requireKMS() }
-        guard headers.hasKey else { return headers }
+        guard headers.hasKey else { return }
         try await access.require("A customer-provided encryption key")
         guard request.exchange.isSecure || configuration.settings[.http.customerKeysOverHTTP] else {
             throw S3Error(
@@ -30,7 +29,6 @@ extension S3Application {
                 "The bucket blocks uploads with customer-provided keys (SSE-C). Use another "
                     + "encryption type, or change the bucket's encryption configuration.")
         }
-        return headers
     }
 
     private func requireKMS() async throws(S3Error) -> KMSService {

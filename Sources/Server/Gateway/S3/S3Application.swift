@@ -136,7 +136,11 @@ final class S3Application: HTTPApplication {
         let begun = reply.isEndless || activeTracer != nil ? ContinuousClock.now : nil
         var failure: (any Error)?
         do {
-            try await offEventLoop(if: reply.isStreamed) { try await exchange.send(reply) }
+            if reply.isStreamed {
+                try await offEventLoop { try await exchange.send(reply) }
+            } else {
+                try await exchange.send(reply)
+            }
         } catch {
             failure = error
         }
@@ -216,7 +220,9 @@ final class S3Application: HTTPApplication {
                 return try await answerMinIOAdmin(request, admin, exchange, query, audit)
             }
             guard gate.isFresh() else { throw S3Error.noContact }
-            if let reply = try await answerUnsigned(exchange, query, &operation, audit) {
+            if head.method == "OPTIONS" || head.method == "POST" || head.path == "/",
+                let reply = try await answerUnsigned(exchange, query, &operation, audit)
+            {
                 return reply
             }
             let call = try call(exchange, query, bucketOfHost: bucketOfHost, audit)
@@ -227,15 +233,19 @@ final class S3Application: HTTPApplication {
                 audit?.denied()
                 throw SigV4Claim.unsupported
             }
-            return try await offEventLoop(if: !kind.isBrief(head.headers)) {
-                try await authorized(kind, call) { try await perform(kind, $0) }
-            }
+            if kind.isBrief(head.headers) { return try await answer(kind, call) }
+            return try await offEventLoop { try await answer(kind, call) }
         } catch {
             if let error = error as? S3Error { audit?.failed(with: error) }
             let isUnknownKey = (error as? S3Error)?.code == .invalidAccessKeyID
             let early = isUnknownKey ? configuration.takeover?.refusal(bucket: nil) : nil
             return reply(to: early ?? error, exchange)
         }
+    }
+
+    @inline(__always)
+    private func answer(_ operation: S3Operation, _ call: S3Call) async throws -> Reply {
+        try await authorized(operation, call) { try await perform(operation, $0) }
     }
 
     /// Refuses this cluster's own requests to its migration's source, which would read through to
@@ -258,9 +268,6 @@ final class S3Application: HTTPApplication {
         _ exchange: Exchange, _ query: S3Query, _ operation: inout String, _ audit: RequestAudit?
     ) async throws -> Reply? {
         let head = exchange.head
-        guard head.method == "OPTIONS" || head.method == "POST" || head.path == "/" else {
-            return nil
-        }
         let target = try S3Target(
             path: head.path, host: head.headers["host"], domain: configuration.domain)
         let kind = S3Operation.of(head, target: target, query: query)

@@ -6,7 +6,9 @@ import ObjectStore
 import S3
 
 /// An authorized request on its way to its operation.
-struct S3Request {
+///
+/// `@unchecked Sendable`: only its authorization changes it, in the task that then runs it.
+final class S3Request: @unchecked Sendable {
     let exchange: Exchange
     /// With the headers that a presigned URL or a form stands for.
     let head: S3RequestHead
@@ -59,7 +61,7 @@ struct S3Request {
 
     var bucketIDs: [BucketID?] { [authorizedBucket?.info.id, source?.bucket.info.id] }
 
-    mutating func read(checkedBy check: @escaping ObjectAuthorizer) {
+    func read(checkedBy check: @escaping ObjectAuthorizer) {
         objectCheck = check
         readsObject = true
     }

@@ -19,7 +19,7 @@ extension S3Application {
 
     /// Counts an authorized anonymous request for the bucket's owner. An object's ACL or tags may
     /// still deny it, so a read counts only once the object has passed its check.
-    func admitAnonymous(_ request: inout S3Request, isTransfer: Bool) throws(S3Error) {
+    func admitAnonymous(_ request: S3Request, isTransfer: Bool) throws(S3Error) {
         guard let owner = request.authorizedBucket?.owner,
             let ticket = ticket(request.exchange, owner, isTransfer)
         else { return }
