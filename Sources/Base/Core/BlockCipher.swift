@@ -52,6 +52,34 @@ package struct BlockCipher: ~Copyable, Sendable {
         return run(dst_gcm_decrypt, nonce, data, from: sealed, to: output, count: count)
     }
 
+    /// Begins a message that arrives in pieces.
+    package mutating func begin(nonce: [UInt8], encrypts: Bool) {
+        precondition(nonce.count == Self.nonceBytes)
+        let isDone = dst_gcm_begin(context, nonce, encrypts)
+        precondition(isDone, "setting a nonce cannot fail")
+    }
+
+    /// Decrypted output must not be used before ``endDecryption(tag:)`` has accepted the message.
+    package mutating func update(
+        _ piece: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer
+    ) {
+        precondition(output.count == piece.count)
+        let isDone = dst_gcm_update(context, piece.baseAddress, output.baseAddress, piece.count)
+        precondition(isDone, "the cipher cannot fail before the tag")
+    }
+
+    package mutating func endEncryption(tag: UnsafeMutableRawBufferPointer) {
+        precondition(tag.count == Self.tagBytes)
+        let isDone = dst_gcm_end_encryption(context, tag.baseAddress)
+        precondition(isDone, "encryption cannot fail on memory it is given")
+    }
+
+    /// - Returns: Whether the message is authentic.
+    package mutating func endDecryption(tag: UnsafeRawBufferPointer) -> Bool {
+        precondition(tag.count == Self.tagBytes)
+        return dst_gcm_end_decryption(context, tag.baseAddress)
+    }
+
     private mutating func run(
         _ operation: (OpaquePointer?, dst_gcm_message) -> Bool, _ nonce: [UInt8], _ data: [UInt8],
         from input: UnsafeRawBufferPointer, to output: UnsafeMutableRawBufferPointer, count: Int

@@ -12,8 +12,8 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
 
     package static let widthMax = 16
 
-    /// Plaintext bytes below which a chunk is stored as copies: fragments would cost more disk
-    /// operations than the space is worth.
+    /// Plaintext bytes below which a chunk is stored as copies, unless it is one of
+    /// ``StripeLayout/smallChunkBytes``.
     package static var codedBytesMin: Int { ProcessDoors.limit(usualBytesMin, tight: 1) }
 
     /// Tests lower it to convert the release fixtures, which hold only small chunks.
@@ -33,14 +33,17 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
     /// Fragments that must be durable before a write is acknowledged.
     package var writeQuorum: Int { max(width - 1, dataCount + 1) }
 
-    /// The lowest replication factor to use it with, since small chunks stay replicated.
+    /// The lowest replication factor to use it with, since the smallest chunks stay replicated.
     package var copiesNeeded: Int { min(3, parityCount + 1) }
 
     package var description: String { "\(data)+\(parity)" }
 
     /// Whether a chunk is large enough for this profile. No fragment is ever empty.
-    package func applies(toPlainBytes bytes: Int) -> Bool {
-        bytes >= Self.codedBytesMin && bytes > (dataCount - 1) * Limits.blockBytes
+    ///
+    /// - Parameter codesSmallChunks: Whether feature version 5 is active.
+    package func applies(toPlainBytes bytes: Int, codesSmallChunks: Bool) -> Bool {
+        if StripeLayout.smallChunkBytes.contains(bytes) { return codesSmallChunks }
+        return bytes >= Self.codedBytesMin && bytes > (dataCount - 1) * Limits.blockBytes
     }
 
     package static func < (left: Self, right: Self) -> Bool {

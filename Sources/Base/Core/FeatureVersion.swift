@@ -8,6 +8,7 @@ package enum FeatureVersion {
     package static let recovery = 3
     /// Release 0.3.0: more checksum algorithms, policy forms and bucket settings.
     package static let interoperability = 4
-    /// Release 0.4.0: page checksums, and catalogue replicas on several disks of one machine.
+    /// Release 0.4.0: page checksums, catalogue replicas on several disks of one machine, erasure
+    /// coding of small chunks, and direct reads.
     package static let integrity = 5
 }

@@ -23,26 +23,44 @@ package struct FragmentInfo: Hashable, Sendable {
 ///
 /// A fragment is a column, and its nth block belongs to stripe n. A parity block is as long as the
 /// first block of its stripe; shorter and absent data blocks count as padded with zeros.
+///
+/// In a small chunk, that padding would be much of the parity. So the bytes of its incomplete last
+/// stripe are split into K equal parts, which ignore the borders of the encrypted blocks.
 package struct StripeLayout: Hashable, Sendable {
+    /// Plaintext bytes of a small chunk. These are erasure-coded since feature version 5.
+    package static let smallChunkBytes: Range<Int> = 128 << 10..<1 << 20
+
     package let profile: ErasureProfile
     /// Encrypted.
     package let chunkBytes: Int
+    /// The last stripe, if it is split into equal parts.
+    package let splitStripe: Int?
+
+    /// - Parameter chunkBytes: Encrypted.
+    package static func isSmall(chunkBytes: Int) -> Bool {
+        chunkBytes >= Limits.sealedBytes(ofPlain: smallChunkBytes.lowerBound)
+            && chunkBytes < Limits.sealedBytes(ofPlain: smallChunkBytes.upperBound)
+    }
 
     /// - Returns: `nil` if the chunk is too large, or so small that a fragment would be empty.
     package init?(_ profile: ErasureProfile, chunkBytes: Int) {
-        guard chunkBytes > (profile.dataCount - 1) * Limits.sealedBlockBytes,
+        let isSmall = Self.isSmall(chunkBytes: chunkBytes)
+        guard isSmall || chunkBytes > (profile.dataCount - 1) * Limits.sealedBlockBytes,
             chunkBytes <= Limits.sealedChunkBytesMax
         else { return nil }
         self.profile = profile
         self.chunkBytes = chunkBytes
+        let (whole, rest) = chunkBytes.quotientAndRemainder(
+            dividingBy: profile.dataCount * Limits.sealedBlockBytes)
+        splitStripe = isSmall && rest > 0 ? whole : nil
     }
+
+    /// Encrypted bytes of the chunk in a complete stripe.
+    package var stripeBytes: Int { profile.dataCount * Limits.sealedBlockBytes }
 
     package var slots: Range<Int> { 0..<profile.width }
 
-    package var stripes: Range<Int> {
-        let stripeBytes = profile.dataCount * Limits.sealedBlockBytes
-        return 0..<(chunkBytes + stripeBytes - 1) / stripeBytes
-    }
+    package var stripes: Range<Int> { 0..<(chunkBytes + stripeBytes - 1) / stripeBytes }
 
     /// The stripes in which a fragment has a block.
     package func stripes(of slot: Int) -> Range<Int> {
@@ -51,6 +69,7 @@ package struct StripeLayout: Hashable, Sendable {
     }
 
     /// The stripes in which a data fragment has one of the chunk's `blocks`; empty for parity.
+    /// No block may be in the ``splitStripe``.
     package func stripes(of slot: Int, holding blocks: Range<Int>) -> Range<Int> {
         let count = profile.dataCount
         guard slot < count else { return 0..<0 }
@@ -60,8 +79,9 @@ package struct StripeLayout: Hashable, Sendable {
 
     /// - Returns: 0 where the chunk has ended.
     package func blockBytes(slot: Int, stripe: Int) -> Int {
-        let block = stripe * profile.dataCount + (slot < profile.dataCount ? slot : 0)
-        return max(0, min(Limits.sealedBlockBytes, chunkBytes - block * Limits.sealedBlockBytes))
+        let (count, rest) = (profile.dataCount, chunkBytes - stripe * stripeBytes)
+        let length = stripe == splitStripe ? (rest + count - 1) / count : Limits.sealedBlockBytes
+        return max(0, min(length, rest - (slot < count ? slot : 0) * length))
     }
 
     /// Bytes of a fragment within these stripes.

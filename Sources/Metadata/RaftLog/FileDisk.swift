@@ -1,4 +1,5 @@
 import Core
+import Synchronization
 
 #if canImport(Glibc)
     import Glibc
@@ -43,7 +44,7 @@ package struct FileDisk: LogDisk {
     package func create(_ name: String, bytes: Int) throws(DiskError) -> any LogFile {
         let descriptor = open_(path(name), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC)
         guard descriptor >= 0 else { throw DiskError(.create, file: name, code: errno) }
-        let file = OpenFile(name: name, descriptor: descriptor)
+        let file = OpenFile(name: name, descriptor: descriptor, unwritten: 0..<bytes)
         let code = Self.allocate(descriptor, bytes)
         guard code == 0 else {
             unlink(path(name))
@@ -99,8 +100,11 @@ package struct FileDisk: LogDisk {
 private final class OpenFile: LogFile {
     let name: String
     private let descriptor: Int32
+    /// Allocated by this process, and not written yet.
+    private let unwritten: Mutex<Range<Int>>
 
-    init(name: String, descriptor: Int32) {
+    init(name: String, descriptor: Int32, unwritten: Range<Int> = 0..<0) {
+        self.unwritten = Mutex(unwritten)
         self.name = name
         self.descriptor = descriptor
     }
@@ -137,7 +141,28 @@ private final class OpenFile: LogFile {
         return bytes
     }
 
+    /// The first write to allocated space changes the file system's metadata, so its sync also
+    /// commits the journal. Zeros behind a small write spare the next ones that second flush.
     func write(_ bytes: [UInt8], at offset: Int) throws(DiskError) {
+        let end = offset + bytes.count
+        let zeros = unwritten.withLock { unwritten -> Range<Int> in
+            guard end > unwritten.lowerBound else { return end..<end }
+            let isSmall = bytes.count <= RaftLogLimits.prefillBytes / 4
+            let limit = max(end, unwritten.upperBound)
+            let zeros = end..<min(end + (isSmall ? RaftLogLimits.prefillBytes : 0), limit)
+            unwritten = zeros.upperBound..<limit
+            return zeros
+        }
+        try writeAll(bytes, at: offset)
+        do {
+            try writeAll([UInt8](repeating: 0, count: zeros.count), at: end)
+        } catch {
+            // Without preallocation, only the zeros have found no space.
+            guard error.code == ENOSPC || error.code == EDQUOT else { throw error }
+        }
+    }
+
+    private func writeAll(_ bytes: [UInt8], at offset: Int) throws(DiskError) {
         let code = bytes.withUnsafeBytes { buffer -> Int32 in
             var done = 0
             while done < buffer.count {
@@ -165,6 +190,7 @@ private final class OpenFile: LogFile {
     }
 
     func truncate(to bytes: Int) throws(DiskError) {
+        unwritten.withLock { $0 = 0..<0 }
         while ftruncate(descriptor, off_t(bytes)) != 0 {
             if errno != EINTR { throw DiskError(.truncate, file: name, code: errno) }
         }

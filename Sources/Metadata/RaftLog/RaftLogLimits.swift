@@ -3,6 +3,8 @@ import Raft
 
 /// Limits of the write-ahead log.
 package enum RaftLogLimits {
+    /// Zeros that are written ahead of small records.
+    static let prefillBytes = 256 << 10
     /// Size of a segment file; a segment is preallocated, so appending to it cannot fill the disk.
     package static let segmentBytes = 64 << 20
     /// The smallest segment that a node uses: it still holds the largest command.

@@ -30,6 +30,12 @@ package protocol ChunkFile: AnyObject, Sendable {
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(DiskError) -> Int
     /// The same for what needs no waiting; `false` otherwise, with the buffer's content undefined.
     func readCached(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Bool
+    /// Makes a later overwrite of a range that reads as zeros cheaper to sync.
+    func prefill(_ range: Range<Int>) throws(DiskError)
+    /// Brings a range into the page cache.
+    ///
+    /// - Returns: A descriptor to send it from, valid as long as this file; `nil` on any failure.
+    func load(_ range: Range<Int>) -> Int32?
     /// Everything written is on stable storage when this returns.
     func sync() throws(DiskError)
     /// Writes whole pages from memory that begins at a page: past the page cache where the file
@@ -62,6 +68,11 @@ extension DiskError: CustomStringConvertible {
 }
 
 extension ChunkFile {
+    package func prefill(_ range: Range<Int>) throws(DiskError) {}
+
+    /// Only a file of the operating system has a descriptor.
+    package func load(_ range: Range<Int>) -> Int32? { nil }
+
     /// Writes what reads there once more, for a later ``sync()``. What a former process failed to
     /// sync reads as if it were on the disk, and no sync writes it any more: it counts as written.
     func writeAgain(_ range: Range<Int>) throws(DiskError) {

@@ -38,6 +38,7 @@ extension ChunkStore {
             answers.append((placed[index].pending.done, .failure(error)))
         }
         do throws(ChunkStoreError) {
+            if kind == .small { try prefill(after: written.map(\.extent)) }
             try sync(Set(written.map(\.extent.segment)))
             answers += publish(written)
         } catch {
@@ -69,12 +70,13 @@ extension ChunkStore {
             // Looked up when it began; what came meanwhile is found when it is published.
             let former = pending.replaces ? try entry(of: pending.chunk)?.location : nil
             return Placed(pending: pending, extent: extent, former: former)
-        case .image:
-            let entry = try entry(of: pending.chunk)
+        case .image(let image):
+            let (entry, fragment) = (try entry(of: pending.chunk), image.header.fragment)
             let isKnown = try isKnown(
-                pending.chunk, bytes: pending.payloadBytes, entry: entry,
+                pending.chunk, slot: fragment?.slot, bytes: pending.payloadBytes, entry: entry,
                 replacing: pending.replaces)
             if isKnown { return nil }
+            if let fragment { try allow(fragment) }
             let extent = try take(pending.extentBytes, kind: kind)
             return Placed(pending: pending, extent: extent, former: entry?.location)
         }

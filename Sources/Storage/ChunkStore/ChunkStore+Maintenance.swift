@@ -20,6 +20,7 @@ extension ChunkStore {
             let now = store.clocks.monotonic.milliseconds
             if store.holes.withLock({ $0.isDue(now: now) }) { store.syncHoles() }
             if isDue { store.flush() }
+            store.sampleSizes()
             store.sealRetired()
             store.prepareTombstones()
             store.expireTombstones()
@@ -59,6 +60,7 @@ extension ChunkStore {
                 try index.write(batch)
                 state.withLock { state in
                     state.recent.thaw()
+                    state.unsampledChanges += recent.count
                     state.indexed = batch.tombstones ?? state.indexed
                 }
             } catch {

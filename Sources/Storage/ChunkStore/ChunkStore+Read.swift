@@ -7,6 +7,8 @@ package struct ChunkReader: Sendable {
     let header: ExtentHeader
     let location: ChunkLocation
     let file: any ChunkFile
+    /// For a caller that verifies the blocks' tags, and reads a wrong block again without this.
+    package var skipsChecksums = false
 
     package var chunk: ChunkID { header.chunk }
     /// Sealed bytes of the whole copy or fragment.
@@ -63,7 +65,20 @@ package struct ChunkReader: Sendable {
         return true
     }
 
-    /// The same in an array.
+    /// Brings blocks into the page cache, to be sent from there unverified. Blocks the thread.
+    ///
+    /// - Returns: Where they are in which file; `nil` if they must be read to learn what is wrong.
+    package func load(
+        _ blocks: Range<Int>
+    ) -> (file: any ChunkFile, descriptor: Int32, range: Range<Int>)? {
+        let (bytes, start) = (byteRange(of: blocks), location.offset + location.headerBytes)
+        let range = start + bytes.lowerBound..<start + bytes.upperBound
+        guard let descriptor = file.load(range) else { return nil }
+        store.count { $0.bytesRead += UInt64(range.count) }
+        return (file, descriptor, range)
+    }
+
+    /// The same as ``read(_:into:)``, in an array.
     package func read(_ blocks: Range<Int>) throws(ChunkStoreError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: byteRange(of: blocks).count)
         let result = bytes.withUnsafeMutableBytes { raw in
@@ -74,6 +89,7 @@ package struct ChunkReader: Sendable {
     }
 
     private func verify(_ blocks: Range<Int>, _ bytes: UnsafeRawBufferPointer) -> Bool {
+        if skipsChecksums { return true }
         if Mutation.isOn(.readUnverified) || Mutation.isOn(.serveUnchecked) { return true }
         var offset = 0
         for block in blocks {

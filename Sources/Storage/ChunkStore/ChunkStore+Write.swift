@@ -67,32 +67,37 @@ extension ChunkStore {
     /// - Parameters:
     ///   - payload: Sealed blocks, 1...``ChunkStoreLimits/smallBytesMax`` bytes; copied.
     ///   - owner: At most ``Limits/ownerRecordBytesMax`` bytes, opaque.
+    ///   - fragment: Required if the id names an erasure profile.
     ///   - replacing: Writes although the chunk is here: for a copy that is corrupt.
     ///   - checksum: The CRC-32C that the payload must have.
     package func write(
         _ chunk: ChunkID, owner: [UInt8], payload: UnsafeRawBufferPointer,
-        replacing: Bool = false, checksum: UInt32? = nil, done: @escaping ChunkWriteDone
+        fragment: FragmentInfo? = nil, replacing: Bool = false, checksum: UInt32? = nil,
+        done: @escaping ChunkWriteDone
     ) {
         do throws(ChunkStoreError) {
             guard payload.count <= ChunkStoreLimits.smallBytesMax else {
                 throw .invalid(chunk, "too long for a small write")
             }
-            let headerBytes = try check(chunk, bytes: payload.count, owner: owner)
+            let headerBytes = try check(
+                chunk, bytes: payload.count, owner: owner, fragment: fragment)
             var checksums = BlockChecksums()
             checksums.update(payload)
             if let checksum, checksum != checksums.whole { throw .checksumMismatch(chunk) }
             let extentBytes = Extent.bytes(
                 headerBytes: headerBytes, payloadBytes: payload.count)
-            try begin(chunk, extentBytes: extentBytes, imageBytes: extentBytes)
+            try begin(
+                chunk, slot: fragment?.slot, extentBytes: extentBytes, imageBytes: extentBytes)
             let header = ExtentHeader(
                 chunk: chunk, segment: StorageIdentity(high: 0, low: 0), offset: 0,
-                payloadBytes: payload.count, checksums: checksums.blocks,
-                owner: owner)
+                payloadBytes: payload.count, checksums: checksums.blocks, owner: owner,
+                fragment: fragment)
             let pending = PendingCommit(
                 chunk: chunk, headerBytes: headerBytes, payloadBytes: payload.count,
                 replaces: replacing,
                 source: .image(ExtentImage(header: header, payload: payload)), done: done)
-            guard committers[.small]!.offer(pending) else {
+            let kind = SegmentKind(of: chunk, payloadBytes: payload.count)
+            guard committers[kind]!.offer(pending) else {
                 state.withLock { state in
                     Self.end(chunk, in: &state)
                     state.segments.breakPromise(extentBytes)
@@ -132,8 +137,7 @@ extension ChunkStore {
     /// Begins a write whose bytes come in pieces: looks the chunk up and takes an extent. Blocks.
     ///
     /// - Parameters:
-    ///   - fragment: Required if the id names an erasure profile. Fragments of any size are
-    ///     written this way.
+    ///   - fragment: Required if the id names an erasure profile.
     ///   - replacing: Also replaces a fragment of another slot.
     ///   - pages: From ``makePages(for:bytes:owner:fragment:)`` with the same arguments.
     /// - Returns: `nil` if the chunk is here already, whole, with this length and slot.
@@ -164,8 +168,14 @@ extension ChunkStore {
         {
             return nil
         }
-        if fragment != nil { try allowFragments() }
-        let extent = try take(extentBytes, kind: SegmentKind(of: chunk, payloadBytes: bytes))
+        if let fragment { try allow(fragment) }
+        let kind = SegmentKind(of: chunk, payloadBytes: bytes)
+        let extent =
+            kind == .large
+            ? try take(extentBytes, kind: kind)
+            : try prefilled.withLock { _ throws(ChunkStoreError) in
+                try take(extentBytes, kind: kind)
+            }
         guard let segment = state.withLock({ $0.segments[extent.segment]?.identity }) else {
             preconditionFailure("a segment with a reserved extent stays")
         }

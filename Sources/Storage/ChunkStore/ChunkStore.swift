@@ -48,6 +48,9 @@ package final class ChunkStore: Sendable {
         var counters: ChunkStoreCounters
         var corrupt = CorruptCopies()
         var fileDamage: String?
+        var sizes: ChunkSizes?
+        /// Rows that the index has received since `sizes` was sampled.
+        var unsampledChanges = 0
     }
 
     let space: ChunkSpace
@@ -68,7 +71,8 @@ package final class ChunkStore: Sendable {
     /// Held while a segment is made.
     let creation = Mutex<Void>(())
     /// See ``allowFragments()``.
-    let isVersionRaised = Mutex(false)
+    let prefilled = Mutex(Prefilled())
+    let raisedVersion = Mutex<UInt16>(0)
     /// Held while the index is written, and by deletes from look-up to change: so a location is
     /// never between the recent changes and the index while they look. Owns the tombstone log.
     let tombstoneLog: Mutex<TombstoneLog>

@@ -21,6 +21,9 @@ package enum ChunkStoreLimits {
     /// Chunks up to this size are written as one image, header and payload together, and live in
     /// segments of their own, so that a small commit never waits for the bytes of a large one.
     package static let smallBytesMax = 4 * Limits.sealedBlockBytes
+    /// Zeros that are written ahead of groups of small chunks up to the second size.
+    static let prefillBytes = 512 << 10
+    static let prefilledGroupBytesMax = 192 << 10
     /// Images that wait for their commit: bytes of memory.
     static let waitingImageBytesMax = 64 << 20
     /// Images that go into one vectored write.
@@ -73,6 +76,11 @@ package enum ChunkStoreLimits {
     /// Rows in one transaction of recovery, and extents that it frees at once; rows of old
     /// tombstones that go in one.
     static var recoveryBatchCount: Int { ProcessDoors.limit(4_096, tight: 1) }
+
+    /// The sample of chunk sizes: the least chunks to take one of, and its extent.
+    static let sampledCountMin = 100
+    static let sampledPartitionsMax = 256
+    static let sampledPerPartitionMax = 16
 
     /// How long a check of the files serves look-ups, at least.
     static let fileCheckMilliseconds: UInt64 = 20

@@ -153,6 +153,14 @@ private final class SystemChunkFile: ChunkFile {
             == buffer.count
     }
 
+    func prefill(_ range: Range<Int>) throws(DiskError) {
+        try write([UInt8](repeating: 0, count: range.count), at: range.lowerBound)
+    }
+
+    func load(_ range: Range<Int>) -> Int32? {
+        dst_load_pages(descriptor, Int64(range.lowerBound), range.count) ? descriptor : nil
+    }
+
     func sync() throws(DiskError) {
         // Never repeated: the kernel reports a lost page once and then forgets it.
         guard dst_sync_data(descriptor) == 0 else {

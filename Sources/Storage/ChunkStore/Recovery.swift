@@ -124,7 +124,7 @@ struct Recovery {
             } catch HeaderProblem.unknownVersion(let version) {
                 throw ChunkStoreError.unusable(
                     "the chunk store has format version \(version); this binary supports "
-                        + "1 to \(StoreFile.fragmentVersion)")
+                        + "1 to \(StoreFile.versions.upperBound)")
             } catch is HeaderProblem {
                 // Cut off while it was made, or damaged: then the other files name the store.
                 if isUsed, try formerIdentity(disk, names) == nil {

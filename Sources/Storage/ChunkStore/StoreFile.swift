@@ -1,9 +1,14 @@
+import Core
+
 /// The file `store`: a ``SegmentHeader`` with the store's identity and format version.
 enum StoreFile {
     /// The store may hold fragments. A binary that knows only version 1 would skip their extents
     /// and reuse the space, so it must not open the store.
     static let fragmentVersion: UInt16 = 2
-    static let versions = SegmentHeader.version...fragmentVersion
+    /// The same for fragments of small chunks, which a binary that knows only version 2 would take
+    /// for damaged.
+    static let smallChunkVersion: UInt16 = 3
+    static let versions = SegmentHeader.version...smallChunkVersion
 
     static func header(of store: StorageIdentity, version: UInt16) -> [UInt8] {
         SegmentHeader(
@@ -13,26 +18,37 @@ enum StoreFile {
     }
 
     /// The header lies within one sector, so a power cut leaves either version. Blocks.
-    static func raiseVersion(of store: StorageIdentity, on disk: any ChunkDisk) throws(DiskError) {
+    static func raiseVersion(
+        of store: StorageIdentity, to version: UInt16, on disk: any ChunkDisk
+    ) throws(DiskError) {
         let file = try disk.open(Recovery.storeFile)
-        try file.write(header(of: store, version: fragmentVersion), at: 0)
+        try file.write(header(of: store, version: max(version, try self.version(in: file))), at: 0)
         try file.sync()
+    }
+
+    /// 0 if the header is unreadable. Blocks.
+    static func version(in file: any ChunkFile) throws(DiskError) -> UInt16 {
+        let bytes = try file.read(0..<SegmentHeader.byteCount)
+        return (try? SegmentHeader.decode(bytes, versions: versions))?.version ?? 0
     }
 }
 
 extension ChunkStore {
     /// Precedes each write of a fragment. The version is written once per opening, whatever the
     /// file seems to hold: an earlier process may have failed to sync it. Blocks.
-    func allowFragments() throws(ChunkStoreError) {
-        try isVersionRaised.withLock { isRaised throws(ChunkStoreError) in
-            if isRaised { return }
+    func allow(_ fragment: FragmentInfo) throws(ChunkStoreError) {
+        let needed =
+            StripeLayout.isSmall(chunkBytes: fragment.chunkBytes)
+            ? StoreFile.smallChunkVersion : StoreFile.fragmentVersion
+        try raisedVersion.withLock { raised throws(ChunkStoreError) in
+            if raised >= needed { return }
             do throws(DiskError) {
-                try StoreFile.raiseVersion(of: identity, on: disk)
+                try StoreFile.raiseVersion(of: identity, to: needed, on: disk)
             } catch {
                 if error != .full { poison("the store's version could not be raised: \(error)") }
                 throw diskFailed(error)
             }
-            isRaised = true
+            raised = needed
         }
     }
 }
@@ -41,9 +57,8 @@ extension Recovery {
     /// A file `store` that was deleted is created again before the store's content is known.
     func restoreVersion() throws(DiskError) {
         guard segments.fragmentCount > 0 else { return }
-        let header = try disk.open(Self.storeFile).read(0..<SegmentHeader.byteCount)
-        if header != StoreFile.header(of: identity, version: StoreFile.fragmentVersion) {
-            try StoreFile.raiseVersion(of: identity, on: disk)
+        if try StoreFile.version(in: disk.open(Self.storeFile)) < StoreFile.fragmentVersion {
+            try StoreFile.raiseVersion(of: identity, to: StoreFile.fragmentVersion, on: disk)
         }
     }
 }

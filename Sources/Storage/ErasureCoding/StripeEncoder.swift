@@ -8,6 +8,8 @@ package struct StripeEncoder: Sendable {
     private let code: ReedSolomon
     /// The data blocks of the incomplete stripe.
     private var blocks: [ByteBuffer] = []
+    /// What has arrived of the split stripe.
+    private var tail = ByteBuffer()
     private var consumedBytes = 0
 
     package init(_ layout: StripeLayout) {
@@ -21,6 +23,10 @@ package struct StripeEncoder: Sendable {
         var bytes = bytes
         var fragments = [[ByteBuffer]](repeating: [], count: layout.profile.width)
         while bytes.readableBytes > 0 {
+            if let stripe = layout.splitStripe, consumedBytes >= stripe * layout.stripeBytes {
+                split(bytes, stripe: stripe, into: &fragments)
+                break
+            }
             let length = min(Limits.sealedBlockBytes, layout.chunkBytes - consumedBytes)
             guard length > 0, let block = bytes.readSlice(length: length) else {
                 preconditionFailure("the input is whole blocks of the chunk")
@@ -31,11 +37,31 @@ package struct StripeEncoder: Sendable {
             let absent = layout.profile.dataCount - blocks.count
             guard absent == 0 || consumedBytes == layout.chunkBytes else { continue }
             blocks += repeatElement(ByteBuffer(), count: absent)
-            let parity = code.computed(count: blocks[0].readableBytes, from: blocks)
-            for (slot, block) in zip(code.targets, parity) { fragments[slot].append(block) }
-            blocks.removeAll(keepingCapacity: true)
+            appendParity(to: &fragments)
         }
         return fragments
+    }
+
+    private mutating func split(
+        _ bytes: ByteBuffer, stripe: Int, into fragments: inout [[ByteBuffer]]
+    ) {
+        consumedBytes += bytes.readableBytes
+        precondition(consumedBytes <= layout.chunkBytes, "the input ends with the chunk")
+        if tail.readableBytes == 0 { tail = bytes } else { tail.writeImmutableBuffer(bytes) }
+        guard consumedBytes == layout.chunkBytes else { return }
+        for slot in 0..<layout.profile.dataCount {
+            let length = layout.blockBytes(slot: slot, stripe: stripe)
+            blocks.append(tail.readSlice(length: length) ?? ByteBuffer())
+            if length > 0 { fragments[slot].append(blocks[slot]) }
+        }
+        tail = ByteBuffer()
+        appendParity(to: &fragments)
+    }
+
+    private mutating func appendParity(to fragments: inout [[ByteBuffer]]) {
+        let parity = code.computed(count: blocks[0].readableBytes, from: blocks)
+        for (slot, block) in zip(code.targets, parity) { fragments[slot].append(block) }
+        blocks.removeAll(keepingCapacity: true)
     }
 
     /// All fragments of a chunk that is in memory, by slot.

@@ -80,7 +80,10 @@ enum ChunkReceiver {
         _ announced: Announcement, _ call: ServerCall, _ store: ChunkStore, _ gate: WriteGate
     ) {
         let answer = WriteAnswer(call: call, gate: gate, announced: announced)
-        if announced.bytes <= ChunkStoreLimits.smallBytesMax, announced.fragment == nil {
+        let isOfLargeChunk = announced.fragment.map {
+            !StripeLayout.isSmall(chunkBytes: $0.chunkBytes)
+        }
+        if announced.bytes <= ChunkStoreLimits.smallBytesMax, isOfLargeChunk != true {
             SmallWrite(announced, store: store, answer: answer).start()
             return
         }
@@ -132,7 +135,7 @@ final class WriteAnswer: Sendable {
     }
 }
 
-/// A chunk that is taken into memory as a whole.
+/// A copy or a fragment that is taken into memory as a whole.
 private final class SmallWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore
@@ -183,16 +186,17 @@ private final class SmallWrite: Sendable {
             }
             let answer = self.answer
             bytes.withUnsafeReadableBytes { raw in
-                store.write(announced.chunk, owner: announced.owner, payload: raw, checksum: sent) {
-                    answer.give($0)
-                }
+                store.write(
+                    announced.chunk, owner: announced.owner, payload: raw,
+                    fragment: announced.fragment, checksum: sent
+                ) { answer.give($0) }
             }
         case .failed: answer.drop()
         }
     }
 }
 
-/// A large chunk or a fragment, copied into pages on the event loop and written on a disk thread.
+/// A large copy or fragment, copied into pages on the event loop and written on a disk thread.
 private final class LargeWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore

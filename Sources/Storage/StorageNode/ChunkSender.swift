@@ -5,18 +5,19 @@ import Messages
 import NIOCore
 import Wire
 
-/// Sends verified blocks of a chunk to a gateway. What is in memory is answered on the event loop
+/// Sends blocks of a chunk to a gateway. What is in memory is answered on the event loop
 /// at once; the rest is read piece by piece on the store's threads, no faster than the caller takes
 /// it.
 enum ChunkSender {
-    static func send(_ call: ServerCall, store: ChunkStore) {
+    static func send(_ call: ServerCall, store: ChunkStore, direct: DirectSessions?) {
         do throws(WireFailure) {
             let request: ProtoReadChunkRequest = try call.decode()
             guard let chunk = ChunkID(bytes: request.chunk) else {
                 throw WireFailure(.badRequest, "a chunk id has sixteen bytes")
             }
-            if sendCached(call, request, chunk, store) { return }
-            let isTaken = store.onReadThread { open(call, request, chunk, store) }
+            let sender = direct?.sender(for: call, session: request.directSession)
+            if sendCached(call, request, chunk, store, mayBeLarge: sender == nil) { return }
+            let isTaken = store.onReadThread { open(call, request, chunk, store, sender) }
             if !isTaken { throw WireFailure(.overloaded, "too many reads are queued") }
         } catch {
             call.fail(error)
@@ -26,13 +27,18 @@ enum ChunkSender {
     /// - Returns: `false` where it would wait for the disk.
     private static func sendCached(
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ chunk: ChunkID,
-        _ store: ChunkStore
+        _ store: ChunkStore, mayBeLarge: Bool
     ) -> Bool {
-        guard let reader = store.openCached(chunk) else { return false }
+        guard var reader = store.openCached(chunk) else { return false }
         if refuseOtherSlot(call, request, reader) { return true }
-        guard let blocks = blocks(of: request, in: reader),
-            blocks.count <= StorageNodeLimits.blocksOnLoopMax
-        else { return false }
+        guard let blocks = blocks(of: request, in: reader) else { return false }
+        guard blocks.count <= StorageNodeLimits.blocksOnLoopMax else {
+            guard mayBeLarge, request.verifiesTags else { return false }
+            reader.skipsChecksums = true
+            ReadJob(call: call, store: store, reader: reader, blocks: blocks)
+                .resume(from: blocks.lowerBound)
+            return true
+        }
         var bytes = ByteBufferAllocator().buffer(capacity: reader.byteRange(of: blocks).count)
         let isRead = fill(&bytes, blocks, reader) { reader.readCached(blocks, into: $0) }
         guard isRead else { return false }
@@ -43,13 +49,24 @@ enum ChunkSender {
 
     private static func open(
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ chunk: ChunkID,
-        _ store: ChunkStore
+        _ store: ChunkStore, _ sender: DirectSender?
     ) {
         do throws(ChunkStoreError) {
-            let reader = try store.open(chunk)
+            var reader = try store.open(chunk)
             if refuseOtherSlot(call, request, reader) { return }
             guard let blocks = blocks(of: request, in: reader) else {
                 throw .invalid(chunk, "the chunk has \(reader.blockCount) blocks")
+            }
+            reader.skipsChecksums =
+                request.verifiesTags && blocks.count > StorageNodeLimits.blocksOnLoopMax
+            if reader.skipsChecksums, let sender,
+                let (file, descriptor, range) = reader.load(blocks)
+            {
+                var head = head(reader, isWhole: false)
+                head.isDirect = true
+                call.reply(head)
+                return sender.send(
+                    range, of: descriptor, owner: file, transfer: request.directTransfer)
             }
             ReadJob(call: call, store: store, reader: reader, blocks: blocks).begin()
         } catch {
@@ -100,6 +117,7 @@ enum ChunkSender {
         .with {
             $0.status = .done
             $0.chunkBytes = UInt32(reader.bytes)
+            $0.isUnchecked = reader.skipsChecksums
             if let fragment = reader.fragment { $0.fragment = fragment.message }
             if isWhole { $0.owner = .init(reader.owner) }
         }
@@ -120,7 +138,7 @@ enum ChunkSender {
     }
 }
 
-/// The pieces of one read, in turn on a reading thread; between two of them nothing is held.
+/// The pieces of one read, in turn; between two of them nothing is held.
 private final class ReadJob: Sendable {
     private let call: ServerCall
     private let store: ChunkStore
@@ -150,20 +168,35 @@ private final class ReadJob: Sendable {
             if case .failure(let error) = result {
                 return ChunkSender.fail(call, error, isBegun: next > blocks.lowerBound)
             }
-            if next == blocks.lowerBound {
-                call.startReply(
-                    ChunkSender.head(reader, isWhole: blocks.count == reader.blockCount))
-            }
             next = piece.upperBound
-            let isLast = next == blocks.upperBound
-            if !call.enqueue(bytes, end: isLast), !isLast {
-                return call.onWritable { [self, next] in resume(from: next) }
-            }
+            guard send(bytes, of: piece) else { return }
         }
     }
 
-    private func resume(from next: Int) {
-        let isTaken = store.onReadThread { [self] in step(from: next) }
+    /// - Returns: Whether the next piece may follow at once. Otherwise it is resumed, if it exists.
+    private func send(_ bytes: ByteBuffer, of piece: Range<Int>) -> Bool {
+        if piece.lowerBound == blocks.lowerBound {
+            call.startReply(ChunkSender.head(reader, isWhole: blocks.count == reader.blockCount))
+        }
+        let isLast = piece.upperBound == blocks.upperBound
+        let isWritable = call.enqueue(bytes, end: isLast)
+        if !isWritable, !isLast { call.onWritable { [self] in resume(from: piece.upperBound) } }
+        return isWritable && !isLast
+    }
+
+    /// On the event loop. Pieces that need neither the disk nor a checksum are read there: they
+    /// are then still in the CPU's cache when they are encrypted.
+    func resume(from first: Int) {
+        var next = first
+        while reader.skipsChecksums, !call.isOver {
+            let piece = next..<min(next + StorageNodeLimits.blocksOnLoopMax, blocks.upperBound)
+            var bytes = ByteBufferAllocator().buffer(capacity: reader.byteRange(of: piece).count)
+            guard ChunkSender.fill(&bytes, piece, reader, { reader.readCached(piece, into: $0) })
+            else { break }
+            guard send(bytes, of: piece) else { return }
+            next = piece.upperBound
+        }
+        let isTaken = store.onReadThread { [self, next] in step(from: next) }
         if !isTaken { call.fail(WireFailure(.overloaded, "too many reads are queued")) }
     }
 }

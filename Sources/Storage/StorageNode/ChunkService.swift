@@ -13,10 +13,12 @@ package struct ChunkService: WireService {
     let gate: WriteGate
     let puller: ChunkPuller
     let logger: Logger
+    /// `nil` without `DIRECT_READS`.
+    var direct: DirectSessions?
 
     package static let methods: [Method] = [
         .chunkWrite, .chunkRead, .chunkDelete, .chunkList, .chunkPull, .partitionPull, .chunkProbe,
-        .chunkOwners, .repairStatus, .poolProbe,
+        .chunkOwners, .repairStatus, .poolProbe, .directOffer,
     ]
 
     package func receive(_ call: ServerCall) {
@@ -28,7 +30,12 @@ package struct ChunkService: WireService {
             CopySender(store: store, budget: puller.budget).send(call)
         case .chunkRead:
             puller.budget.noteClient()
-            ChunkSender.send(call, store: store)
+            ChunkSender.send(call, store: store, direct: direct)
+        case .directOffer:
+            guard let direct else {
+                return call.fail(WireFailure(.forbidden, "DIRECT_READS is off on this node"))
+            }
+            direct.offer(call)
         case .repairStatus: call.reply(ProtoRepairStatusReply.with { $0.copies = copyStatus })
         case .chunkDelete: delete(call)
         case .chunkList: call.respond { try await list(try $0.decode()) }

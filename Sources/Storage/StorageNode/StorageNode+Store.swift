@@ -50,7 +50,10 @@ extension StorageNode {
         var routes = WireRoutes()
         routes.on(
             ChunkService.methods,
-            ChunkService(store: store, gate: gate, puller: puller, logger: base.logger))
+            ChunkService(
+                store: store, gate: gate, puller: puller, logger: base.logger,
+                direct: configuration.settings[.data.directReads] ? base.server.directSessions : nil
+            ))
         routes.on(.scrub) { [weak self] call in
             guard let self else { return call.fail(WireFailure(.unavailable)) }
             call.respond { try await self.answerScrub(try $0.decode()) }

@@ -5,6 +5,7 @@ import Logging
 import Messages
 import NIOCore
 import NodeSettings
+import Placement
 import ServiceLifecycle
 import Synchronization
 import Wire
@@ -342,6 +343,11 @@ package final class StorageNode: Service {
         report.usedBytes = UInt64(usage?.usedBytes ?? 0)
         report.freeBytes = UInt64(usage?.freeBytes ?? 0)
         report.fileSystemFreeBytes = store.map { UInt64(clamping: $0.fileSystemFreeBytes) }
+        if let sizes = store?.sizes {
+            let map = gate.map
+            report.sizeMix = SizeMix(
+                sizes, copies: map.replicationFactor, featureVersion: map.featureVersion)
+        }
         report.refusesWrites =
             isStopping.load(ordering: .relaxed) || store == nil || store?.failure != nil
             || report.freeBytes < StorageNodeLimits.freeBytesMin

@@ -50,6 +50,25 @@ import Testing
         #expect(try bytes.withUnsafeBytes { try ExtentHeader.decode($0) } == header)
     }
 
+    @Test func `a small chunk's fragment keeps older binaries from the store`() async throws {
+        var test = try TestStore()
+        let (small, payload) = (chunk(9, partition: 0x1007), [UInt8](repeating: 4, count: 70_024))
+        let fragment = FragmentInfo(slot: 2, chunkBytes: 140_048)
+        let outcome = await withCheckedContinuation { continuation in
+            payload.withUnsafeBytes {
+                test.store.write(small, owner: [], payload: $0, fragment: fragment) {
+                    continuation.resume(returning: $0)
+                }
+            }
+        }
+        #expect(outcome == .success(.written))
+        try test.reopen()
+        try await write(2, to: test.store)
+        #expect(try version(test.disk) == 3)
+        let reader = try test.store.open(small)
+        #expect(try reader.fragment == fragment && reader.read(0..<2) == payload)
+    }
+
     @Test func `slots and pools survive a restart and an index rebuild`() async throws {
         var test = try TestStore()
         let all = [chunk(2), coded, chunk(3, partition: 8)]

@@ -6,6 +6,25 @@ import Testing
 
 /// The same on the machine's own file system.
 @Suite struct RealFileTests {
+    @Test func `zeros ahead of small chunks overwrite no streamed copy`() async throws {
+        let folder = TemporaryFolder()
+        let store = try await ChunkStore.open(directory: folder.path, capacityBytes: 1 << 30)
+        let chunks = (0..<400 as Range<UInt64>).map { chunk($0) }
+        func content(_ id: ChunkID) -> [UInt8] {
+            .init(repeating: UInt8(id.low % 255 + 1), count: 30_000)
+        }
+        async let streamed: Void = {
+            var random = SeededRandom(seed: 1)
+            for id in chunks[200...] {
+                _ = try await store.writeInPieces(id, payload: content(id), using: &random)
+            }
+        }()
+        for id in chunks[..<200] { _ = try await store.write(id, owner: [], payload: content(id)) }
+        try await streamed
+        for id in chunks { #expect(try store.open(id).read(0..<1) == content(id)) }
+        await store.close()
+    }
+
     @Test func `deleting frees blocks of the file system`() async throws {
         let folder = TemporaryFolder()
         var random = SeededRandom(seed: 1)

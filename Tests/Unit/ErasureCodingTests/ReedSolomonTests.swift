@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [(2, 17), (3, 0), (3, 17), (4, 999), (5, 0)])
+    @Test(arguments: [(17, 17), (18, 0), (18, 17), (16, 999), (17, 0), (3, 0)])
     func `fragments are columns of blocks`(blocks: Int, rest: Int) throws {
         let (profile, size) = (try #require(ErasureProfile("3+2")), Limits.sealedBlockBytes)
         let chunk = random(blocks * size + rest, seed: blocks)
@@ -74,7 +74,41 @@ import Testing
         let first = ReedSolomon(profile, sources: [2, 3, 4], targets: [0])
             .computed(count: layout.fragmentBytes(of: 0), from: Array(fragments[2...]))
         #expect(first == [fragments[0]])
-        #expect(StripeLayout(profile, chunkBytes: 2 * size) == nil)
+        #expect(StripeLayout(profile, chunkBytes: 2 * size - 1) == nil)
+    }
+
+    @Test(arguments: [
+        ("3+2", 128 << 10, [43_702, 43_702, 43_700]),
+        ("3+2", 300 << 10, [102_427, 102_427, 102_426]),
+        ("3+2", 196_609, [65_558, 65_558, 65_557]), ("2+1", 1 << 20 - 1, [524_416, 524_415]),
+        (
+            "12+4", 786_433,
+            [65_554, 65_554, 65_554, 65_554, 65_554, 65_554, 65_554, 65_554, 65_553]
+        ),
+    ])
+    func `the last stripe of a small chunk is split evenly`(
+        name: String, plainBytes: Int, lengths: [Int]
+    ) throws {
+        let (profile, size) = (try #require(ErasureProfile(name)), Limits.sealedBlockBytes)
+        let chunk = random(Limits.sealedBytes(ofPlain: plainBytes), seed: 1)
+        let layout = try #require(StripeLayout(profile, chunkBytes: chunk.readableBytes))
+        let fragments = StripeEncoder.fragments(of: chunk, layout)
+        #expect(fragments.map(\.readableBytes) == layout.slots.map(layout.fragmentBytes))
+        #expect(fragments.map(\.readableBytes).starts(with: lengths))
+        let stripe = try #require(layout.splitStripe)
+        let tail = fragments.prefix(profile.dataCount).flatMap {
+            $0.readableBytesView.dropFirst(stripe * size)
+        }
+        #expect(tail.elementsEqual(chunk.readableBytesView.dropFirst(stripe * layout.stripeBytes)))
+        var (encoder, rest) = (StripeEncoder(layout), chunk)
+        var blockwise = fragments.map { _ in ByteBuffer() }
+        while rest.readableBytes > 0 {
+            let block = rest.readSlice(length: min(size, rest.readableBytes)) ?? ByteBuffer()
+            for (slot, pieces) in encoder.encode(block).enumerated() {
+                for piece in pieces { blockwise[slot].writeImmutableBuffer(piece) }
+            }
+        }
+        #expect(blockwise == fragments)
     }
 
     @Test func `a chunk id carries its partition and profile`() throws {

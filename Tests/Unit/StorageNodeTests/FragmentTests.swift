@@ -14,7 +14,7 @@ import Wire
     @Test func `writes, reads and probes go by the slot`() async throws {
         try await CodedCluster.run { cluster in
             let gateway = try cluster.pool(NodeID(high: 1, low: 1), .gateway)
-            let (chunk, node) = (try await cluster.put([], blocks: 14), cluster.ids[3])
+            let (chunk, node) = (try await cluster.put([], blocks: 20), cluster.ids[3])
             func write(slot: Int?, excess: Int = 0, age: UInt64 = 0) async throws
                 -> ProtoChunkStatus
             {

@@ -27,6 +27,10 @@ package struct DataDeclarations: Sendable {
         "INLINE_LIMIT", .size(min: 0, max: Limits.inlineBytesMax), default: "8KiB",
         roles: [.gateway],
         "Objects up to this size are stored in the catalogue, on the coordinators; 0 to 8KiB.")
+    package let directReads = TypedSetting<Bool>(
+        "DIRECT_READS", .boolean, default: "false", roles: [.gateway, .storage],
+        "true sends the stored ciphertext of large reads from storage nodes to gateways without "
+            + "TLS, which is faster. Both must have it.")
     package let garbageGrace = TypedSetting<Duration>(
         "GARBAGE_GRACE", .duration(from: .seconds(1), to: .days(7)), default: "10m",
         "How long the chunks of deleted objects are kept.")

@@ -245,6 +245,14 @@ package nonisolated struct ProtoReadChunkRequest: Sendable {
   /// Clears the value of `slot`. Subsequent reads from it will return its default value.
   package mutating func clearSlot() {self._slot = nil}
 
+  /// the caller does, so the node may skip its checksums
+  package var verifiesTags: Bool = false
+
+  /// With that: the node may send the bytes on this direct connection, under this number.
+  package var directSession: UInt64 = 0
+
+  package var directTransfer: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -279,6 +287,12 @@ package nonisolated struct ProtoReadChunkReply: Sendable {
   package var hasFragment: Bool {self._fragment != nil}
   /// Clears the value of `fragment`. Subsequent reads from it will return its default value.
   package mutating func clearFragment() {self._fragment = nil}
+
+  /// the node skips its checksums
+  package var isUnchecked: Bool = false
+
+  /// the bytes come on the direct connection, and none on the stream
+  package var isDirect: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -709,7 +723,7 @@ nonisolated extension ProtoWriteChunkReply: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadChunkRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{3}first_block\0\u{3}block_count\0\u{3}is_last_copy\0\u{1}slot\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{3}first_block\0\u{3}block_count\0\u{3}is_last_copy\0\u{1}slot\0\u{3}verifies_tags\0\u{3}direct_session\0\u{3}direct_transfer\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -722,6 +736,9 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.blockCount) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.isLastCopy) }()
       case 5: try { try decoder.decodeSingularUInt32Field(value: &self._slot) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.verifiesTags) }()
+      case 7: try { try decoder.decodeSingularFixed64Field(value: &self.directSession) }()
+      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.directTransfer) }()
       default: break
       }
     }
@@ -747,6 +764,15 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
     try { if let v = self._slot {
       try visitor.visitSingularUInt32Field(value: v, fieldNumber: 5)
     } }()
+    if self.verifiesTags != false {
+      try visitor.visitSingularBoolField(value: self.verifiesTags, fieldNumber: 6)
+    }
+    if self.directSession != 0 {
+      try visitor.visitSingularFixed64Field(value: self.directSession, fieldNumber: 7)
+    }
+    if self.directTransfer != 0 {
+      try visitor.visitSingularUInt64Field(value: self.directTransfer, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -756,6 +782,9 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
     if lhs.blockCount != rhs.blockCount {return false}
     if lhs.isLastCopy != rhs.isLastCopy {return false}
     if lhs._slot != rhs._slot {return false}
+    if lhs.verifiesTags != rhs.verifiesTags {return false}
+    if lhs.directSession != rhs.directSession {return false}
+    if lhs.directTransfer != rhs.directTransfer {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -763,7 +792,7 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadChunkReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{3}chunk_bytes\0\u{1}owner\0\u{3}throttle_ms\0\u{1}fragment\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{3}chunk_bytes\0\u{1}owner\0\u{3}throttle_ms\0\u{1}fragment\0\u{3}is_unchecked\0\u{3}is_direct\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -777,6 +806,8 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
       case 4: try { try decoder.decodeSingularBytesField(value: &self.owner) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.throttleMs) }()
       case 6: try { try decoder.decodeSingularMessageField(value: &self._fragment) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self.isUnchecked) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.isDirect) }()
       default: break
       }
     }
@@ -805,6 +836,12 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
     try { if let v = self._fragment {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
     } }()
+    if self.isUnchecked != false {
+      try visitor.visitSingularBoolField(value: self.isUnchecked, fieldNumber: 7)
+    }
+    if self.isDirect != false {
+      try visitor.visitSingularBoolField(value: self.isDirect, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -815,6 +852,8 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.owner != rhs.owner {return false}
     if lhs.throttleMs != rhs.throttleMs {return false}
     if lhs._fragment != rhs._fragment {return false}
+    if lhs.isUnchecked != rhs.isUnchecked {return false}
+    if lhs.isDirect != rhs.isDirect {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -308,6 +308,12 @@ package nonisolated struct ProtoNodeLiveness: Sendable {
   /// a coordinator that is close to that: gateways store nothing inline
   package var isLowOnSpace: Bool = false
 
+  /// Of a storage node, by a sample of its chunks; 0 while it has few, and before release 0.4.0.
+  package var replicatedPercent: UInt32 = 0
+
+  /// what headers and whole pages add
+  package var paddingPercent: UInt32 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -451,6 +457,17 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
   package var hasFileSystemFreeBytes: Bool {_storage._fileSystemFreeBytes != nil}
   /// Clears the value of `fileSystemFreeBytes`. Subsequent reads from it will return its default value.
   package mutating func clearFileSystemFreeBytes() {_uniqueStorage()._fileSystemFreeBytes = nil}
+
+  /// as in NodeLiveness
+  package var replicatedPercent: UInt32 {
+    get {_storage._replicatedPercent}
+    set {_uniqueStorage()._replicatedPercent = newValue}
+  }
+
+  package var paddingPercent: UInt32 {
+    get {_storage._paddingPercent}
+    set {_uniqueStorage()._paddingPercent = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1309,7 +1326,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeLiveness"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_heard\0\u{3}is_behind\0\u{3}is_short_of_room\0\u{3}is_low_on_space\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_heard\0\u{3}is_behind\0\u{3}is_short_of_room\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1326,6 +1343,8 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
       case 7: try { try decoder.decodeSingularBoolField(value: &self.isBehind) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.isShortOfRoom) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.isLowOnSpace) }()
+      case 10: try { try decoder.decodeSingularUInt32Field(value: &self.replicatedPercent) }()
+      case 11: try { try decoder.decodeSingularUInt32Field(value: &self.paddingPercent) }()
       default: break
       }
     }
@@ -1359,6 +1378,12 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.isLowOnSpace != false {
       try visitor.visitSingularBoolField(value: self.isLowOnSpace, fieldNumber: 9)
     }
+    if self.replicatedPercent != 0 {
+      try visitor.visitSingularUInt32Field(value: self.replicatedPercent, fieldNumber: 10)
+    }
+    if self.paddingPercent != 0 {
+      try visitor.visitSingularUInt32Field(value: self.paddingPercent, fieldNumber: 11)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1372,6 +1397,8 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.isBehind != rhs.isBehind {return false}
     if lhs.isShortOfRoom != rhs.isShortOfRoom {return false}
     if lhs.isLowOnSpace != rhs.isLowOnSpace {return false}
+    if lhs.replicatedPercent != rhs.replicatedPercent {return false}
+    if lhs.paddingPercent != rhs.paddingPercent {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1379,7 +1406,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}is_back\0\u{3}is_short_of_room\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}is_back\0\u{3}is_short_of_room\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0")
 
   fileprivate class _StorageClass {
     var _node: ProtoNode? = nil
@@ -1403,6 +1430,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
     var _missingKeyRing: ProtoWrappedKeyRing? = nil
     var _notes: [String] = []
     var _fileSystemFreeBytes: UInt64? = nil
+    var _replicatedPercent: UInt32 = 0
+    var _paddingPercent: UInt32 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1434,6 +1463,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       _missingKeyRing = source._missingKeyRing
       _notes = source._notes
       _fileSystemFreeBytes = source._fileSystemFreeBytes
+      _replicatedPercent = source._replicatedPercent
+      _paddingPercent = source._paddingPercent
     }
   }
 
@@ -1473,6 +1504,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         case 19: try { try decoder.decodeSingularMessageField(value: &_storage._missingKeyRing) }()
         case 21: try { try decoder.decodeRepeatedStringField(value: &_storage._notes) }()
         case 22: try { try decoder.decodeSingularUInt64Field(value: &_storage._fileSystemFreeBytes) }()
+        case 23: try { try decoder.decodeSingularUInt32Field(value: &_storage._replicatedPercent) }()
+        case 24: try { try decoder.decodeSingularUInt32Field(value: &_storage._paddingPercent) }()
         default: break
         }
       }
@@ -1548,6 +1581,12 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       try { if let v = _storage._fileSystemFreeBytes {
         try visitor.visitSingularUInt64Field(value: v, fieldNumber: 22)
       } }()
+      if _storage._replicatedPercent != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._replicatedPercent, fieldNumber: 23)
+      }
+      if _storage._paddingPercent != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._paddingPercent, fieldNumber: 24)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1578,6 +1617,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         if _storage._missingKeyRing != rhs_storage._missingKeyRing {return false}
         if _storage._notes != rhs_storage._notes {return false}
         if _storage._fileSystemFreeBytes != rhs_storage._fileSystemFreeBytes {return false}
+        if _storage._replicatedPercent != rhs_storage._replicatedPercent {return false}
+        if _storage._paddingPercent != rhs_storage._paddingPercent {return false}
         return true
       }
       if !storagesAreEqual {return false}

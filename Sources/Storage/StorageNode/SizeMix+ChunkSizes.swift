@@ -1,0 +1,19 @@
+import ChunkStore
+import Core
+import Placement
+
+extension SizeMix {
+    /// - Parameter copies: The replication factor.
+    init(_ sizes: ChunkSizes, copies: Int, featureVersion: Int) {
+        let small = featureVersion >= FeatureVersion.integrity ? 0 : sizes.smallCopyBytes
+        let all =
+            sizes.tinyCopyBytes + sizes.smallCopyBytes + sizes.largeCopyBytes
+            + sizes.codedBytes * Double(max(1, copies))
+        func percent(_ part: Double, of whole: Double) -> UInt32 {
+            whole > 0 ? UInt32(clamping: Int((100 * part / whole).rounded())) : 0
+        }
+        self.init(
+            replicatedPercent: percent(sizes.tinyCopyBytes + small, of: all),
+            paddingPercent: percent(sizes.extentBytes - sizes.payloadBytes, of: sizes.payloadBytes))
+    }
+}
