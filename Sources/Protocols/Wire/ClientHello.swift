@@ -11,6 +11,7 @@ enum FirstBytes {
         /// server name that it asks for (RFC 6066).
         case tls(alpn: [String], serverName: String?)
         case http
+        case direct(DirectPreface)
         case garbage
     }
 
@@ -25,7 +26,7 @@ enum FirstBytes {
             return .needMore
         }
         if first == handshakeRecord { return lookAtTLS(buffer) }
-        return lookAtHTTP(buffer)
+        return first == DirectPreface.mark[0] ? DirectPreface.look(at: buffer) : lookAtHTTP(buffer)
     }
 
     /// A method in capital letters; whatever follows is for the HTTP parser to judge.

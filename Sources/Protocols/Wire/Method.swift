@@ -41,6 +41,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let chunkOwners = Method(rawValue: 57)
     package static let scrub = Method(rawValue: 58)
     package static let poolProbe = Method(rawValue: 59)
+    package static let directOffer = Method(rawValue: 60)
 
     package var description: String { MethodRule.of(self)?.name ?? "method-\(rawValue)" }
 }
@@ -104,6 +105,7 @@ package struct MethodRule: Sendable {
                 "formation.withdraw", .control, [.coordinator], beforeFormation: true),
             .chunkWrite: rule("chunk.write", .bulk, [.gateway]),
             .chunkRead: rule("chunk.read", .bulk, [.gateway, .storage]),
+            .directOffer: rule("chunk.direct", .bulk, [.gateway]),
             .chunkDelete: rule("chunk.delete", .bulk, [.gateway, .coordinator]),
             .chunkList: rule("chunk.list", .bulk, [.storage]),
             .chunkPull: rule("chunk.pull", .bulk, everyone),

@@ -16,9 +16,7 @@ import Synchronization
 /// One TCP port for everything; the first bytes decide.
 package final class PortListener: Sendable {
     /// Sets up the pipeline of a connection whose first bytes are already read: they arrive by
-    /// `channelRead` once the returned future is done. Called on the channel's loop. With
-    /// Hummingbird: `http1.setup(channel: channel, logger: logger).map { value in … }` and hand
-    /// `value` to a task that calls `http1.handle(value: value, logger: logger)`.
+    /// `channelRead` once the returned future is done. Called on the channel's loop.
     package typealias Initializer = @Sendable (any Channel) -> EventLoopFuture<Void>
 
     package struct Configuration: Sendable {

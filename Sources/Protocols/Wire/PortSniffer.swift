@@ -43,6 +43,16 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
             }
             guard countClient(context) else { return }
             hand(over: context) { http(context.channel) }
+        case .direct(let preface):
+            guard let wire = configuration.sharedWire?(preface.node) ?? configuration.wire else {
+                refuse(context, "the node protocol is not served here")
+                return
+            }
+            hand(over: context) {
+                context.eventLoop.makeCompletedFuture {
+                    try wire.directSessions.accept(context.channel, token: preface.token)
+                }
+            }
         case .tls(let alpn, let serverName) where alpn.contains(Handshake.alpn):
             let node = serverName.flatMap(Handshake.node(named:))
             guard let wire = configuration.sharedWire?(node) ?? configuration.wire else {

@@ -74,6 +74,18 @@ package enum WireLimits {
     package static let enrolmentTime = TimeAmount.seconds(10)
     /// Milliseconds that the renewal of a certificate may be late before operators are told.
     static let renewalDelayMax = 3600_000 as Int64
+    /// Direct connections: how long a token is valid and a connection may take to be confirmed.
+    static let directTokenLifetime = TimeAmount.seconds(5)
+    /// One on which no bytes arrive for once or twice this time, although some are due, is closed.
+    static let directStall = TimeAmount.seconds(1)
+    /// So is one with a transfer that has been due for so many times that.
+    static let directChecksMax = 3
+    /// Before the next attempt after a failure.
+    static let directRetry = TimeAmount.seconds(30)
+    /// Bytes that wait for the socket, above which reads go over TLS.
+    static let directQueuedBytesMax = 64 << 20
+    /// Small enough to stay in the CPU's cache until it is decrypted.
+    static let directBufferBytes = 256 << 10
     /// Secrets that may be valid at a time.
     static let secretsMax = 2
     /// Bytes of CLUSTER_SECRET, at least.

@@ -54,7 +54,8 @@ package final class WirePool: Sendable {
 
     package let counters = WireCounters()
     private let logGate = LogGate()
-    private let configuration: Configuration
+    let configuration: Configuration
+    private let directLinks = DirectLinks()
     private let state = Mutex(State())
 
     package init(_ configuration: Configuration) {
@@ -90,7 +91,13 @@ package final class WirePool: Sendable {
     /// Closes all connections; calls in flight end `connectionLost`.
     package func shutdown() async {
         state.withLock { $0.isShutDown = true }
+        directLinks.shutdown()
         for link in links { await link.shutdown() }
+    }
+
+    /// The direct connection from a node; `nil` while there is none, and then it is attempted.
+    package func directReceiver(from node: NodeID) -> DirectReceiver? {
+        directLinks.receiver(from: node, in: self)
     }
 
     /// Cancels the calls in flight that were made with this tag.

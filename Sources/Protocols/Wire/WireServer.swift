@@ -24,6 +24,7 @@ package final class WireServer: Sendable {
     private let state: Mutex<State>
     package let counters = WireCounters()
     package let incarnation = Incarnation()
+    package let directSessions = DirectSessions()
     let logGate = LogGate()
 
     /// - Parameters:
@@ -156,6 +157,12 @@ package final class WireServer: Sendable {
             return state.whenEmpty
         }
         for promise in waiting { promise.succeed() }
+    }
+
+    func localLookup(for peer: PeerIdentity) -> LocalLookup.Handler? {
+        state.withLock {
+            $0.isStopping || $0.expelled.contains(peer.node) ? nil : $0.routes.localLookup
+        }
     }
 
     func handler(

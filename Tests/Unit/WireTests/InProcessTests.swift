@@ -61,4 +61,22 @@ import Testing
             await pool.shutdown()
         }
     }
+
+    @Test func `a local look-up times out, and is refused like a call`() async throws {
+        var routes = WireRoutes()
+        routes.localLookup = { _, query, _, _, _, done in if !query.isEmpty { done(query) } }
+        try await withPair(routes: routes, serverRole: .coordinator) { server, client in
+            let (pool, range) = (pool(of: client, beside: server), RangeID(rawValue: 1))
+            let lookup = try #require(pool.localLookup(on: server.id))
+            #expect(await lookup.answer([7], of: range, seenIndex: 0, timeout: .seconds(60)) == [7])
+            #expect(
+                await lookup.answer([], of: range, seenIndex: 0, timeout: .milliseconds(1)) == nil)
+            #expect(pool.localLookup(on: NodeID(high: 9, low: 9)) == nil)
+            server.server.setExpelled([client.id])
+            #expect(pool.localLookup(on: server.id) == nil)
+            server.server.setExpelled([])
+            pool.incarnation.raise(to: 1)
+            #expect(pool.localLookup(on: server.id) == nil)
+        }
+    }
 }

@@ -19,7 +19,7 @@ import Testing
         .gateway: [
             .formationProbe, .watch, .heartbeat, .status, .propose, .query, .chunkWrite, .chunkRead,
             .chunkDelete, .chunkPull, .backup, .unreferenced, .control, .chunkOwners,
-            .repairStatus, .scrub, .consumption, .confirmedQuery, .trace,
+            .repairStatus, .scrub, .consumption, .confirmedQuery, .trace, .directOffer,
         ],
         .coordinator: [
             .formationProbe, .formationPropose, .formationDecide, .formationWithdraw, .watch,

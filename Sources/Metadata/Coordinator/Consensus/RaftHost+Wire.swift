@@ -28,6 +28,16 @@ extension RaftHost: RunningConsensus {
             guard let self else { return call.fail(WireFailure(.unavailable)) }
             self.query(call)
         }
+        routes.localLookup = { [weak self] range, query, seenIndex, deadline, loop, done in
+            guard let self, let handle = handles[range],
+                refusal(of: range, seenIndex: seenIndex) == nil,
+                handle.fence.isOpen({ self.clocks.monotonic })
+            else { return done(nil) }
+            counters.readWasFenced()
+            readers.lookUp(query, from: handle, deadline: deadline, on: loop) { outcome in
+                if case .done(let answer) = outcome { done(answer) } else { done(nil) }
+            }
+        }
     }
 
     /// A batch of Raft messages that `node` sent.

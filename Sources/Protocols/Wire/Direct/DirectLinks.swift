@@ -1,0 +1,110 @@
+import Core
+import Logging
+import Messages
+import NIOCore
+import NIOPosix
+import Synchronization
+
+/// The client's direct connections, one for each node. No read waits for one: until it stands, and
+/// for a while after a failure, bytes come over TLS. Any thread.
+package final class DirectLinks: Sendable {
+    private enum Link {
+        case connecting
+        case open(DirectReceiver)
+        case waiting(until: NIODeadline)
+    }
+
+    private struct State {
+        var links: [NodeID: Link] = [:]
+        var isShutDown = false
+    }
+
+    private let state = Mutex(State())
+
+    /// - Returns: `nil` if there is no connection yet.
+    func receiver(from node: NodeID, in pool: WirePool) -> DirectReceiver? {
+        let (receiver, connects) = state.withLock { state -> (DirectReceiver?, Bool) in
+            switch state.links[node] {
+            case .open(let receiver): return (receiver, false)
+            case .connecting: return (nil, false)
+            case .waiting(let until) where pool.now < until: return (nil, false)
+            case .waiting, nil:
+                state.links[node] = .connecting
+                return (nil, !state.isShutDown)
+            }
+        }
+        if connects { requestOffer(from: node, pool) }
+        return receiver
+    }
+
+    func shutdown() {
+        let links = state.withLock { state in
+            state.isShutDown = true
+            return state.links.values
+        }
+        for case .open(let receiver) in links { receiver.channel.close(promise: nil) }
+    }
+
+    private func requestOffer(from node: NodeID, _ pool: WirePool) {
+        let configuration = pool.configuration
+        // Nodes of this process pass buffers by reference.
+        guard let address = configuration.addressOf(node), let place = HostPort(address),
+            address != configuration.localNodes?.address
+        else { return wait(for: node, pool) }
+        let deadline = pool.now + WireLimits.directTokenLifetime
+        pool.call(.directOffer, to: node, ByteBuffer(), deadline: deadline) { [self] result in
+            do {
+                guard let offer = try result.get().decoded(as: ProtoDirectOffer.self) else {
+                    throw WireError.malformedReply("the message cannot be decoded")
+                }
+                connect(to: node, at: place, offer, pool)
+            } catch {
+                failed(node, "\(error)", pool)
+            }
+        }
+    }
+
+    private func connect(
+        to node: NodeID, at place: HostPort, _ offer: ProtoDirectOffer, _ pool: WirePool
+    ) {
+        let loop = pool.configuration.group.next()
+        let buffers = FixedSizeRecvByteBufferAllocator(capacity: WireLimits.directBufferBytes)
+        ClientBootstrap(group: loop)
+            .connectTimeout(pool.configuration.settings.connectTimeout)
+            .resolver(NameResolver(loop: loop))
+            .channelOption(.recvAllocator, value: buffers)
+            .connect(host: place.host, port: place.port)
+            .flatMapThrowing { [self] channel in
+                let receiver = DirectReceiver(channel: channel, session: offer.session)
+                try channel.pipeline.syncOperations.addHandler(receiver)
+                let preface = DirectPreface(node: node, token: Array(offer.token))
+                channel.writeAndFlush(preface.bytes, promise: nil)
+                let isShutDown = state.withLock { state in
+                    state.links[node] = .open(receiver)
+                    return state.isShutDown
+                }
+                if isShutDown { channel.close(promise: nil) }
+                return channel
+            }
+            .flatMap(\.closeFuture)
+            .whenComplete { [self] result in
+                switch result {
+                case .success: failed(node, "the connection was closed or stalled", pool)
+                case .failure(let error): failed(node, "\(error)", pool)
+                }
+            }
+    }
+
+    private func failed(_ node: NodeID, _ reason: String, _ pool: WirePool) {
+        wait(for: node, pool)
+        guard !state.withLock({ $0.isShutDown }) else { return }
+        pool.configuration.logger.info(
+            "no direct connection to a storage node: reading over TLS",
+            metadata: ["node": "\(node)", "reason": "\(reason)"])
+    }
+
+    private func wait(for node: NodeID, _ pool: WirePool) {
+        let until = pool.now + WireLimits.directRetry
+        state.withLock { $0.links[node] = .waiting(until: until) }
+    }
+}

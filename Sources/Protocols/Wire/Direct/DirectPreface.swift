@@ -1,0 +1,41 @@
+import Core
+import NIOCore
+
+/// The first bytes of a direct connection, and the only ones that its client sends.
+///
+/// | bytes | field |                                             |
+/// |------:|-------|---------------------------------------------|
+/// |     4 | mark  | `dstd`                                      |
+/// |    16 | node  | which of the nodes behind the port is meant |
+/// |    32 | token | from `chunk.direct`                         |
+///
+/// The server then sends frames: a transfer's number (8 bytes) and length (4), little-endian, and
+/// that many bytes. The first frame is empty, and confirms the token.
+struct DirectPreface: Equatable, Sendable {
+    static let mark: [UInt8] = Array("dstd".utf8)
+    static let tokenBytes: Int = 32
+    static let frameHeaderBytes: Int = 12
+
+    let node: NodeID
+    let token: [UInt8]
+
+    var bytes: ByteBuffer { ByteBuffer(bytes: Self.mark + node.bytes + token) }
+
+    static func frameHeader(transfer: UInt64, length: Int) -> ByteBuffer {
+        var header = ByteBufferAllocator().buffer(capacity: frameHeaderBytes)
+        header.writeMultipleIntegers(transfer, UInt32(length), endianness: .little)
+        return header
+    }
+
+    static func look(at buffer: ByteBuffer) -> FirstBytes.Verdict {
+        var buffer = buffer
+        guard mark.starts(with: buffer.readableBytesView.prefix(mark.count)) else {
+            return .garbage
+        }
+        guard buffer.readBytes(length: mark.count) != nil,
+            let node = buffer.readBytes(length: NodeID.byteCount).flatMap({ NodeID(bytes: $0) }),
+            let token = buffer.readBytes(length: tokenBytes)
+        else { return .needMore }
+        return .direct(DirectPreface(node: node, token: token))
+    }
+}

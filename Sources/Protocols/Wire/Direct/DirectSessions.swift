@@ -1,0 +1,106 @@
+import Core
+import Foundation
+import Messages
+import NIOCore
+import Synchronization
+
+/// The server's side of direct connections, which carry stored ciphertext without TLS. A peer has
+/// at most one, and gets its token by a call over TLS. Any thread.
+package final class DirectSessions: Sendable {
+    private struct Offer {
+        let session: UInt64
+        /// Compared in place of the token, so that the time of a comparison reveals nothing.
+        let digest: [UInt8]
+        let expiry: NIODeadline
+    }
+
+    private struct State {
+        var offers: [NodeID: Offer] = [:]
+        var senders: [NodeID: DirectSender] = [:]
+    }
+
+    private let state = Mutex(State())
+
+    /// Answers `chunk.direct`.
+    package func offer(_ call: ServerCall) {
+        var random = SystemRandomNumberGenerator()
+        let token: [UInt8] = (0..<DirectPreface.tokenBytes).map { _ in random.next() }
+        let offer = Offer(
+            session: .random(in: 1...UInt64.max, using: &random), digest: Digest.of(token, .sha256),
+            expiry: call.eventLoop.now + WireLimits.directTokenLifetime)
+        state.withLock { $0.offers[call.peer.node] = offer }
+        call.reply(ProtoDirectOffer.with { ($0.session, $0.token) = (offer.session, Data(token)) })
+    }
+
+    /// - Returns: `nil` unless the caller has that session, and it can take more.
+    package func sender(for call: ServerCall, session: UInt64) -> DirectSender? {
+        let sender = state.withLock { $0.senders[call.peer.node] }
+        return sender?.session == session && sender?.isWritable == true ? sender : nil
+    }
+
+    /// On the channel's event loop.
+    func accept(_ channel: any Channel, token: [UInt8]) throws {
+        let (digest, now) = (Digest.of(token, .sha256), channel.eventLoop.now)
+        let found = state.withLock { state -> (NodeID, DirectSender, former: DirectSender?)? in
+            state.offers = state.offers.filter { $0.value.expiry > now }
+            guard let (peer, offer) = state.offers.first(where: { $0.value.digest == digest })
+            else { return nil }
+            state.offers[peer] = nil
+            let sender = DirectSender(channel: channel, session: offer.session)
+            return (peer, sender, state.senders.updateValue(sender, forKey: peer))
+        }
+        guard let (peer, sender, former) = found else {
+            throw WireFailure(.forbidden, "the token of a direct connection is unknown or expired")
+        }
+        former?.channel.close(promise: nil)
+        channel.closeFuture.whenComplete { [self] _ in
+            state.withLock { if $0.senders[peer] === sender { $0.senders[peer] = nil } }
+        }
+        try channel.pipeline.syncOperations.addHandler(NIOCloseOnErrorHandler())
+        channel.writeAndFlush(DirectPreface.frameHeader(transfer: 0, length: 0), promise: nil)
+    }
+}
+
+/// Sends parts of files on one direct connection, without copying them. Any thread.
+package final class DirectSender: Sendable {
+    let channel: any Channel
+    let session: UInt64
+    private let queuedBytes = Atomic<Int>(0)
+
+    init(channel: any Channel, session: UInt64) {
+        self.channel = channel
+        self.session = session
+    }
+
+    var isWritable: Bool {
+        queuedBytes.load(ordering: .relaxed) < WireLimits.directQueuedBytesMax
+    }
+
+    /// A failure closes the connection, which fails the transfer at the receiver.
+    ///
+    /// - Parameters:
+    ///   - range: Should be in the page cache, because the event loop reads it.
+    ///   - owner: Keeps the descriptor open. It is retained until the bytes are sent.
+    package func send(
+        _ range: Range<Int>, of descriptor: Int32, owner: any AnyObject & Sendable,
+        transfer: UInt64
+    ) {
+        queuedBytes.add(range.count, ordering: .relaxed)
+        channel.eventLoop.execute { [self] in
+            let handle = NIOFileHandle(_deprecatedTakingOwnershipOfDescriptor: descriptor)
+            let sent = channel.eventLoop.makePromise(of: Void.self)
+            sent.futureResult.whenComplete { [self] result in
+                // Only a handle that was closed throws, and nothing closes this one.
+                _ = try? handle.takeDescriptorOwnership()
+                withExtendedLifetime(owner) {}
+                queuedBytes.subtract(range.count, ordering: .relaxed)
+                if case .failure = result { channel.close(promise: nil) }
+            }
+            let region = FileRegion(
+                fileHandle: handle, readerIndex: range.lowerBound, endIndex: range.upperBound)
+            let header = DirectPreface.frameHeader(transfer: transfer, length: range.count)
+            channel.write(header, promise: nil)
+            channel.writeAndFlush(region, promise: sent)
+        }
+    }
+}
