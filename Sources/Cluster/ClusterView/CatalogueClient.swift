@@ -85,6 +85,24 @@ package final class CatalogueClient: Sendable {
         return try decode(reply.answer)
     }
 
+    /// - Returns: `nil` unless the range's leader is thought to run in this process.
+    package func localLookup(of range: RangeID) -> LocalLookup? {
+        pool.hasLocalNodes ? hints[range].flatMap(pool.localLookup) : nil
+    }
+
+    /// - Parameter query: A `GetObject`.
+    /// - Returns: `nil` if it must be asked in the usual way.
+    package func lookUp(
+        _ query: ProtoRangeQuery, of range: RangeID, by local: LocalLookup
+    ) async -> ProtoRangeAnswer? {
+        guard let bytes: [UInt8] = try? query.serializedBytes(),
+            let answer = await local.answer(
+                bytes, of: range, seenIndex: mark?.index(of: range) ?? 0,
+                timeout: ClusterViewLimits.localLookupTimeout)
+        else { return nil }
+        return try? ProtoRangeAnswer(serializedBytes: answer)
+    }
+
     /// Asks the leader of one range which chunks nothing in it names.
     package func sweep(
         _ request: ProtoSweepRequest, deadline: NIODeadline

@@ -45,6 +45,7 @@ package struct ClusterState: PartitionMap, Sendable {
         package let isLowOnSpace: Bool
         /// Whether these figures come from a heartbeat, to this leader or an earlier one.
         package let isReported: Bool
+        package let sizeMix: SizeMix
 
         /// `state` alone is also `up` for a node whose first heartbeat a new leader still awaits.
         package var isConfirmedUp: Bool { state == .up && isReported }
@@ -308,7 +309,9 @@ extension ClusterState.Liveness {
         self.init(
             state: entry.state, usedBytes: entry.usedBytes, freeBytes: entry.freeBytes,
             refusesWrites: entry.refusesWrites, isBehind: entry.isBehind,
-            isShortOfRoom: entry.isShortOfRoom, isLowOnSpace: entry.isLowOnSpace, isReported: true)
+            isShortOfRoom: entry.isShortOfRoom, isLowOnSpace: entry.isLowOnSpace, isReported: true,
+            sizeMix: SizeMix(
+                replicatedPercent: entry.replicatedPercent, paddingPercent: entry.paddingPercent))
     }
 
     fileprivate init(unheard entry: ProtoNodeLiveness, _ before: Self?) {
@@ -317,7 +320,8 @@ extension ClusterState.Liveness {
             usedBytes: before?.usedBytes ?? 0, freeBytes: before?.freeBytes ?? 0,
             refusesWrites: before?.refusesWrites ?? true, isBehind: before?.isBehind ?? true,
             isShortOfRoom: before?.isShortOfRoom ?? false,
-            isLowOnSpace: before?.isLowOnSpace ?? false, isReported: before?.isReported ?? false)
+            isLowOnSpace: before?.isLowOnSpace ?? false, isReported: before?.isReported ?? false,
+            sizeMix: before?.sizeMix ?? SizeMix())
     }
 }
 

@@ -31,6 +31,8 @@ package enum ClusterViewLimits {
     /// After so many checks without a response from a leader, each check probes for another one.
     static let leaderChecksBeforeProbe = 3
     static let leaderCheckInterval = TimeAmount.milliseconds(150)
+    /// Before a look-up within the process is repeated as a call, which finds a new leader.
+    static let localLookupTimeout = TimeAmount.milliseconds(250)
     static let leaderProbeDeadline = TimeAmount.seconds(1)
     /// After a watch has timed out, so long only other coordinators are asked. If the leader has
     /// stopped, their election ends within it; a second timeout would make the view stale.

@@ -2,6 +2,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Placement
 import Synchronization
 import Wire
 
@@ -32,6 +33,7 @@ package final class Heartbeats: Sendable {
         package var repairDelayMilliseconds: Int64 = 0
         /// Of a storage node: the free space of its file system, whatever its capacity.
         package var fileSystemFreeBytes: UInt64?
+        package var sizeMix = SizeMix()
         /// The catalogue has no place for the machine and the disk before feature version 4.
         package var omitsMachine = false
         /// Shown by `dstnode status`, but not as problems.
@@ -152,6 +154,8 @@ package final class Heartbeats: Sendable {
             $0.wantsCensus = report.wantsCensus
             $0.notes = report.notes
             if let bytes = report.fileSystemFreeBytes { $0.fileSystemFreeBytes = bytes }
+            $0.replicatedPercent = report.sizeMix.replicatedPercent
+            $0.paddingPercent = report.sizeMix.paddingPercent
             $0.diskMark = report.diskMark
             $0.encryptionKeys = report.encryptionKeys
             if let ring = report.missingKeyRing { $0.missingKeyRing = ring }

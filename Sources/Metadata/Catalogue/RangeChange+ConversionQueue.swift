@@ -12,12 +12,19 @@ extension RangeChange {
         writer.registers[.conversionTaskCount] >= ConversionLimits.tasksMax
     }
 
+    private func needConversion(_ chunks: [ProtoChunkRef], to policy: ErasureProfile?) -> Bool {
+        let codesSmallChunks = writer.rules >= FeatureVersion.integrity
+        return chunks.contains {
+            $0.needsConversion(to: policy, codesSmallChunks: codesSmallChunks)
+        }
+    }
+
     // MARK: Writes
 
     /// A coded chunk can arrive before the first policy does.
     func prepareConversion(for chunks: [ProtoChunkRef]) throws(SQLiteError) {
         guard !hasTables, writer.rules >= FeatureVersion.interoperability else { return }
-        if chunks.contains(where: { $0.needsConversion(to: nil) }) { try tables.create(in: writer) }
+        if needConversion(chunks, to: nil) { try tables.create(in: writer) }
     }
 
     func queueConversion(
@@ -26,7 +33,7 @@ extension RangeChange {
         try prepareConversion(for: chunks)
         guard hasTables, !chunks.isEmpty else { return }
         let policy = ErasureProfile(code: try tables.profile(of: bucket, writer.registers))
-        guard chunks.contains(where: { $0.needsConversion(to: policy) }) else { return }
+        guard needConversion(chunks, to: policy) else { return }
         try queueTask(bucket, key, bytes: chunks.reduce(0) { $0 + UInt64($1.bytes) })
     }
 
@@ -38,9 +45,20 @@ extension RangeChange {
         defer { rows.reset() }
         while try rows.step() {
             let chunks = try decode(ProtoBody.self, rows.bytes(0)).chunked.chunks
-            if chunks.contains(where: { $0.needsConversion(to: policy) }) {
+            if needConversion(chunks, to: policy) {
                 return try queueTask(upload.bucket, upload.key, bytes: upload.head.size)
             }
+        }
+    }
+
+    /// Feature version 5 extends each bucket's profile to the small chunks that it has as copies.
+    func queueConversionOfSmallChunks() throws(SQLiteError) {
+        var next = hasTables ? try firstBucket(from: 0) : nil
+        while let bucket = next {
+            if try tables.profile(of: bucket, writer.registers) != 0 {
+                try queueTask(bucket, Data(), bytes: 0)
+            }
+            next = bucket == .max ? nil : try firstBucket(from: bucket + 1)
         }
     }
 

@@ -36,8 +36,11 @@ extension RangeChange {
     }
 
     func raiseRules(_ command: ProtoRaiseRules) throws(SQLiteError) -> RangeResult {
-        let hadUsage = usageTable != nil
+        let (hadUsage, former) = (usageTable != nil, writer.rules)
         try writer.raiseRules(to: command.version, adding: RangeSchema.additions)
+        if former < FeatureVersion.integrity, writer.rules >= FeatureVersion.integrity {
+            try queueConversionOfSmallChunks()
+        }
         let isFilled = writer.registers[.objectCount] > 0 || writer.registers[.uploadCount] > 0
         if !hadUsage, usageTable != nil, isFilled { writer.registers[.isCountingUsage] = 1 }
         return .done

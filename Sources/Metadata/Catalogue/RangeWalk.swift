@@ -17,6 +17,7 @@ struct RangeWalk {
     private let damaged: DamagedTable?
     /// Limits the walk to a bucket or a key, and its entries to the chunks that need conversion.
     private var task: ProtoConversionTask?
+    private var codesSmallChunks = false
     private var examinedBytes: UInt64 = 0
     private var page = ProtoWalkPage()
     private var isPastUploads: Bool
@@ -47,6 +48,8 @@ struct RangeWalk {
         query.from.isPastUploads = true
         var walk = try RangeWalk(query, connection)
         walk.task = task
+        walk.codesSmallChunks =
+            try Registers.read(.rules, on: connection) >= FeatureVersion.integrity
         try walk.objects()
         var page = ProtoConversionPage()
         (page.entries, page.examinedBytes) = (walk.page.entries, walk.examinedBytes)
@@ -271,7 +274,10 @@ struct RangeWalk {
             if isFull { return stop(at: entry.address, chunk: position) }
             chunksLeft -= 1
             examinedBytes += UInt64(chunk.bytes)
-            guard chunk.needsConversion(to: ErasureProfile(code: profile)) else { continue }
+            let policy = ErasureProfile(code: profile)
+            guard chunk.needsConversion(to: policy, codesSmallChunks: codesSmallChunks) else {
+                continue
+            }
             var entry = entry
             entry.firstChunk = UInt32(position)
             entry.body.chunked = .with { ($0.key, $0.chunks) = (body.key, [chunk]) }

@@ -2,34 +2,39 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Decrypts consecutive blocks of a chunk as their bytes arrive, in pieces of any size. It retains
-/// no piece, and copies only a block that lies across two. Any thread.
+/// Decrypts consecutive blocks of a chunk as their bytes arrive, in pieces of any size. It neither
+/// retains nor copies a piece. Any thread.
 final class BlockDecryptor: Sendable {
     private struct State: ~Copyable {
-        /// `nil`: blocks are passed on encrypted.
-        var cipher: BlockCipher?
+        var stream: BlockStream
         var nextBlock: Int
         var isCorrupt = false
-        /// The beginning of `nextBlock`.
-        var partial = ByteBuffer()
+        /// The beginning of `nextBlock` lies beyond its writer index.
         var output = ByteBuffer()
     }
 
     private let span: BlockSpan
     private let blocks: Range<Int>
-    private let keepsCiphertext: Bool
     private let state: Mutex<State>
+    /// Whether it checks the blocks' tags.
+    let verifies: Bool
 
     /// - Parameters:
     ///   - blocks: Of the span's chunk.
     ///   - key: `nil` to collect whole blocks without decrypting or verifying them.
     ///   - keepsCiphertext: Blocks are decrypted only to verify them.
     init(_ blocks: Range<Int>, of span: BlockSpan, key: [UInt8]?, keepsCiphertext: Bool = false) {
-        self.keepsCiphertext = keepsCiphertext || key == nil
         self.span = span
         self.blocks = blocks
-        var state = State(cipher: nil, nextBlock: blocks.lowerBound)
-        if let key { state.cipher = BlockCipher(key: key) }
+        verifies = key != nil
+        var state = State(
+            stream: BlockStream(key: key, keepsCiphertext: keepsCiphertext),
+            nextBlock: blocks.lowerBound)
+        var length = 0
+        for block in blocks {
+            length += state.stream.outputBytes(ofPlain: span.plainBytes(ofBlock: block))
+        }
+        state.output = ByteBufferAllocator().buffer(capacity: length)
         self.state = Mutex(state)
     }
 
@@ -47,54 +52,29 @@ final class BlockDecryptor: Sendable {
         state.withLock { state in
             let isCorrupt = state.isCorrupt
             state.isCorrupt = false
-            state.partial = ByteBuffer()
+            state.stream.offset = 0
             return (state.nextBlock, isCorrupt)
         }
     }
 
-    /// The blocks before `nextBlock`.
+    /// The blocks before `nextBlock`. To be read only after ``endInput()``.
     var output: ByteBuffer { state.withLock { $0.output } }
 
     private func receive(_ bytes: UnsafeRawBufferPointer, _ state: inout State) {
-        var offset = 0
-        while offset < bytes.count, state.nextBlock < blocks.upperBound, !state.isCorrupt {
-            let sealedBytes = span.plainBytes(ofBlock: state.nextBlock) + BlockCipher.tagBytes
-            let count = min(sealedBytes - state.partial.readableBytes, bytes.count - offset)
-            let part = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + count])
-            offset += count
-            if count == sealedBytes {
-                append(part, &state)
-                continue
-            }
-            state.partial.reserveCapacity(sealedBytes)
-            state.partial.writeBytes(part)
-            guard state.partial.readableBytes == sealedBytes else { return }
-            do {
-                let whole = state.partial
-                whole.withUnsafeReadableBytes { append($0, &state) }
-            }
-            state.partial.clear()
-        }
-    }
-
-    private func append(_ sealed: UnsafeRawBufferPointer, _ state: inout State) {
-        let plainBytes = sealed.count - BlockCipher.tagBytes
-        let nonce = blockNonce(span.firstBlock + state.nextBlock)
-        var output = ByteBuffer()
+        var (bytes, output) = (bytes, ByteBuffer())
         swap(&output, &state.output)
-        output.reserveCapacity(
-            min(blocks.upperBound * Limits.blockBytes, span.chunkBytes)
-                - blocks.lowerBound * Limits.blockBytes)
-        var isGenuine: Bool?
-        output.writeWithUnsafeMutableBytes(minimumWritableBytes: plainBytes) { space in
-            isGenuine = state.cipher?.open(
-                sealed, nonce: nonce,
-                into: UnsafeMutableRawBufferPointer(rebasing: space[..<plainBytes]))
-            if isGenuine == false, Mutation.isOn(.serveUnchecked) { isGenuine = true }
-            return isGenuine == true && !keepsCiphertext ? plainBytes : 0
+        defer { swap(&output, &state.output) }
+        while !bytes.isEmpty, state.nextBlock < blocks.upperBound, !state.isCorrupt {
+            let block = state.nextBlock
+            let length = state.stream.outputBytes(ofPlain: span.plainBytes(ofBlock: block))
+            let isAuthentic = output.withUnsafeMutableWritableBytes { space in
+                state.stream.consume(
+                    &bytes, block: block, of: span, into: .init(rebasing: space[..<length]))
+            }
+            state.isCorrupt = isAuthentic == false
+            guard isAuthentic == true else { return }
+            output.moveWriterIndex(forwardBy: length)
+            state.nextBlock += 1
         }
-        if keepsCiphertext, isGenuine != false { output.writeBytes(sealed) }
-        state.output = output
-        if isGenuine == false { state.isCorrupt = true } else { state.nextBlock += 1 }
     }
 }

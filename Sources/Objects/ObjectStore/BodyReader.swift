@@ -7,12 +7,12 @@ import Placement
 /// copy where one fails. Used by one task.
 package final class BodyReader {
     private let reading: ChunkReading
-    private(set) var cursor: ReadCursor
+    private var cursor: ReadCursor
     /// Of the next byte to return; the cursor is up to two steps ahead.
     private var position: Int
     private let blocksMax: Int
     private var dataKey: (wrapped: ProtoWrappedKey, bytes: [UInt8])?
-    private var ahead: (step: ReadStep, transfer: Transfer?)?
+    private var ahead: (step: ReadStep, transfer: Transfer?, before: ReadCursor)?
     /// Copies of `chunk` that failed in this reading.
     private var failed: (chunk: ChunkID, nodes: Set<NodeID>)?
     /// Where blocks were found that no holder gave: it is asked for the rest of them, too.
@@ -46,6 +46,9 @@ package final class BodyReader {
         position = cursor.position
         self.blocksMax = blocksMax
     }
+
+    /// From the next byte to return on.
+    var rest: ReadCursor { Mutation.isOn(.lookAheadLost) ? cursor : ahead?.before ?? cursor }
 
     deinit { ahead?.transfer?.cancel() }
 
@@ -103,9 +106,10 @@ package final class BodyReader {
 
     /// Starts the next fetch, if it is known what it is.
     func lookAhead() async throws(ObjectStoreError) {
-        guard ahead == nil, !Task.isCancelled, let step = try await nextStep(waitsForParts: false)
-        else { return }
-        ahead = (step, start(step))
+        guard ahead == nil, !Task.isCancelled, cursor.position < cursor.end else { return }
+        let before = cursor
+        guard let step = try await nextStep(waitsForParts: false) else { return }
+        ahead = (step, start(step), before)
     }
 
     private func nextStep(waitsForParts: Bool) async throws(ObjectStoreError) -> ReadStep? {
@@ -130,8 +134,9 @@ package final class BodyReader {
         let nodes = candidates(span.chunk)
         guard let node = nodes.first, let decryptor = try? makeDecryptor(span) else { return nil }
         return .copy(
-            fetch(span.chunk, span.blocks, from: node, into: decryptor, hedge: hedge(nodes)),
-            decryptor)
+            fetch(
+                span.chunk, span.blocks, from: node, into: decryptor,
+                verifiesTags: decryptor.verifies, hedge: hedge(nodes)), decryptor)
     }
 
     /// Only a span's first fetch is hedged, and only if the next node is healthy. So a slow node
@@ -166,13 +171,13 @@ package final class BodyReader {
 
     private func fetch(
         _ chunk: ChunkID, _ blocks: Range<Int>, from node: NodeID, into decryptor: BlockDecryptor,
-        hedge: PendingFetch.Hedge? = nil
+        verifiesTags: Bool = false, hedge: PendingFetch.Hedge? = nil
     ) -> PendingFetch {
         let deadline = MonotonicTime(
             milliseconds: reading.clocks.monotonic.milliseconds + ObjectStoreLimits.fetch)
-        let request = ChunkFetchRequest(chunk: chunk, blocks: blocks, deadline: deadline) {
-            decryptor.receive($0)
-        }
+        let request = ChunkFetchRequest(
+            chunk: chunk, blocks: blocks, deadline: deadline, verifiesTags: verifiesTags
+        ) { decryptor.receive($0) }
         return PendingFetch(request, from: node, door: reading.chunks, hedge: hedge)
     }
 
@@ -226,6 +231,11 @@ package final class BodyReader {
                     ? .corrupt : reply.failure ?? .unreachable("fewer bytes than were asked for")
                 answer = nil
                 if fetch.isAbandoned, !outcome.isAnswer { continue }
+                if reply.isInconclusive(hasWrongBlock: isCorrupt) {
+                    // Only the node's checksums can tell whether its copy is at fault.
+                    reading.counters.count { $0.repeatedReads += 1 }
+                    continue
+                }
                 if stray == StrayCopy(chunk: span.chunk, node: fetch.node) {
                     // No holder has failed. It drops its copy once they have theirs.
                     stray = nil

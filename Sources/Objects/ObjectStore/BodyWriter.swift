@@ -71,7 +71,7 @@ extension StoredBody {
 /// Stores one body: plaintext in; sealed inline, or in chunks on a quorum of replicas.
 ///
 /// ```
-/// source ─▶ MD5, checksum ─▶ 64 KiB blocks sealed in place ─▶ pieces of 4 blocks ─▶ R replicas
+/// source ─▶ MD5, checksum ─▶ 64 KiB blocks, encrypted ─▶ pieces of 4 blocks ─▶ R replicas
 /// ```
 package struct BodyWriter: Sendable {
     let writing: ChunkWriting
@@ -135,8 +135,7 @@ package struct BodyWriter: Sendable {
             var cipher = BlockCipher(key: dataKey)
             var buffer = ByteBuffer()
             buffer.reserveCapacity(length + BlockCipher.tagBytes)
-            try await pieces.fill(&buffer, count: length)
-            Self.seal(&buffer, plainBytes: length, block: 0, with: &cipher)
+            try await pieces.encrypt(length, block: 0, with: &cipher, to: &buffer)
             inline.sealed = Data(buffer.readableBytesView)
         }
         let digests = try await pieces.finish(claims)
@@ -162,9 +161,11 @@ package struct BodyWriter: Sendable {
                     remaining ?? left, ObjectStoreLimits.sendBlocksMax * Limits.blockBytes)
                 var buffer = buffers.next(capacity: Limits.sealedBytes(ofPlain: pieceBytes))
                 let began = writing.clocks.monotonic
-                try await Self.fill(
-                    &buffer, pieceBytes, from: &pieces, firstBlock: block, with: &cipher)
-                block += (pieceBytes + Limits.blockBytes - 1) / Limits.blockBytes
+                for start in stride(from: 0, to: pieceBytes, by: Limits.blockBytes) {
+                    let count = min(pieceBytes - start, Limits.blockBytes)
+                    try await pieces.encrypt(count, block: block, with: &cipher, to: &buffer)
+                    block += 1
+                }
                 if remaining == nil {
                     let pace = ChunkPace(
                         bytes: pieceBytes, from: began, to: writing.clocks.monotonic)
@@ -184,32 +185,6 @@ package struct BodyWriter: Sendable {
         let digests = try await pieces.finish(claims)
         try await series.finish()
         return digests
-    }
-
-    private static func fill(
-        _ buffer: inout ByteBuffer, _ count: Int, from pieces: inout PieceReader<some ByteSource>,
-        firstBlock: Int, with cipher: inout BlockCipher
-    ) async throws {
-        for (number, start) in stride(from: 0, to: count, by: Limits.blockBytes).enumerated() {
-            let plainBytes = min(count - start, Limits.blockBytes)
-            try await pieces.fill(&buffer, count: plainBytes)
-            seal(&buffer, plainBytes: plainBytes, block: firstBlock + number, with: &cipher)
-        }
-    }
-
-    /// Seals the last `plainBytes` of `buffer` where they are, and appends the tag.
-    private static func seal(
-        _ buffer: inout ByteBuffer, plainBytes: Int, block: Int, with cipher: inout BlockCipher
-    ) {
-        buffer.writeRepeatingByte(0, count: BlockCipher.tagBytes)
-        let nonce = blockNonce(block)
-        buffer.withUnsafeMutableReadableBytes { bytes in
-            let start = bytes.count - plainBytes - BlockCipher.tagBytes
-            let sealed = UnsafeMutableRawBufferPointer(rebasing: bytes[start...])
-            cipher.seal(
-                UnsafeRawBufferPointer(rebasing: sealed[..<plainBytes]), nonce: nonce,
-                into: sealed)
-        }
     }
 }
 

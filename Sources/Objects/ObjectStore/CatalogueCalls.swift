@@ -151,7 +151,8 @@ extension ObjectService {
         _ reference: BucketReference,
         _ body: (BucketInfo) async throws(ObjectStoreError) -> Value
     ) async throws(ObjectStoreError) -> Value {
-        let bucket = try await resolve(reference)
+        let bucket =
+            if case .pinned(let bucket) = reference { bucket } else { try await resolve(reference) }
         do throws(ObjectStoreError) {
             for _ in 0..<(bucket.readsThrough ? ObjectStoreLimits.reopeningsMax : 0) {
                 do { return try await body(bucket) } catch {

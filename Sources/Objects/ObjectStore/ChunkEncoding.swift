@@ -8,13 +8,15 @@ enum ChunkLayout: Hashable, Sendable {
     case preferring(ErasureProfile?)
     case exactly(ErasureProfile?)
 
-    /// - Returns: `nil` for copies, which is also how small chunks are stored.
-    func stripes(sealedBytes: Int) -> StripeLayout? {
+    /// - Returns: `nil` for copies, which is also how the smallest chunks are stored.
+    func stripes(sealedBytes: Int, in snapshot: ClusterSnapshot) -> StripeLayout? {
         switch self {
         case .preferring(let profile), .exactly(let profile):
             let blocks = (sealedBytes + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
             guard let profile,
-                profile.applies(toPlainBytes: sealedBytes - blocks * Limits.sealTagBytes)
+                profile.applies(
+                    toPlainBytes: sealedBytes - blocks * Limits.sealTagBytes,
+                    codesSmallChunks: snapshot.codesSmallChunks)
             else { return nil }
             return StripeLayout(profile, chunkBytes: sealedBytes)
         }

@@ -43,6 +43,8 @@ struct ChunkUpload {
         let fanOut: ChunkFanOut
         let nodes: [NodeID]
         var encoding: ChunkEncoding
+        /// Copies, although the chunk's profile applies to it.
+        var isFallback: Bool
 
         mutating func send(_ bytes: ByteBuffer, end: Bool) async throws -> ChunkFanOut.Decision? {
             try await fanOut.send(encoding.streams(for: bytes, end: end), end: end)
@@ -110,7 +112,9 @@ struct ChunkUpload {
         }
         return Attempt(
             fanOut: fanOut, nodes: choice.replicas,
-            encoding: ChunkEncoding(stripes, isChecksummed: snapshot.acceptsChecksums))
+            encoding: ChunkEncoding(stripes, isChecksummed: snapshot.acceptsChecksums),
+            isFallback: stripes == nil
+                && layout.stripes(sealedBytes: sealedBytes, in: snapshot) != nil)
     }
 
     /// - Parameter slow: Avoided only where that changes neither the layout nor the redundancy.
@@ -118,8 +122,9 @@ struct ChunkUpload {
         _ layout: ChunkLayout, sealedBytes: Int, _ snapshot: ClusterSnapshot,
         avoiding: Set<NodeID>, slow: Set<NodeID>, random: inout Randomness
     ) throws(ObjectStoreError) -> (PartitionChoice, StripeLayout?) {
+        let stripes = layout.stripes(sealedBytes: sealedBytes, in: snapshot)
         if !slow.isSubset(of: avoiding) {
-            let (stripes, all) = (layout.stripes(sealedBytes: sealedBytes), avoiding.union(slow))
+            let all = avoiding.union(slow)
             let choice =
                 if let stripes {
                     PartitionChoice.choose(
@@ -129,7 +134,7 @@ struct ChunkUpload {
                 }
             if let choice, all.isDisjoint(with: choice.replicas) { return (choice, stripes) }
         }
-        if let stripes = layout.stripes(sealedBytes: sealedBytes) {
+        if let stripes {
             let profile = stripes.profile
             if let choice = PartitionChoice.choose(
                 profile, snapshot, avoiding: avoiding, random: &random)
@@ -175,7 +180,7 @@ struct ChunkUpload {
                 kept = nil
                 if chunk.profile != nil {
                     writing.counters.count { $0.codedChunks += 1 }
-                } else if layout.stripes(sealedBytes: sealedBytes) != nil {
+                } else if attempt.isFallback {
                     writing.counters.count { $0.fallbackChunks += 1 }
                 }
                 return missing
@@ -201,7 +206,9 @@ struct ChunkUpload {
             if attempts == ObjectStoreLimits.chunkAttemptsMax, case .preferring = layout {
                 layout = .preferring(nil)
             }
+            let wasCoded = attempt.isFallback || fanOut.chunk.profile != nil
             attempt = try Self.begin(writing, sealedBytes: sealedBytes, owner: owner, layout)
+            if wasCoded { attempt.isFallback = fanOut.chunk.profile == nil }
             if !Mutation.isOn(.resendKeepsName) { chunk = fanOut.chunk }
             for (index, bytes) in kept.enumerated() {
                 let end = isEnded && index == kept.count - 1

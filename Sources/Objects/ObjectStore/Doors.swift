@@ -91,6 +91,8 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     package var hasVersions = false
     /// Since feature version 5.
     package var hasStorageClasses = false
+    /// Whether ``StripeLayout/smallChunkBytes`` are erasure-coded: since feature version 5.
+    package var codesSmallChunks = false
 
     package init(
         epoch: Epoch, replicationFactor: Int, partitions: [PartitionPlace],
@@ -201,11 +203,14 @@ package struct ChunkFetchRequest: Sendable {
     /// A door may pass all bytes to this as they arrive, in order and before it replies, instead of
     /// collecting them in ``ChunkFetchReply/pieces``. It must not block or retain them.
     package let receiver: (@Sendable (ByteBuffer) -> Void)?
+    /// The receiver checks each block's tag, so the node may skip its checksums and TLS.
+    package let verifiesTags: Bool
 
     package init(
         chunk: ChunkID, slot: Int? = nil, blocks: Range<Int>, deadline: MonotonicTime,
-        receiver: (@Sendable (ByteBuffer) -> Void)? = nil
+        verifiesTags: Bool = false, receiver: (@Sendable (ByteBuffer) -> Void)? = nil
     ) {
+        self.verifiesTags = verifiesTags
         self.receiver = receiver
         self.chunk = chunk
         self.slot = slot
@@ -219,9 +224,18 @@ package struct ChunkFetchReply: Sendable {
     package let pieces: [ByteBuffer]
     /// `nil`: all blocks came.
     package let failure: ChunkFetchFailure?
-    package init(pieces: [ByteBuffer], failure: ChunkFetchFailure?) {
+    /// The node skipped its checksums, or bytes travelled outside TLS.
+    package let isUnchecked: Bool
+    package init(pieces: [ByteBuffer], failure: ChunkFetchFailure?, isUnchecked: Bool = false) {
+        self.isUnchecked = isUnchecked
         self.pieces = pieces
         self.failure = failure
+    }
+
+    /// Of an incomplete fetch: whether the node and its copy may be good, so that it is to be
+    /// repeated without ``ChunkFetchRequest/verifiesTags``.
+    func isInconclusive(hasWrongBlock: Bool) -> Bool {
+        isUnchecked && (hasWrongBlock || failure == nil)
     }
 }
 

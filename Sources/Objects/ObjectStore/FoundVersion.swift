@@ -43,6 +43,9 @@ struct FoundVersion: Sendable {
         info.head.partCount = UInt32(remoteParts.count)
     }
 
+    /// Whether ``unlocked(by:at:)`` has work to do even for a request without a key.
+    var needsKeys: Bool { remote != nil || info.head.hasCustomerKey }
+
     /// Checks a request's key for SSE-C, or that it rightly has none, and fetches the key of
     /// SSE-KMS. Needed before the body or a checksum is read.
     func unlocked(by keys: RequestKeys, at address: ObjectAddress) async throws(ObjectStoreError)

@@ -1,4 +1,6 @@
+import Core
 import NIOCore
+import Synchronization
 
 /// The bytes of an object, or of a range of it: verified, in order, pulled by the reader. What is
 /// asked for is fetched one step ahead, so memory is bounded whatever the object's size.
@@ -15,11 +17,28 @@ package struct ObjectBody: AsyncSequence, Sendable {
     /// Of memory, for as long as somebody has the body: a slow client may take long with its bytes.
     private let reservation: MemoryBudget.Reservation?
 
-    struct Rest: Sendable {
-        let reading: ChunkReading
-        let cursor: ReadCursor
-        let blocksMax: Int
-        let stray: BodyReader.StrayCopy?
+    final class Rest: Sendable {
+        /// It passes through the lock to one iterator.
+        private struct Started: @unchecked Sendable { let reader: BodyReader }
+
+        private let started: Mutex<Started?>
+        private let reading: ChunkReading
+        private let cursor: ReadCursor
+        private let blocksMax: Int
+        private let stray: BodyReader.StrayCopy?
+
+        /// - Parameter reader: Has read the first bytes, and may be fetching the next.
+        init(_ reader: BodyReader, _ reading: ChunkReading, blocksMax: Int) {
+            (self.reading, self.blocksMax) = (reading, blocksMax)
+            (cursor, stray) = (reader.rest, reader.stray)
+            started = Mutex(Mutation.isOn(.lookAheadLost) ? nil : Started(reader: reader))
+        }
+
+        /// The first iterator continues with that reader; any other starts its own.
+        func takeReader() -> BodyReader {
+            started.withLock { $0.take() }?.reader
+                ?? BodyReader(reading, cursor, blocksMax: blocksMax, stray: stray)
+        }
     }
 
     init(
@@ -53,9 +72,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
         fileprivate init(_ body: ObjectBody) {
             first = body.first
             download = body.download
-            reader = body.rest.map {
-                BodyReader($0.reading, $0.cursor, blocksMax: $0.blocksMax, stray: $0.stray)
-            }
+            reader = body.rest?.takeReader()
             reservation = body.reservation
         }
 

@@ -28,17 +28,20 @@ extension ObjectService {
     private func get(
         _ request: GetRequest, _ bucket: BucketInfo
     ) async throws(ObjectStoreError) -> GetResult {
-        let found = try await find(
+        var found = try await find(
             request.address, bucket, withBody: true, withParts: request.partNumber != nil,
-            withTags: request.withTags, request.authorize
-        ).unlocked(
-            by: RequestKeys(customer: request.customerKey, kms: request.kmsKeys),
-            at: request.address)
+            withTags: request.withTags, request.authorize)
+        if found.needsKeys || request.customerKey != nil {
+            let keys = RequestKeys(customer: request.customerKey, kms: request.kmsKeys)
+            found = try await found.unlocked(by: keys, at: request.address)
+        }
         let info = found.info
         try request.conditions.check(info)
-        let (range, partChecksum) = try await self.range(
-            found, bucket, request.conditions.allow(request.range, of: info),
-            partNumber: request.partNumber)
+        var range = try request.conditions.allow(request.range, of: info)?.resolve(size: info.size)
+        var partChecksum: ObjectChecksum?
+        if range == nil, let number = request.partNumber {
+            (range, partChecksum) = try await part(number, of: found, bucket)
+        }
         let body = try await open(found, bucket, range ?? 0..<info.size, key: request.address.key)
         return GetResult(
             info: info, range: range ?? 0..<info.size, isPartial: range != nil,
@@ -47,18 +50,22 @@ extension ObjectService {
 
     package func head(_ request: HeadRequest) async throws(ObjectStoreError) -> HeadResult {
         try await withBucket(request.address.reference) { bucket throws(ObjectStoreError) in
-            let found = try await find(
+            var found = try await find(
                 request.address, bucket, withBody: request.partNumber != nil,
-                withParts: request.partNumber != nil, withTags: request.withTags, request.authorize
-            ).unlocked(
-                by: RequestKeys(customer: request.customerKey, kms: request.kmsKeys),
-                at: request.address)
+                withParts: request.partNumber != nil, withTags: request.withTags, request.authorize)
+            if found.needsKeys || request.customerKey != nil {
+                let keys = RequestKeys(customer: request.customerKey, kms: request.kmsKeys)
+                found = try await found.unlocked(by: keys, at: request.address)
+            }
             var info = found.info
             if let etag = found.headETag { info.head.etag = etag }
             try request.conditions.check(info)
-            let (range, partChecksum) = try await self.range(
-                found, bucket, request.conditions.allow(request.range, of: info),
-                partNumber: request.partNumber)
+            var range = try request.conditions.allow(request.range, of: info)?.resolve(
+                size: info.size)
+            var partChecksum: ObjectChecksum?
+            if range == nil, let number = request.partNumber {
+                (range, partChecksum) = try await part(number, of: found, bucket)
+            }
             return HeadResult(
                 info: info, range: range ?? 0..<info.size, isPartial: range != nil,
                 partChecksum: partChecksum)
@@ -116,13 +123,11 @@ extension ObjectService {
         }
     }
 
-    /// - Returns: The bytes, `nil` where the whole object is asked for; and a part's checksum.
-    private func range(
-        _ found: FoundVersion, _ bucket: BucketInfo, _ range: ByteRange?, partNumber: Int?
+    /// - Returns: The part's bytes within the object, and its checksum.
+    private func part(
+        _ partNumber: Int, of found: FoundVersion, _ bucket: BucketInfo
     ) async throws(ObjectStoreError) -> (Range<Int>?, ObjectChecksum?) {
         let info = found.info
-        if let range { return (try range.resolve(size: info.size), nil) }
-        guard let partNumber else { return (nil, nil) }
         guard partNumber >= 1, partNumber <= Limits.partCountMax else { throw .invalidPartNumber }
         guard info.partCount > 0 else {
             guard partNumber == 1 else { throw .invalidPartNumber }
@@ -197,8 +202,13 @@ extension ObjectService {
             ? ObjectStoreLimits.getStreamBytesLean : scale * ObjectStoreLimits.getStreamBytes
         let readBytes = min(
             streamBytes, max(ObjectStoreLimits.smallStreamBytesMin, 2 * range.count))
+        // The split stripe of a small chunk is read whole, however little of it is wanted.
+        let fragmentBytes =
+            StripeLayout.smallChunkBytes.contains(found.info.size) && widestProfile != nil
+            ? found.info.size - range.count
+            : FragmentReader.memory(widest, stepBytes: stepBytes, length: range.count)
         let reservation = try await budget.reserve(
-            readBytes + FragmentReader.memory(widest, stepBytes: stepBytes, length: range.count)
+            readBytes + fragmentBytes
                 + (isCopied ? Self.memoryForWrite(of: range.count, widest) : 0))
         let cursor = try ReadCursor(found.body, size: found.info.size, range: range)
         var reading = reading(bucket.id)
@@ -213,7 +223,7 @@ extension ObjectService {
             }
         }
         let reader = BodyReader(reading, cursor, blocksMax: blocksMax)
-        let first = try await reader.next(fetchesAhead: Mutation.isOn(.lookAheadLost))
+        let first = try await reader.next()
         guard let first, first.readableBytes > 0 else {
             throw .damaged("a stored body is empty although its object is not")
         }
@@ -224,8 +234,6 @@ extension ObjectService {
         }
         return ObjectBody(
             length: range.count, first: first,
-            rest: ObjectBody.Rest(
-                reading: reading, cursor: reader.cursor, blocksMax: blocksMax, stray: reader.stray),
-            reservation: reservation)
+            rest: ObjectBody.Rest(reader, reading, blocksMax: blocksMax), reservation: reservation)
     }
 }

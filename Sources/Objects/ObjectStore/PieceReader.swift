@@ -17,8 +17,8 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
         digests = BodyDigests(claims, lanes: lanes)
     }
 
-    /// Bytes that ``fill(_:count:)`` can take. Of a body of unknown length it buffers until it has
-    /// more than the shortest chunk, or the end: a chunk's length is announced before its bytes.
+    /// Bytes that can be encrypted next. Of a body of unknown length it buffers until it has more
+    /// than the shortest chunk, or the end: a chunk's length is announced before its bytes.
     mutating func available() async throws -> Int {
         while length == nil, piece.readableBytes <= ObjectStoreLimits.chunkBytesMin {
             guard let next = try await source.next() else {
@@ -33,8 +33,11 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
         return length - receivedBytes + piece.readableBytes
     }
 
-    /// Appends exactly `count` bytes to `buffer`: the payload's one copy.
-    mutating func fill(_ buffer: inout ByteBuffer, count: Int) async throws {
+    /// Appends the next `count` bytes as one encrypted block, with its tag.
+    mutating func encrypt(
+        _ count: Int, block: Int, with cipher: inout BlockCipher, to buffer: inout ByteBuffer
+    ) async throws {
+        cipher.begin(nonce: blockNonce(block), encrypts: true)
         var missing = count
         while missing > 0 {
             if piece.readableBytes == 0 {
@@ -47,10 +50,17 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
             }
             let taken = min(missing, piece.readableBytes)
             piece.readWithUnsafeReadableBytes { bytes in
-                buffer.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[..<taken]))
-                return taken
+                buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: taken) { space in
+                    cipher.update(
+                        .init(rebasing: bytes[..<taken]), into: .init(rebasing: space[..<taken]))
+                    return taken
+                }
             }
             missing -= taken
+        }
+        buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: BlockCipher.tagBytes) { space in
+            cipher.endEncryption(tag: .init(rebasing: space[..<BlockCipher.tagBytes]))
+            return BlockCipher.tagBytes
         }
     }
 

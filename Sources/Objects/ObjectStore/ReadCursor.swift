@@ -138,7 +138,11 @@ struct ReadCursor: Sendable {
         var blocks = first..<min(last + 1, first + blocksMax, first + fetchable)
         // A step ends with a stripe, so that a degraded read fetches no stripe twice.
         if let count = id.profile?.dataCount, blocks.upperBound <= last, blocks.count >= count {
-            blocks = first..<blocks.upperBound / count * count
+            let longest = blocks.upperBound / count * count - first
+            // Steps of equal length leave no last one that is hardly worth its K requests.
+            let steps = (last - first + longest) / longest
+            let end = first + (last - first + steps) / steps
+            blocks = first..<min(first + longest, (end + count - 1) / count * count)
         }
         let skipped = position - chunkStart - first * Limits.blockBytes
         let taken = min(wantedEnd, blocks.upperBound * Limits.blockBytes) - (position - chunkStart)

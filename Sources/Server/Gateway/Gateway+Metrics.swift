@@ -1,3 +1,4 @@
+import ClusterClient
 import Migration
 import ObjectStore
 
@@ -7,6 +8,8 @@ extension Gateway {
     package var readThroughCounts: ReadThroughCounts { objects.readThroughCounts }
 
     package var erasureCounts: ErasureCounters.Values { objects.erasureCounters.values }
+
+    package var directReadBytes: UInt64 { chunks.directByteCount }
 
     package var hedgedReadCount: UInt64 { objects.hedgedReadCount }
 

@@ -119,6 +119,7 @@ package final class Gateway: Service {
     private let configuration: Configuration
     private let base: Foundation
     package let follower: ClusterFollower
+    let chunks: ChunksOverWire
     private let heartbeats: Heartbeats
     let objects: ObjectService
     let service: HTTPService
@@ -159,7 +160,7 @@ package final class Gateway: Service {
             access.update(state)
             keys.update(state.accessKeys, users: state.users)
         }
-        let chunks = ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger)
+        chunks = ChunksOverWire(configuration.settings, follower, base)
         let objects = ObjectService(
             cluster: cluster, catalogue: catalogue, chunks: chunks, keys: ring, clocks: base.clocks,
             memoryBytesMax: configuration.settings[.s3.gatewayMemory])
@@ -425,6 +426,17 @@ package final class Gateway: Service {
                 status.refuse("\(error)")
                 throw error
             }
+        }
+    }
+}
+
+extension ChunksOverWire {
+    fileprivate convenience init(
+        _ settings: NodeSettings, _ follower: ClusterFollower, _ base: Gateway.Foundation
+    ) {
+        let isEnabled = settings[.data.directReads]
+        self.init(pool: base.pool, clocks: base.clocks, logger: base.logger) {
+            isEnabled && follower.state.featureVersion >= FeatureVersion.integrity
         }
     }
 }

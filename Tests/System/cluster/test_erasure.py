@@ -7,7 +7,7 @@ import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster import wait_until
-from content import MIB
+from content import KIB, MIB
 from erasure_case import BUCKET, CHUNK, ErasureCase
 from fragments import (
     WAIT_SECONDS,
@@ -39,7 +39,7 @@ class TwoAndTwo(ErasureCase):
         print(f"bytes on disk per byte: {ratio:.3f}")
         self.assertTrue(5 / 3 <= ratio <= 1.72, ratio)
         fragments = self.put_assortment()
-        self.assertEqual([len(set(slots)) for slots in fragments.values()], [5] * 13)
+        self.assertEqual([len(set(slots)) for slots in fragments.values()], [5] * 17)
         self.read_all()
 
         destroyed = self.destroy("s1", "s2")
@@ -52,6 +52,27 @@ class TwoAndTwo(ErasureCase):
         self.wait_healthy()
         self.destroy("s3", "s4")
         self.read_all()
+
+
+@pytest.mark.ci
+class Space(ErasureCase):
+    def usable_share(self):
+        space = self.cluster.status()["space"]
+        return space["usableBytes"] / space["freeBytes"]
+
+    def test_space_follows_the_sizes_of_objects(self):
+        """objects of 300 KiB are coded, and `status` promises the profile's ratio only for sizes that get it"""
+        self.start()
+        self.assertAlmostEqual(self.usable_share(), 3 / 5, delta=0.02)
+        for number in range(250):
+            self.put(f"copies-{number}", 63 * KIB)
+        wait_until("the estimate is that of copies", lambda: self.usable_share() < 0.35)
+        before = self.disk_bytes()
+        for number in range(200):
+            self.put(f"photo-{number}", 300 * KIB)
+        ratio = (self.disk_bytes() - before) / (200 * 300 * KIB)
+        self.assertTrue(5 / 3 <= ratio <= 1.8, ratio)
+        wait_until("the estimate is that of the mix", lambda: 0.45 < self.usable_share() < 0.55)
 
 
 class Outages(ErasureCase):

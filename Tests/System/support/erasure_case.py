@@ -105,8 +105,8 @@ class ErasureCase(unittest.TestCase):
 
     def put_assortment(self):
         """Returns the fragments of its coded chunks."""
-        for size in (0, 100, 100 * KIB, MIB - 1, MIB, 6 * STRIPE - 1, 6 * STRIPE, 6 * STRIPE + 1,
-                     6 * STRIPE + BLOCK + 1, CHUNK + 5):
+        for size in (0, 100, 100 * KIB, 2 * BLOCK, STRIPE + 1, 300 * KIB, MIB - 1, MIB, 6 * STRIPE - 1, 6 * STRIPE,
+                     6 * STRIPE + 1, 6 * STRIPE + BLOCK + 1, CHUNK + 5):
             self.put(f"size-{size}", size)
         self.put("customer-key", MIB + 17, **CUSTOMER_KEY)
         self.put_parts("parts", (5 * MIB + 3, CHUNK + MIB + 1, 20_000))

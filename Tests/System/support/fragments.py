@@ -12,7 +12,8 @@ sys.path.append(str(Path(__file__).resolve().parent.parent / "proof"))
 from audit import Audit, is_coded
 
 WAIT_SECONDS = 240
-ENCRYPTED_MIB = MIB + 16 * 16
+# 128 KiB and two tags.
+CODED_BYTES_MIN = (128 << 10) + 2 * 16
 
 
 def inspect(cluster):
@@ -34,8 +35,8 @@ def coded_chunks(audit):
 
 
 def large_copies(audit):
-    """Replicated chunks of objects that are not known to be below 1 MiB; an index lags its node's writes."""
-    small = {chunk for held in audit.held.values() for chunk, place in held.items() if place[3] < ENCRYPTED_MIB}
+    """Replicated chunks of objects that are not known to be below 128 KiB; an index lags its node's writes."""
+    small = {chunk for held in audit.held.values() for chunk, place in held.items() if place[3] < CODED_BYTES_MIN}
     return {chunk for chunk in live_chunks(audit) - small if not is_coded(chunk)}
 
 

@@ -23,7 +23,7 @@ from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
 from event_receivers import Webhook
 from first_release import FirstReleaseChecks
-from fragments import coded_chunks, inspect
+from fragments import coded_chunks, inspect, is_coded
 from key_rotation import rotate_encryption_key
 from minio_rights import send
 from raw_s3 import RawS3
@@ -166,6 +166,21 @@ class RollingUpgrade(UpgradeCase):
             with self.assertRaisesRegex(s3.exceptions.ClientError, "storage class STANDARD_IA"):
                 s3.put_object(**where, StorageClass="STANDARD_IA")
 
+    def check_small_chunk(self, has_version_5):
+        """An object of 300 KiB stays replicated until finalization, and is converted then."""
+        s3, where, body = self.cluster.s3(gateway=-1), {"Bucket": "photos", "Key": "photo"}, bytes(range(256)) * 1200
+        if not has_version_5:
+            s3.create_bucket(Bucket="photos")
+            self.succeed("erasure", "set", "2+1", "--bucket", "photos", "--force")
+            s3.put_object(**where, Body=body)
+
+        def is_stored_as_expected():
+            return list(map(is_coded, inspect(self.cluster).objects()["photo"])) == [has_version_5]
+
+        wait_until("the layout of a small chunk", is_stored_as_expected, 120, 0.5)
+        for gateway in (0, 1):
+            self.assertTrue(self.cluster.s3(gateway).get_object(**where)["Body"].read() == body)
+
     def check_minio_admin(self, has_version_5):
         key, path = (self.cluster.access_key, self.cluster.secret_key), "/minio/admin/v3/update-group-members"
         status, text = send(self.cluster.endpoints[-1], key, "PUT", path, body=b'{"group":"of-mc"}')
@@ -182,6 +197,7 @@ class RollingUpgrade(UpgradeCase):
             self.check_event_format(has_version_5=False)
             self.check_storage_class(has_version_5=False)
             self.check_minio_admin(has_version_5=False)
+            self.check_small_chunk(has_version_5=False)
         else:
             features_v4.assert_refused(self, self.cluster)
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
@@ -238,6 +254,8 @@ class RollingUpgrade(UpgradeCase):
             self.check_event_format(has_version_5=True)
             self.check_storage_class(has_version_5=True)
             self.check_minio_admin(has_version_5=True)
+            if HAS_VERSION_4:
+                self.check_small_chunk(has_version_5=True)
             self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
             self.check_old_gateway_refused(cluster.node("g2"))

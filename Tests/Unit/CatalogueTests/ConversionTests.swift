@@ -233,6 +233,18 @@ import Testing
         #expect(try work().count == 1 && queue().taskCount == 0)
     }
 
+    @Test func `small chunks are converted once feature version 5 is active`() throws {
+        try setPolicy(coded)
+        for (key, size) in [("tiny", 128 << 10 - 1), ("small", 128 << 10)] {
+            let id = chunk(0)
+            try bucket.put(key, size: size) { $0.body.chunked.chunks[0].id = id }
+        }
+        #expect(try work().isEmpty)
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        #expect(try work().map(\.address.key) == [Data("small".utf8)])
+        #expect(try queue().taskCount == 0)
+    }
+
     @Test func `nothing is queued before feature version 4`() throws {
         let old = try VersionedBucket()
         let id = chunk(coded)

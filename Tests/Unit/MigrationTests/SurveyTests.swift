@@ -17,12 +17,16 @@ import Testing
 
     @Test func bytesGoWhereAWriteWouldPutThem() {
         let layout = StorageLayout(inlineBytesMax: 8 << 10, profile: ErasureProfile("4+2"))
-        let overhead = UInt64(StorageLayout.chunkOverheadBytes)
         #expect(layout.demand(of: .with { $0.size = 8_176 }).inlineBytes == 8_192)
-        #expect(layout.demand(of: .with { $0.size = 8_177 }).replicatedBytes == 8_193 + overhead)
+        #expect(layout.demand(of: .with { $0.size = 8_177 }).replicatedBytes == 12_288)
         let large = layout.demand(of: .with { $0.size = 8 << 20 + 100 })
-        #expect(large.codedBytes == ["4+2": UInt64(Limits.sealedChunkBytesMax) + overhead])
-        #expect(large.replicatedBytes == 116 + overhead)
+        #expect(large.codedBytes == ["4+2": 8 << 20 + 4 * 4096])
+        #expect(large.replicatedBytes == 4096)
+        let photo = ProtoListedVersion.with { $0.size = 300 << 10 }
+        #expect(layout.demand(of: photo).codedBytes == ["4+2": 304 << 10])
+        var old = layout
+        old.codesSmallChunks = false
+        #expect(old.demand(of: photo).replicatedBytes == 304 << 10)
     }
 
     @Test func copiesNeedSpaceOnDifferentNodes() throws {

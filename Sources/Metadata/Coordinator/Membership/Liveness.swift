@@ -1,4 +1,5 @@
 import Core
+import Placement
 
 /// How nodes are doing just now, by their heartbeats. Pure; held by the system range's leader, made
 /// anew by each new leader.
@@ -35,6 +36,7 @@ package struct Liveness: Equatable, Sendable {
         package var notes: [String] = []
         /// Of a storage node; `nil` before release 0.3.0.
         package var fileSystemFreeBytes: UInt64?
+        package var sizeMix = SizeMix()
 
         package init(
             usedBytes: UInt64 = 0, freeBytes: UInt64 = 0, refusesWrites: Bool = false,
@@ -163,7 +165,7 @@ package struct Liveness: Equatable, Sendable {
     private static func differsInSpace(_ before: Report, _ after: Report) -> Bool {
         before.freeBytes >> 26 != after.freeBytes >> 26
             || roughly(before.usedBytes) != roughly(after.usedBytes)
-            || before.isLowOnSpace != after.isLowOnSpace
+            || before.isLowOnSpace != after.isLowOnSpace || before.sizeMix != after.sizeMix
     }
 
     /// The number's first four bits.

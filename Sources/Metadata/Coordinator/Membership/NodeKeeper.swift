@@ -431,6 +431,8 @@ extension Liveness.Report {
             problems: Array(request.problems.prefix(CoordinatorLimits.problemsPerNodeMax)))
         notes = Array(request.notes.prefix(CoordinatorLimits.problemsPerNodeMax))
         if request.hasFileSystemFreeBytes { fileSystemFreeBytes = request.fileSystemFreeBytes }
+        sizeMix = SizeMix(
+            replicatedPercent: request.replicatedPercent, paddingPercent: request.paddingPercent)
     }
 }
 

@@ -176,6 +176,8 @@ extension ProtoNodeLiveness {
             $0.isBehind = entry.report.isBehind
             $0.isShortOfRoom = entry.report.isShortOfRoom
             $0.isLowOnSpace = entry.report.isLowOnSpace
+            $0.replicatedPercent = entry.report.sizeMix.replicatedPercent
+            $0.paddingPercent = entry.report.sizeMix.paddingPercent
             $0.isHeard = entry.isHeard
         }
     }

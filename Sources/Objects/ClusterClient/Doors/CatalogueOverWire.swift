@@ -26,9 +26,15 @@ package struct CatalogueOverWire: CatalogueDoor {
     package func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+        let range = try range(of: bucket)
+        if case .getObject = query.kind, let local = client.localLookup(of: range),
+            let answer = await client.lookUp(query, of: range, by: local)
+        {
+            return answer
+        }
         let isLongPoll =
             if case .listConsumers(let poll) = query.kind { poll.waitMs > 0 } else { false }
-        return try await ask(query, of: try range(of: bucket), deadline, isLongPoll: isLongPoll)
+        return try await ask(query, of: range, deadline, isLongPoll: isLongPoll)
     }
 
     package func propose(

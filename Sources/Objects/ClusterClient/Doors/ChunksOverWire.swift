@@ -16,7 +16,17 @@ package final class ChunksOverWire: ChunkDoor {
     /// A repair waits for the node's repair budget, and is abandoned at its deadline.
     private static let repairDeadline = TimeAmount.minutes(10)
 
-    package init(pool: WirePool, clocks: any Clocks, logger: Logger) {
+    private let readsDirectly: @Sendable () -> Bool
+    private let directBytes = Atomic<UInt64>(0)
+
+    /// Received on direct connections.
+    package var directByteCount: UInt64 { directBytes.load(ordering: .relaxed) }
+
+    package init(
+        pool: WirePool, clocks: any Clocks, logger: Logger,
+        readsDirectly: @escaping @Sendable () -> Bool = { false }
+    ) {
+        self.readsDirectly = readsDirectly
         self.pool = pool
         self.clocks = clocks
         self.logger = logger
@@ -66,7 +76,20 @@ package final class ChunksOverWire: ChunkDoor {
         message.firstBlock = UInt32(request.blocks.lowerBound)
         message.blockCount = UInt32(request.blocks.count)
         if let slot = request.slot { message.slot = UInt32(slot) }
+        message.verifiesTags = request.verifiesTags
         let fetch = Fetch(receiver: request.receiver, onDone: onDone)
+        if request.verifiesTags, request.blocks.count > ClusterClientLimits.indirectBlocksMax,
+            readsDirectly(), let direct = pool.directReceiver(from: node),
+            let transfer = direct.expect({ [self] event in
+                if case .bytes(let bytes) = event {
+                    directBytes.add(UInt64(bytes.readableBytes), ordering: .relaxed)
+                }
+                fetch.take(event)
+            })
+        {
+            (message.directSession, message.directTransfer) = (direct.session, transfer)
+            fetch.attach(direct, transfer: transfer)
+        }
         let stream = pool.read(
             .chunkRead, to: node, ByteBuffer(message: message),
             deadline: nioDeadline(request.deadline),

@@ -79,6 +79,7 @@ package final class ClusterByWatch: CatalogueLoadDoor {
         new.snapshot.hasQuotas = cluster.featureVersion >= FeatureVersion.recovery
         new.snapshot.hasVersions = cluster.featureVersion >= FeatureVersion.recovery
         new.snapshot.hasStorageClasses = cluster.featureVersion >= FeatureVersion.integrity
+        new.snapshot.codesSmallChunks = cluster.featureVersion >= FeatureVersion.integrity
         new.snapshot.health = health(cluster)
         // A leader of release 0.1.0 reports no feature version.
         new.rangeStarts = cluster.featureVersion == 0 ? [] : cluster.ranges.map(\.startBucket)

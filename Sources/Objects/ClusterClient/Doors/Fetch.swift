@@ -14,6 +14,11 @@ final class Fetch: ChunkFetch {
         var isCancelled = false
         /// Bytes that came before the stream was attached.
         var unconsumed = 0
+        var isUnchecked = false
+        /// Where the node may send the bytes instead, and whether it has said that it does.
+        var direct: (receiver: DirectReceiver, transfer: UInt64)?
+        var isDirect = false
+        var hasDirectEnded = false
     }
 
     private let state: Mutex<State>
@@ -37,12 +42,34 @@ final class Fetch: ChunkFetch {
         if isCancelled { stream.cancel() }
     }
 
+    /// Before the request is sent.
+    func attach(_ receiver: DirectReceiver, transfer: UInt64) {
+        state.withLock { $0.direct = (receiver, transfer) }
+    }
+
     func cancel() {
-        let stream = state.withLock { state in
+        let (stream, isDirect) = state.withLock { state in
             state.isCancelled = true
-            return state.stream
+            return (state.stream, state.isDirect)
         }
-        stream?.cancel()
+        // The call of a direct read has ended with its reply.
+        if isDirect { finish(.unreachable("cancelled")) } else { stream?.cancel() }
+    }
+
+    /// These events and those of the call come in any order.
+    func take(_ event: DirectEvent) {
+        let isDone = state.withLock { state in
+            guard state.onDone != nil else { return false }
+            guard case .bytes(let bytes) = event else {
+                state.hasDirectEnded = true
+                return state.isDirect
+            }
+            state.isUnchecked = true
+            receiver?(bytes)
+            return false
+        }
+        // The reader knows whether bytes are missing.
+        if isDone { finish(nil) }
     }
 
     func take(_ event: StreamEvent) {
@@ -50,7 +77,8 @@ final class Fetch: ChunkFetch {
         case .reply(let bytes): head(bytes)
         case .bytes(let bytes): piece(bytes)
         case .end:
-            let hasHead = state.withLock { $0.hasHead }
+            let (hasHead, isDirect) = state.withLock { ($0.hasHead, $0.isDirect) }
+            if isDirect { return }
             finish(hasHead ? nil : .unreachable("the node ended the call without an answer"))
         case .failed(let error): finish(.unreachable("\(error)"))
         }
@@ -60,13 +88,25 @@ final class Fetch: ChunkFetch {
         guard let reply = bytes.decoded(as: ProtoReadChunkReply.self)
         else { return finish(.unreachable("the node's answer could not be read")) }
         switch reply.status {
-        case .done: state.withLock { $0.hasHead = true }
+        case .done: begin(reply)
         case .notFound: finish(.notFound)
         case .deleted: finish(.deleted)
         case .corrupt: finish(.corrupt)
         case .otherSlot: finish(.otherSlot(Int(reply.fragment.slot)))
         default: finish(.unreachable("\(reply.status): \(reply.detail)"))
         }
+    }
+
+    private func begin(_ reply: ProtoReadChunkReply) {
+        let (direct, isDone) = state.withLock { state in
+            state.hasHead = true
+            state.isUnchecked = state.isUnchecked || reply.isUnchecked
+            state.isDirect = reply.isDirect && state.direct != nil
+            return (state.isDirect ? state.direct : nil, state.hasDirectEnded || state.isCancelled)
+        }
+        guard let direct else { return }
+        direct.receiver.noteDue(direct.transfer)
+        if isDone { finish(nil) }
     }
 
     private func piece(_ bytes: ByteBuffer) {
@@ -82,13 +122,16 @@ final class Fetch: ChunkFetch {
     }
 
     private func finish(_ failure: ChunkFetchFailure?) {
-        let (onDone, pieces) = state.withLock { state in
+        let (onDone, reply, direct) = state.withLock { state in
             defer {
                 state.pieces = []
                 state.stream = nil
             }
-            return (state.onDone.take(), state.pieces)
+            let reply = ChunkFetchReply(
+                pieces: state.pieces, failure: failure, isUnchecked: state.isUnchecked)
+            return (state.onDone.take(), reply, state.direct.take())
         }
-        onDone?(ChunkFetchReply(pieces: pieces, failure: failure))
+        if let direct { direct.receiver.forget(direct.transfer) }
+        onDone?(reply)
     }
 }

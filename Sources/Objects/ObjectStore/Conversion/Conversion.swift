@@ -63,13 +63,19 @@ package struct Conversion: Sendable {
         guard let ref = entry.body.chunked.chunks.first, let old = ChunkID(bytes: ref.id) else {
             return .skipped("a chunk reference is invalid")
         }
-        guard ref.needsConversion(to: policy) else { return .outdated }
+        // The range that lists a small chunk has feature version 5, which comes to gateways later.
+        let layout = ref.layout(under: policy, codesSmallChunks: true)
+        guard layout != old.profile else { return .outdated }
+        let codesSmallChunks = objects.cluster.snapshot.codesSmallChunks
+        guard layout == ref.layout(under: policy, codesSmallChunks: codesSmallChunks) else {
+            throw ObjectStoreError.slowDown("feature version 5 is not active on this gateway yet")
+        }
         let rewrite = ChunkRewrite(
             objects: objects, owners: owners, old: old, plainBytes: Int(ref.bytes),
             position: Int(entry.firstChunk), key: entry.body.chunked.key)
         let new: ChunkRewrite.Written
         do {
-            new = try await rewrite.write(as: ref.layout(under: policy))
+            new = try await rewrite.write(as: layout)
         } catch let error as ChunkRewrite.Unreadable {
             try Task.checkCancellation()
             let isReferenced = try await chunks(at: entry.address).contains(ref)

@@ -11,6 +11,8 @@ package final class ErasureCounters: Sendable {
         package var reconstructedBlocks: UInt64 = 0
         /// Fetches that were abandoned for other fragments because their node was slow.
         package var hedgedReads: UInt64 = 0
+        /// Fetches of copies or fragments that were repeated over TLS, with the node's checksums.
+        package var repeatedReads: UInt64 = 0
     }
 
     private let state = Mutex(Values())

@@ -8,6 +8,8 @@ final class FragmentFetches: HedgedFetch {
         case failed(ChunkFetchFailure)
         /// Abandoned, because other fragments can replace it.
         case slow
+        /// Failed in a way that says nothing about the fragment: see ``ChunkFetchReply``.
+        case inconclusive
     }
 
     private struct State {
@@ -28,7 +30,7 @@ final class FragmentFetches: HedgedFetch {
 
     init(
         _ plan: FragmentPlan, _ layout: StripeLayout, into assembler: SpanAssembler,
-        _ reading: ChunkReading
+        _ reading: ChunkReading, verifiesTags: Bool
     ) {
         self.plan = plan
         receivers = plan.fetches.map {
@@ -42,7 +44,8 @@ final class FragmentFetches: HedgedFetch {
             let request = ChunkFetchRequest(
                 chunk: assembler.span.chunk, slot: receiver.fetch.slot,
                 blocks: receiver.fetch.stripes,
-                deadline: MonotonicTime(milliseconds: began + ObjectStoreLimits.fetch)
+                deadline: MonotonicTime(milliseconds: began + ObjectStoreLimits.fetch),
+                verifiesTags: verifiesTags
             ) { receiver.receive($0) }
             let handle = reading.chunks.fetch(request, from: receiver.fetch.node) { [self] reply in
                 if finish(index, reply, now: clocks.monotonic) { watch.remove(ticket) }
@@ -59,9 +62,17 @@ final class FragmentFetches: HedgedFetch {
             receiver.isCorrupt
             ? .corrupt : reply.failure ?? .unreachable("fewer bytes than were asked for")
         let isComplete = receiver.isComplete
+        let isInconclusive = reply.isInconclusive(hasWrongBlock: receiver.isCorrupt)
         let (isLast, waiter) = state.withLock { state in
             let isSlow = state.abandoned.contains(index) && !failure.isAnswer
-            state.outcomes[index] = isComplete ? .complete : isSlow ? .slow : .failed(failure)
+            state.outcomes[index] =
+                if isComplete {
+                    .complete
+                } else if isSlow {
+                    .slow
+                } else {
+                    isInconclusive ? .inconclusive : .failed(failure)
+                }
             state.handles[index] = nil
             if isComplete { state.milliseconds = now.milliseconds - began }
             let isLast = !state.outcomes.contains(nil)

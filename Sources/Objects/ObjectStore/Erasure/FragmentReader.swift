@@ -19,6 +19,8 @@ final class FragmentReader {
     private(set) var search: FragmentSearch
     /// Nodes that were told to repair their fragment; `nil` if none is to be told.
     private var reported: Set<NodeID>?
+    /// Set by a failure whose cause is unknown: from then on, the nodes check what they send.
+    private var needsChecks = false
 
     init(
         _ reading: ChunkReading, _ span: BlockSpan, requestsRepair: Bool = true
@@ -82,7 +84,9 @@ final class FragmentReader {
                 for: assembler.missingBlocks, in: reading.cluster.snapshot, avoiding: avoided),
             isSurveyed || !plan.usesDownNode
         else { return nil }
-        return FragmentFetches(plan, search.layout, into: assembler, reading)
+        return FragmentFetches(
+            plan, search.layout, into: assembler, reading,
+            verifiesTags: assembler.verifies && plan.isBlockwise && !needsChecks)
     }
 
     private func collect(_ fetches: FragmentFetches, into assembler: SpanAssembler) async {
@@ -91,6 +95,9 @@ final class FragmentReader {
         for (fetch, outcome) in zip(fetches.plan.fetches, outcomes) {
             switch outcome {
             case .complete: break
+            case .inconclusive:
+                needsChecks = true
+                reading.counters.count { $0.repeatedReads += 1 }
             case .slow:
                 search.noteSlow(fetch.node)
                 reading.stragglers.slowNodes.noteLate(fetch.node, now: reading.clocks.monotonic)
@@ -102,31 +109,44 @@ final class FragmentReader {
                 }
             }
         }
-        if !fetches.plan.targets.isEmpty { reconstruct(from: fetches, into: assembler) }
+        if !fetches.plan.isBlockwise { reconstruct(from: fetches, into: assembler) }
     }
 
     /// Computes the missing blocks of each stripe for which all sources have arrived.
     private func reconstruct(from fetches: FragmentFetches, into assembler: SpanAssembler) {
         let (layout, plan) = (search.layout, fetches.plan)
-        let count = layout.profile.dataCount
-        let code = ReedSolomon(
-            layout.profile, sources: plan.fetches.map(\.slot), targets: plan.targets)
+        let (count, sources) = (layout.profile.dataCount, plan.fetches.map(\.slot))
+        let code =
+            plan.targets.isEmpty
+            ? nil : ReedSolomon(layout.profile, sources: sources, targets: plan.targets)
         let missing = assembler.missingBlocks
         var outputs = plan.targets.map { _ in ByteBuffer() }
+        var stream = assembler.makeStream()
         for stripe in Set(missing.map { $0 / count }).sorted() {
             let inputs = fetches.receivers.compactMap { $0.block(in: stripe) }
             guard inputs.count == count else { return }
             for index in outputs.indices { outputs[index].clear() }
-            code.append(
+            code?.append(
                 count: layout.blockBytes(slot: 0, stripe: stripe), from: inputs, to: &outputs)
-            for (slot, output) in zip(plan.targets, outputs)
-            where missing.contains(stripe * count + slot) {
+            // By data slot. A slot that is neither a source nor a target has no missing block.
+            var pieces = [ByteBuffer?](repeating: nil, count: count)
+            for (slot, bytes) in zip(sources + plan.targets, inputs + outputs) where slot < count {
                 let length = layout.blockBytes(slot: slot, stripe: stripe)
-                let isGenuine = output.withUnsafeReadableBytes {
-                    assembler.add(stripe * count + slot, .init(rebasing: $0[..<length]))
+                pieces[slot] = bytes.getSlice(at: bytes.readerIndex, length: length)
+            }
+            let isAuthentic =
+                stripe == layout.splitStripe
+                ? assembler.add(from: stripe * count, pieces.compactMap { $0 }, by: &stream)
+                : plan.targets.allSatisfy { slot in
+                    assembler.add(
+                        from: stripe * count + slot, [pieces[slot] ?? ByteBuffer()], by: &stream)
                 }
-                guard isGenuine else { return search.reject(plan) }
-                reading.counters.count { $0.reconstructedBlocks += 1 }
+            guard isAuthentic else { return search.reject(plan) }
+            let computed = plan.targets.count {
+                stripe == layout.splitStripe || missing.contains(stripe * count + $0)
+            }
+            if computed > 0 {
+                reading.counters.count { $0.reconstructedBlocks += UInt64(computed) }
             }
         }
     }

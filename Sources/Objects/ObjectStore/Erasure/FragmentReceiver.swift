@@ -2,24 +2,25 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Cuts the bytes of one fetch into blocks as they arrive, and passes data blocks to the assembler.
-/// Any thread.
+/// Passes the data blocks of one fetch to the assembler as their bytes arrive. Any thread.
 final class FragmentReceiver: Sendable {
-    private struct State {
+    private struct State: ~Copyable {
+        var stream: BlockStream
         var stripe: Int
-        /// Its readable bytes are the beginning of the block in `stripe`.
-        var buffer = ByteBuffer()
+        /// Bytes of the block in `stripe` that have arrived.
+        var offset: Int = 0
+        var retained = ByteBuffer()
         var isCorrupt = false
     }
 
     let fetch: FragmentPlan.Fetch
     private let layout: StripeLayout
     private let assembler: SpanAssembler
-    private let retains: Bool
+    private let firstRetained: Int
     private let state: Mutex<State>
 
-    /// - Parameter retains: Keeps all bytes for reconstruction. Otherwise only a block that lies
-    ///   across two pieces is copied.
+    /// - Parameter retains: Keeps all bytes for reconstruction. Otherwise it keeps only its part of
+    ///   a split stripe.
     init(
         _ fetch: FragmentPlan.Fetch, _ layout: StripeLayout, into assembler: SpanAssembler,
         retains: Bool
@@ -27,8 +28,8 @@ final class FragmentReceiver: Sendable {
         self.fetch = fetch
         self.layout = layout
         self.assembler = assembler
-        self.retains = retains
-        state = Mutex(State(stripe: fetch.stripes.lowerBound))
+        firstRetained = retains ? fetch.stripes.lowerBound : layout.splitStripe ?? .max
+        state = Mutex(State(stream: assembler.makeStream(), stripe: fetch.stripes.lowerBound))
     }
 
     var isCorrupt: Bool { state.withLock { $0.isCorrupt } }
@@ -39,10 +40,9 @@ final class FragmentReceiver: Sendable {
         let length = layout.blockBytes(slot: fetch.slot, stripe: stripe)
         guard length > 0 else { return ByteBuffer() }
         return state.withLock { state in
-            guard retains, stripe < state.stripe else { return nil }
-            var all = state.buffer
-            all.moveReaderIndex(to: (stripe - fetch.stripes.lowerBound) * Limits.sealedBlockBytes)
-            return all.readSlice(length: length)
+            guard stripe >= firstRetained, stripe < state.stripe else { return nil }
+            return state.retained.getSlice(
+                at: (stripe - firstRetained) * Limits.sealedBlockBytes, length: length)
         }
     }
 
@@ -52,29 +52,28 @@ final class FragmentReceiver: Sendable {
     }
 
     private func receive(_ bytes: UnsafeRawBufferPointer, _ state: inout State) {
-        var offset = 0
-        while offset < bytes.count, state.stripe < fetch.stripes.upperBound, !state.isCorrupt {
-            let stripe = state.stripe
+        var start = 0
+        while start < bytes.count, state.stripe < fetch.stripes.upperBound, !state.isCorrupt {
+            let (stripe, count) = (state.stripe, layout.profile.dataCount)
             let length = layout.blockBytes(slot: fetch.slot, stripe: stripe)
-            let count = min(length - state.buffer.readableBytes, bytes.count - offset)
-            let part = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + count])
-            offset += count
-            if count == length, !retains {
-                state.isCorrupt = !deliver(part, stripe)
-            } else {
-                state.buffer.reserveCapacity(length * (retains ? fetch.stripes.count : 1))
-                state.buffer.writeBytes(part)
-                guard state.buffer.readableBytes == length else { return }
-                state.isCorrupt = !state.buffer.withUnsafeReadableBytes { deliver($0, stripe) }
-                state.buffer.moveReaderIndex(forwardBy: length)
-                if !retains { state.buffer.clear() }
+            let end = min(start + length - state.offset, bytes.count)
+            var part = UnsafeRawBufferPointer(rebasing: bytes[start..<end])
+            state.offset += part.count
+            start = end
+            if stripe >= firstRetained {
+                if state.retained.capacity == 0 {
+                    state.retained.reserveCapacity(
+                        layout.bytes(of: fetch.slot, in: stripe..<fetch.stripes.upperBound))
+                }
+                state.retained.writeBytes(part)
             }
-            if !state.isCorrupt { state.stripe += 1 }
+            let block = stripe * count + fetch.slot
+            if fetch.slot < count, stripe != layout.splitStripe, assembler.lacks(block) {
+                state.isCorrupt = assembler.add(block, from: &part, by: &state.stream) == false
+            }
+            guard state.offset == length, !state.isCorrupt else { continue }
+            state.stripe += 1
+            state.offset = 0
         }
-    }
-
-    private func deliver(_ block: UnsafeRawBufferPointer, _ stripe: Int) -> Bool {
-        let count = layout.profile.dataCount
-        return fetch.slot >= count || assembler.add(stripe * count + fetch.slot, block)
     }
 }

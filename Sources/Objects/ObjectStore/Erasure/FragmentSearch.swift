@@ -16,9 +16,14 @@ struct FragmentPlan: Equatable, Sendable {
     let fetches: [Fetch]
     /// Data slots to reconstruct. With any, there are K fetches that begin at the same stripe.
     let targets: [Int]
+    /// Whether it reads the split stripe, which also takes K such fetches.
+    let hasSplitStripe: Bool
     /// Fragments on healthy nodes, beyond K.
     let spareCount: Int
     let usesDownNode: Bool
+
+    /// Whether each block comes from one node as it is, so that a wrong one shows its source.
+    var isBlockwise: Bool { targets.isEmpty && !hasSplitStripe }
 }
 
 /// What a reader has learned about the fragments of one chunk, and which it fetches next. The map
@@ -72,10 +77,12 @@ struct FragmentSearch {
     ) -> FragmentPlan? {
         let count = layout.profile.dataCount
         let range = blocks[0]..<blocks[blocks.count - 1] + 1
-        let needed = Set(blocks.map { $0 % count })
+        let stripes = range.lowerBound / count..<(range.upperBound - 1) / count + 1
+        let isSplit = stripes.upperBound - 1 == layout.splitStripe
+        let needed = isSplit ? Set(0..<count) : Set(blocks.map { $0 % count })
         let all = sources(in: snapshot, avoiding: avoiding, preferring: needed)
         var chosen = all.filter { needed.contains($0.slot) }
-        let directRank = chosen.count == needed.count ? chosen.last?.rank : nil
+        let directRank = chosen.count == needed.count && !isSplit ? chosen.last?.rank : nil
         if directRank != .healthy, let set = untriedSet(of: all),
             directRank.map({ set[count - 1].rank < $0 }) ?? true
         {
@@ -84,16 +91,16 @@ struct FragmentSearch {
             return nil
         }
         let targets = needed.subtracting(chosen.map(\.slot)).sorted()
-        let stripes = range.lowerBound / count..<(range.upperBound - 1) / count + 1
         return FragmentPlan(
             fetches: chosen.map {
                 FragmentPlan.Fetch(
                     node: $0.node, slot: $0.slot,
-                    stripes: targets.isEmpty
+                    stripes: targets.isEmpty && !isSplit
                         ? layout.stripes(of: $0.slot, holding: range)
                         : stripes.clamped(to: layout.stripes(of: $0.slot)),
                     isReplaceable: $0.rank == .healthy)
-            }, targets: targets, spareCount: all.count { $0.rank == .healthy } - count,
+            }, targets: targets, hasSplitStripe: isSplit,
+            spareCount: all.count { $0.rank == .healthy } - count,
             usesDownNode: chosen.last?.rank == .down)
     }
 

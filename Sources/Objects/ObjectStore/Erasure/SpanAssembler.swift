@@ -2,73 +2,93 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Verifies the blocks of a span in any order, and puts each in its place. Any thread.
+/// Verifies the blocks of a span in any order, and puts each in its place. Any thread, but only one
+/// at a time for each block.
 final class SpanAssembler: Sendable {
-    private struct State: ~Copyable {
-        var cipher: BlockCipher?
-        var isPresent: [Bool]
-        /// Filled beyond its writer index, so that nothing is readable before all is verified.
-        var output: ByteBuffer
-    }
-
     let span: BlockSpan
+    private let key: [UInt8]?
     private let keepsCiphertext: Bool
-    private let length: Int
-    private let state: Mutex<State>
+    private let isPresent: Mutex<[Bool]>
+    /// Filled through `memory`, beyond its writer index: nothing is readable before all is
+    /// verified, and fragments are decrypted at the same time.
+    private let buffer: ByteBuffer
+    private nonisolated(unsafe) let memory: UnsafeMutableRawBufferPointer
 
     /// - Parameter key: `nil` to keep the ciphertext without verifying it.
     init(_ span: BlockSpan, key: [UInt8]?, keepsCiphertext: Bool) {
         precondition(key != nil || keepsCiphertext)
         self.span = span
+        self.key = key
         self.keepsCiphertext = keepsCiphertext
         let plainBytes = span.blocks.reduce(0) { $0 + span.plainBytes(ofBlock: $1) }
-        length = keepsCiphertext ? Limits.sealedBytes(ofPlain: plainBytes) : plainBytes
-        var state = State(
-            cipher: nil, isPresent: span.blocks.map { _ in false },
-            output: ByteBufferAllocator().buffer(capacity: length))
-        if let key { state.cipher = BlockCipher(key: key) }
-        self.state = Mutex(state)
+        let length = keepsCiphertext ? Limits.sealedBytes(ofPlain: plainBytes) : plainBytes
+        var buffer = ByteBufferAllocator().buffer(capacity: length)
+        memory = buffer.withUnsafeMutableWritableBytes { .init(rebasing: $0[..<length]) }
+        self.buffer = buffer
+        isPresent = Mutex(span.blocks.map { _ in false })
     }
 
+    /// Whether it checks the blocks' tags.
+    var verifies: Bool { key != nil }
+
     var missingBlocks: [Int] {
-        state.withLock { state in zip(span.blocks, state.isPresent).filter { !$1 }.map(\.0) }
+        isPresent.withLock { zip(span.blocks, $0).filter { !$1 }.map(\.0) }
     }
 
     /// The span's whole blocks; `nil` while one is missing.
     var output: ByteBuffer? {
-        state.withLock { state in
-            guard !state.isPresent.contains(false) else { return nil }
-            var output = state.output
-            output.moveWriterIndex(to: length)
-            return output
-        }
+        guard !isPresent.withLock({ $0.contains(false) }) else { return nil }
+        var output = buffer
+        output.moveWriterIndex(to: memory.count)
+        return output
     }
 
-    /// Ignores a block that is present or outside the span.
+    func makeStream() -> BlockStream { BlockStream(key: key, keepsCiphertext: keepsCiphertext) }
+
+    func lacks(_ block: Int) -> Bool {
+        span.blocks.contains(block) && !isPresent.withLock { $0[block - span.blocks.lowerBound] }
+    }
+
+    /// Consumes `input` up to the end of a block that it ``lacks(_:)``.
     ///
-    /// - Returns: `false` if it fails verification.
-    func add(_ block: Int, _ encrypted: UnsafeRawBufferPointer) -> Bool {
-        guard span.blocks.contains(block) else { return true }
+    /// - Returns: Whether the block is authentic; `nil` while it is incomplete.
+    func add(
+        _ block: Int, from input: inout UnsafeRawBufferPointer, by stream: inout BlockStream
+    ) -> Bool? {
         let index = block - span.blocks.lowerBound
-        let start = index * (keepsCiphertext ? Limits.sealedBlockBytes : Limits.blockBytes)
-        let plainBytes = span.plainBytes(ofBlock: block)
-        precondition(encrypted.count == plainBytes + BlockCipher.tagBytes)
-        let nonce = blockNonce(span.firstBlock + block)
-        return state.withLock { state in
-            if state.isPresent[index] { return true }
-            var output = ByteBuffer()
-            swap(&output, &state.output)
-            let isGenuine = output.withUnsafeMutableWritableBytes { space in
-                let place = UnsafeMutableRawBufferPointer(rebasing: space[start...])
-                let isGenuine = state.cipher?.open(
-                    encrypted, nonce: nonce,
-                    into: UnsafeMutableRawBufferPointer(rebasing: place[..<plainBytes]))
-                if keepsCiphertext { place.copyMemory(from: encrypted) }
-                return isGenuine ?? true
+        let start = index * stream.outputBytes(ofPlain: Limits.blockBytes)
+        let end = start + stream.outputBytes(ofPlain: span.plainBytes(ofBlock: block))
+        let isAuthentic = stream.consume(
+            &input, block: block, of: span, into: .init(rebasing: memory[start..<end]))
+        if isAuthentic == true { isPresent.withLock { $0[index] = true } }
+        return isAuthentic
+    }
+
+    /// Adds the consecutive blocks that the pieces make up, and ignores those that are present or
+    /// outside the span.
+    ///
+    /// - Returns: `false` if one fails verification.
+    func add(from first: Int, _ pieces: [ByteBuffer], by stream: inout BlockStream) -> Bool {
+        var (block, skipped) = (first, 0)
+        for var piece in pieces {
+            while piece.readableBytes > 0, block < span.blocks.upperBound {
+                guard lacks(block) else {
+                    let count = min(piece.readableBytes, Limits.sealedBlockBytes - skipped)
+                    piece.moveReaderIndex(forwardBy: count)
+                    skipped = (skipped + count) % Limits.sealedBlockBytes
+                    if skipped == 0 { block += 1 }
+                    continue
+                }
+                var isAuthentic: Bool?
+                piece.readWithUnsafeReadableBytes { bytes in
+                    var rest = bytes
+                    isAuthentic = add(block, from: &rest, by: &stream)
+                    return bytes.count - rest.count
+                }
+                if isAuthentic == false { return false }
+                if isAuthentic == true { block += 1 }
             }
-            swap(&output, &state.output)
-            state.isPresent[index] = isGenuine
-            return isGenuine
         }
+        return true
     }
 }

@@ -115,7 +115,8 @@ struct MigrateDryRun {
 
     private static func table(of space: MigrationSpace) -> String {
         let copies = space.replicationFactor == 1 ? "1 copy" : "\(space.replicationFactor) copies"
-        let layout = (space.erasureProfiles.map { "erasure coding \($0)" } + [copies])
+        let profiles = space.erasureProfiles.map { "erasure coding \($0)" }
+        let layout = profiles + [profiles.isEmpty ? copies : "otherwise \(copies)"]
         let rows = [
             ("storage nodes (\(layout.joined(separator: ", ")))", space.storage),
             ("each coordinator", space.coordinator), ("account quota", space.accountQuota),

@@ -38,6 +38,9 @@ enum GatewayMetrics {
             Sample("gateway.ready", [], gateway.isReady() ? 1 : 0),
             Sample("http.connections", [], gateway.connectionCount),
             Sample("gateway.hedged.reads", [], gateway.hedgedReadCount, isCounter: true),
+            Sample("gateway.direct.read.bytes", [], gateway.directReadBytes, isCounter: true),
+            Sample(
+                "gateway.repeated.reads", [], gateway.erasureCounts.repeatedReads, isCounter: true),
             Sample("gateway.memory.used.bytes", [], memory.usedBytes),
             Sample("gateway.memory.limit.bytes", [], memory.limitBytes),
             Sample("gateway.memory.waiting.requests", [], memory.waitingRequests),

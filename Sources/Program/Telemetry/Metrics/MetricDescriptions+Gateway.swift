@@ -100,6 +100,13 @@ extension MetricDescriptions {
                 "dst_gateway_hedged_reads_total",
                 help: "Reads of a copy that moved to another copy because their node was slow."),
             .counter(
+                "dst_gateway_direct_read_bytes_total",
+                help: "Ciphertext received from storage nodes without TLS, under `DIRECT_READS`."),
+            .counter(
+                "dst_gateway_repeated_reads_total",
+                help: "Reads that were repeated over TLS and with the storage node's checksums, "
+                    + "after a wrong block or a broken direct connection."),
+            .counter(
                 "dst_read_through_calls_total",
                 help: "Lookups, listings and downloads at a migration's source for clients."),
             .counter(

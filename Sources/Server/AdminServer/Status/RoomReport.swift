@@ -42,11 +42,11 @@ enum RoomReport {
         return ClusterReport.Space(
             usedBytes: disks.reduce(0) { $0 + min($1.usedBytes, bytesMax) },
             freeBytes: free.reduce(0, +),
-            usableBytes: usableBytes(of: state))
+            usableBytes: usableBytes(
+                of: state, mix: SizeMix(of: disks.map { ($0.sizeMix, $0.usedBytes) })))
     }
 
-    /// Writes fall back to copies, so those count where more of them fit than of fragments.
-    private static func usableBytes(of state: ClusterState) -> UInt64 {
+    private static func usableBytes(of state: ClusterState, mix: SizeMix) -> UInt64 {
         let space = UsableSpace(
             state.nodes(of: .storage).filter(\.isMember).compactMap { node in
                 guard let disk = state.liveness[node.id], disk.state == .up else { return nil }
@@ -54,9 +54,9 @@ enum RoomReport {
                     id: node.id, zone: node.zone, machine: node.machine,
                     capacityBytes: disk.freeBytes)
             })
-        return max(
-            space.bytes(copies: state.targetReplicationFactor),
-            state.erasureProfile.map(space.bytes(of:)) ?? 0)
+        return mix.usableBytes(
+            asCopies: space.bytes(copies: state.targetReplicationFactor),
+            asFragments: state.erasureProfile.map(space.bytes(of:)) ?? 0)
     }
 
     /// How much fits if each copy is on another node. Zones do not limit it: a node that is nearly

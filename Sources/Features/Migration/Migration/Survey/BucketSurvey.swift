@@ -65,7 +65,7 @@ package struct BucketSurvey: Sendable {
         let source = store.bucket(name)
         var survey = VersionSurvey(
             bucket: name, source: source, slice: slice,
-            layout: StorageLayout(inlineBytesMax: objects.inlineBytesMax, profile: profile),
+            layout: StorageLayout(objects, profile: profile),
             kms: target.kms)
         survey.allowsAnonymous = cursor.allowsAnonymous == true
         if cursor.readsACLs {

@@ -9,10 +9,17 @@ struct StorageLayout: Sendable {
     private static let rowBytes = 400
     private static let referenceBytes = 40
     /// For a chunk's header, owner record and index entry on a storage node.
-    static let chunkOverheadBytes = 400
+    private static let chunkOverheadBytes = 400
+    private static let pageBytes = 4096
 
     let inlineBytesMax: Int
     let profile: ErasureProfile?
+    var codesSmallChunks = true
+
+    /// With the header, in whole pages.
+    private static func extentBytes(_ payloadBytes: Int) -> Int {
+        (payloadBytes + chunkOverheadBytes + pageBytes - 1) / pageBytes * pageBytes
+    }
 
     /// Takes the parts to be of equal size.
     func demand(of listed: ProtoListedVersion, _ object: SourceObject? = nil) -> MigrationDemand {
@@ -33,17 +40,31 @@ struct StorageLayout: Sendable {
                 .quotientAndRemainder(dividingBy: Limits.chunkBytesMax)
             for (bytes, count) in [(Limits.chunkBytesMax, whole * parts), (rest, parts)]
             where bytes > 0 && count > 0 {
-                let stored = UInt64(
-                    count * (Limits.sealedBytes(ofPlain: bytes) + Self.chunkOverheadBytes))
+                let sealed = Limits.sealedBytes(ofPlain: bytes)
                 metadata += count * Self.referenceBytes
-                if let profile, profile.applies(toPlainBytes: bytes) {
-                    demand.codedBytes[profile.description, default: 0] += stored
+                if let profile,
+                    profile.applies(toPlainBytes: bytes, codesSmallChunks: codesSmallChunks),
+                    let layout = StripeLayout(profile, chunkBytes: sealed)
+                {
+                    let all = layout.slots.reduce(0) {
+                        $0 + Self.extentBytes(layout.fragmentBytes(of: $1))
+                    }
+                    demand.codedBytes[profile.description, default: 0] += UInt64(
+                        count * all * profile.dataCount / profile.width)
                 } else {
-                    demand.replicatedBytes += stored
+                    demand.replicatedBytes += UInt64(count * Self.extentBytes(sealed))
                 }
             }
         }
         demand.metadataBytes = UInt64(metadata)
         return demand
+    }
+}
+
+extension StorageLayout {
+    init(_ objects: ObjectService, profile: ErasureProfile?) {
+        self.init(
+            inlineBytesMax: objects.inlineBytesMax, profile: profile,
+            codesSmallChunks: objects.cluster.snapshot.codesSmallChunks)
     }
 }

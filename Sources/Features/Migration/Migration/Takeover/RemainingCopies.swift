@@ -35,7 +35,7 @@ package struct RemainingCopies: Sendable {
         _ target: BucketImport, _ objects: ObjectService, copies: Int
     ) async throws {
         let profile = objects.cluster.snapshot.erasureProfile(of: target.bucket.id)
-        let layout = StorageLayout(inlineBytesMax: objects.inlineBytesMax, profile: profile)
+        let layout = StorageLayout(objects, profile: profile)
         let coding = profile.map { Double($0.width) / Double($0.dataCount) } ?? 0
         var histories = KeyHistories(objects, target, after: [])
         while let history = try await histories.next() {
