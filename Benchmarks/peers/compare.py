@@ -47,12 +47,19 @@ class Result:
         return median(sample.rate for sample in self.samples[workload])
 
 
-def measure(store: Store, nodes: Processes, rounds: int, seconds: float) -> Result:
+def measure(store: Store, nodes: Processes, options: argparse.Namespace) -> Result:
     print(f"{store.name}: starting", file=sys.stderr)
-    bucket = Bucket(store.start(nodes))
+    rounds, seconds = options.rounds, options.seconds
+    if options.encrypted:
+        nodes.create_certificate()
+    if options.flush_delay:
+        nodes.delay_flushes(options.flush_delay)
+    bucket = Bucket(store.start(nodes), nodes.tls)
     # A new cluster can pass its health checks before it accepts writes.
     nodes.wait_for(bucket.create)
     nodes.wait_for(bucket.fill)
+    if options.encrypted:
+        bucket.check_encrypted()
     time.sleep(IDLE_SECONDS)
     cpu_before_idle, _ = nodes.usage()
     time.sleep(IDLE_SECONDS)
@@ -60,7 +67,7 @@ def measure(store: Store, nodes: Processes, rounds: int, seconds: float) -> Resu
     client_before_load = time.process_time()
     samples: dict[Workload, list[Sample]] = {}
     # Reads go first, because writes leave background work behind that would slow them.
-    for name, workloads in (("reads", READS), ("writes", WRITES)):
+    for name, workloads in (("reads", READS), ("writes", WRITES))[options.writes_only:]:
         for number in range(1, rounds + 1):
             print(f"{store.name}: {name}, round {number} of {rounds}", file=sys.stderr)
             for workload in workloads:
@@ -119,7 +126,11 @@ def conditions(results: list[Result], options: argparse.Namespace) -> str:
         if options.no_sync
         else "All stores sync before they answer a PUT. As shipped, SeaweedFS and Garage do not.",
     ]
-    if "minio" in options.only and is_on_root_disk(options.directory):
+    if options.encrypted:
+        lines.append("Clients use HTTPS. Both stores use TLS between nodes, and encrypt objects at rest.")
+    if options.flush_delay:
+        lines.append(f"Each data directory is an XFS volume whose flushes take {options.flush_delay:g} ms.")
+    elif "minio" in options.only and is_on_root_disk(options.directory):
         lines.append("On the root file system, MinIO runs in CI mode, with smaller buffer pools.")
     return "\n".join(lines)
 
@@ -144,7 +155,17 @@ def parse_options(parser: argparse.ArgumentParser) -> argparse.Namespace:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/bench --peers", description=__doc__)
     add = parser.add_argument
-    add("--only", nargs="+", choices=PEERS, default=list(PEERS), help="the peers to compare with")
+    add("--only", nargs="+", choices=PEERS, help="the peers to compare with")
+    add(
+        "--encrypted", action="store_true",
+        help="compare with MinIO under TLS and encryption at rest, with HTTPS from the client to both",
+    )
+    add(
+        "--flush-delay", type=float, default=0, metavar="MS",
+        help="give each node a disk whose flushes take this long, as in a cloud (needs root)",
+    )
+    add("--writes-only", action="store_true", help="leave out the workloads that only read")
+    add("--direct-reads", action="store_true", help="also measure the last profile with DIRECT_READS")
     add("--no-sync", action="store_true", help="run SeaweedFS and Garage without syncs, as shipped")
     add(
         "--layout", choices=LAYOUTS, default="separate",
@@ -155,6 +176,11 @@ def main() -> None:
         help="measure dstorage once with each of these (default: off)",
     )
     options = parse_options(parser)
+    options.only = options.only or (["minio"] if options.encrypted else list(PEERS))
+    if options.encrypted and options.only != ["minio"]:
+        parser.error("--encrypted compares with MinIO only")
+    if not 0 <= options.flush_delay <= 100:
+        parser.error("--flush-delay must be from 0 to 100")
     ours = [
         replace(
             DSTORAGE, name="dstorage" if profile == "off" else f"dstorage {profile}",
@@ -162,6 +188,11 @@ def main() -> None:
         )
         for profile in options.erasure_coding
     ]
+    if options.direct_reads:
+        start = partial(
+            start_dstorage, layout=options.layout, ERASURE_CODING=options.erasure_coding[-1], DIRECT_READS="true",
+        )
+        ours.append(replace(DSTORAGE, name=f"{ours[-1].name}, direct", start=start))
     stores = [*ours, *(PEERS[name] for name in options.only)]
     if options.layout == "single":
         if options.erasure_coding != ["off"] or options.only != ["minio"]:
@@ -175,7 +206,7 @@ def main() -> None:
             closing(Processes(binary, Path(directory).resolve(), not options.no_sync)) as nodes,
         ):
             try:
-                results.append(measure(store, nodes, options.rounds, options.seconds))
+                results.append(measure(store, nodes, options))
             except (BenchError, OSError) as error:
                 raise BenchError(f"{store.name}: {error}\nlogs: {nodes.keep_logs()}") from error
     for own in results[:len(ours)]:

@@ -15,7 +15,7 @@ from pathlib import Path
 from statistics import median
 
 from compare import parse_options, run, table
-from s3_connection import MIB, BenchError, Connection
+from s3_connection import KIB, MIB, BenchError, Connection
 from stores import DSTORAGE, PEERS, Processes, Store, http_get, start_dstorage
 from workloads import READS, WRITES, Bucket, Workload
 
@@ -65,12 +65,12 @@ def space_row(nodes: Processes, bucket: Bucket, size: int) -> list[str]:
     def used() -> int:
         return sum(map(written_bytes, nodes.directory.glob("storage-*/**/segment-*")))
 
-    before, total = used(), 64 * MIB
+    before, total = used(), 64 * MIB // size * size
     with closing(Connection(bucket.port)) as s3:
         for _ in range(total // size):
             bucket.put(s3, size)
     ratio = (used() - before) / total
-    return [f"bytes on disk per byte, objects of {size // MIB} MiB", f"{ratio:.3f}"]
+    return [f"bytes on disk per byte, objects of {size // KIB} KiB", f"{ratio:.3f}"]
 
 
 def memory_row(nodes: Processes, bucket: Bucket) -> list[str]:
@@ -108,7 +108,7 @@ def main() -> None:
         others = [start(store, options.directory, stack) for store in (DSTORAGE, PEERS["minio"])]
         buckets = [coded, *(bucket for _, bucket in others)]
         rows = rate_rows(READS + WRITES, buckets, options)
-        costs = [space_row(nodes, coded, size * MIB) for size in (1, 4, 64)]
+        costs = [space_row(nodes, coded, size * KIB) for size in (128, 300, 1024, 4096, 65536)]
         costs.append(memory_row(nodes, coded))
         storage = [name for name in nodes.running if name.startswith("storage-")]
         for count, name in enumerate(storage[:2], 1):

@@ -9,6 +9,7 @@ import hmac
 import os
 import secrets
 import socket
+import ssl
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -75,10 +76,13 @@ def _presigned(method: str, host: str, key: str, query: tuple[tuple[str, str], .
 class Connection:
     """One keep-alive connection to a port of this machine. It never retries."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
         self._host = f"{HOST}:{port}"
         self._socket = socket.create_connection((HOST, port), timeout=120)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._more = 0 if tls else socket.MSG_MORE
+        if tls:
+            self._socket = tls.wrap_socket(self._socket, server_hostname=HOST)
         self._reader = self._socket.makefile("rb", 64 * KIB)
 
     def close(self) -> None:
@@ -108,7 +112,7 @@ class Connection:
         target = _presigned(method, self._host, key, tuple(query.items()))
         head = f"{method} {target} HTTP/1.1\r\nHost: {self._host}\r\n"
         head += f"Content-Length: {len(content)}\r\n\r\n"
-        self._socket.sendall(head.encode(), socket.MSG_MORE if content else 0)
+        self._socket.sendall(head.encode(), self._more if content else 0)
         if content:
             self._socket.sendall(content)
         status = self._reader.readline().decode().strip()

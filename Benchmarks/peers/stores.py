@@ -1,21 +1,24 @@
 """Starts each store on loopback, without update checks or telemetry."""
 
+import base64
 import json
 import os
 import re
 import secrets
 import shutil
 import socket
+import ssl
 import subprocess
 import time
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
-from http.client import HTTPConnection, HTTPException
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from itertools import combinations
 from pathlib import Path
 
 from s3_connection import ACCESS_KEY, HOST, REGION, SECRET_KEY, BenchError
+from slow_disks import SlowDisks, run
 
 INSTALLED = Path(__file__).resolve().parents[2] / ".build/peers"
 STORAGE_NODES = 5
@@ -45,8 +48,9 @@ def free_port() -> int:
     raise BenchError("no free port from 18000 to 18999")
 
 
-def http_get(port: int, path: str) -> bytes:
-    with closing(HTTPConnection(HOST, port, timeout=5)) as connection:
+def http_get(port: int, path: str, tls: ssl.SSLContext | None = None) -> bytes:
+    client = HTTPSConnection(HOST, port, timeout=5, context=tls) if tls else HTTPConnection(HOST, port, timeout=5)
+    with closing(client) as connection:
         connection.request("GET", path)
         response = connection.getresponse()
         if response.status != 200:
@@ -64,10 +68,33 @@ class Processes:
             **{key: os.environ[key] for key in ("PATH", "LD_LIBRARY_PATH") if key in os.environ},
             "HOME": str(directory), "TMPDIR": str(directory), "AWS_EC2_METADATA_DISABLED": "true",
         }
+        # Trusts the store's certificate, once it has one.
+        self.tls: ssl.SSLContext | None = None
+        self.certificates = directory / "certificates"
+        self._disks: SlowDisks | None = None
+        self._cleanup = ExitStack()
+
+    def create_certificate(self) -> None:
+        """Under the names that MinIO expects."""
+        public, authorities = self.certificates / "public.crt", self.certificates / "CAs"
+        authorities.mkdir(parents=True)
+        run(
+            "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+            "-days", "1", "-subj", "/CN=bench", "-addext", f"subjectAltName=IP:{HOST}",
+            "-keyout", self.certificates / "private.key", "-out", public,
+        )
+        shutil.copy(public, authorities)
+        self.tls = ssl.create_default_context(cafile=public)
+
+    def delay_flushes(self, milliseconds: float) -> None:
+        self._disks = SlowDisks(self.directory, milliseconds, self._cleanup)
 
     def data(self, name: str) -> Path:
         path = self.directory / name
-        path.mkdir(exist_ok=True)
+        if not path.exists():
+            path.mkdir()
+            if self._disks:
+                self._disks.mount(path)
         return path
 
     def start(self, name: str, *arguments: str, **settings: str) -> None:
@@ -125,6 +152,7 @@ class Processes:
         for process in self.running.values():
             process.kill()
             process.wait()
+        self._cleanup.close()
 
 
 def start_dstorage(nodes: Processes, layout: str = "separate", **settings: str) -> int:
@@ -136,6 +164,9 @@ def start_dstorage(nodes: Processes, layout: str = "separate", **settings: str) 
         "ROOT_ACCESS_KEY": ACCESS_KEY, "ROOT_SECRET_KEY": SECRET_KEY, "CAPACITY_GB": "auto",
         **settings,
     }
+    if nodes.tls:
+        common["TLS_CERT_FILE"] = str(nodes.certificates / "public.crt")
+        common["TLS_KEY_FILE"] = str(nodes.certificates / "private.key")
     if layout == "single":
         del common["SEED_NODES"]
     else:
@@ -168,29 +199,39 @@ def check_profile(port: int, profile: str) -> None:
         raise BenchError(f"the cluster does not use {profile}")
 
 
+def minio_options(nodes: Processes) -> tuple[list[str], dict[str, str]]:
+    """With a certificate: TLS to clients and between nodes, and encryption at rest."""
+    if not nodes.tls:
+        return ["server"], MINIO
+    key = base64.b64encode(secrets.token_bytes(32)).decode()
+    encryption = {"MINIO_KMS_SECRET_KEY": f"bench:{key}", "MINIO_KMS_AUTO_ENCRYPTION": "on"}
+    return ["server", "--certs-dir", str(nodes.certificates)], MINIO | encryption
+
+
 def start_single_minio(nodes: Processes) -> int:
-    port = free_port()
-    nodes.start("minio", "server", "--address", f"{HOST}:{port}", str(nodes.data("drive")), **MINIO)
-    nodes.wait_for(http_get, port, "/minio/health/cluster")
+    port, (command, settings) = free_port(), minio_options(nodes)
+    nodes.start("minio", *command, "--address", f"{HOST}:{port}", str(nodes.data("drive")), **settings)
+    nodes.wait_for(http_get, port, "/minio/health/cluster", nodes.tls)
     return port
 
 
 def start_minio(nodes: Processes) -> int:
     ports = [free_port() for _ in range(STORAGE_NODES)]
-    drives = [f"http://{HOST}:{port}{nodes.data(f'drive-{port}')}" for port in ports]
-    common = {**MINIO, "MINIO_STORAGE_CLASS_STANDARD": "EC:2"}
-    if is_on_root_disk(nodes.directory):
+    scheme, (command, settings) = "https" if nodes.tls else "http", minio_options(nodes)
+    drives = [f"{scheme}://{HOST}:{port}{nodes.data(f'drive-{port}')}" for port in ports]
+    common = {**settings, "MINIO_STORAGE_CLASS_STANDARD": "EC:2"}
+    if is_on_root_disk(nodes.data(f"drive-{ports[0]}")):
         common["MINIO_CI_CD"] = "1"
     for port in ports:
         address = f"{HOST}:{port}"
         # In a container, MinIO does not take a loopback address as its own unless it is told to.
         nodes.start(
-            f"minio-{port}", "server", "--address", address, *drives,
+            f"minio-{port}", *command, "--address", address, *drives,
             _MINIO_SERVER_LOCAL=address, **common,
         )
     for port in ports:
         # The plain check passes with a bare quorum, when a PUT would write fewer shards.
-        nodes.wait_for(http_get, port, "/minio/health/cluster?maintenance=true")
+        nodes.wait_for(http_get, port, "/minio/health/cluster?maintenance=true", nodes.tls)
     return ports[0]
 
 

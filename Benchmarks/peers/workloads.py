@@ -1,11 +1,12 @@
 """The workloads of the comparison, and how one is measured."""
 
 import random
+import ssl
 import time
 from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from itertools import count
 from xml.etree import ElementTree
@@ -21,8 +22,8 @@ PART_SIZE = 8 * MIB
 class Bucket:
     """The objects in one store, and the operations on them."""
 
-    def __init__(self, port: int) -> None:
-        self.port = port
+    def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
+        self.port, self._tls = port, tls
         self.written: dict[int, list[tuple[str, Body]]] = defaultdict(list)
         self._numbers = count()
         self._readable = {
@@ -30,13 +31,21 @@ class Bucket:
             for size, objects in READ_SET.items()
         }
 
+    def connect(self) -> closing[Connection]:
+        return closing(Connection(self.port, self._tls))
+
+    def check_encrypted(self) -> None:
+        with self.connect() as s3:
+            if b"x-amz-server-side-encryption" not in s3.request("HEAD", self._readable[KIB][0][0]).headers:
+                raise BenchError("objects are not encrypted at rest")
+
     def create(self) -> None:
-        with closing(Connection(self.port)) as s3:
+        with self.connect() as s3:
             s3.request("PUT", "")
 
     def fill(self) -> None:
         def store(item: tuple[str, Body]) -> None:
-            with closing(Connection(self.port)) as s3:
+            with self.connect() as s3:
                 s3.request("PUT", item[0], content=item[1].content)
 
         with ThreadPoolExecutor(8) as pool:
@@ -44,7 +53,7 @@ class Bucket:
                 list(pool.map(store, objects))
 
     def verify_last_writes(self) -> None:
-        with closing(Connection(self.port)) as s3:
+        with self.connect() as s3:
             for objects in self.written.values():
                 for key, body in objects[-2:]:
                     s3.verify(key, body)
@@ -120,20 +129,20 @@ class Workload:
         tickets = count()
         latencies: list[float] = []
 
-        def load(_: int) -> None:
-            with closing(Connection(bucket.port)) as s3:
-                while next(tickets) < limit:
-                    sent = time.monotonic()
-                    self.operation(bucket, s3, self.size)
-                    answered = time.monotonic()
-                    latencies.append(answered - sent)
-                    if answered - start >= seconds:
-                        break
+        def load(s3: Connection) -> None:
+            while next(tickets) < limit:
+                sent = time.monotonic()
+                self.operation(bucket, s3, self.size)
+                answered = time.monotonic()
+                latencies.append(answered - sent)
+                if answered - start >= seconds:
+                    break
 
-        start = time.monotonic()
-        with ThreadPoolExecutor(self.connections) as pool:
-            list(pool.map(load, range(self.connections)))
-        rate = len(latencies) / (time.monotonic() - start)
+        with ExitStack() as stack, ThreadPoolExecutor(self.connections) as pool:
+            connections = [stack.enter_context(bucket.connect()) for _ in range(self.connections)]
+            start = time.monotonic()
+            list(pool.map(load, connections))
+            rate = len(latencies) / (time.monotonic() - start)
         return Sample(rate * self.size / MIB if self.unit == "MiB/s" else rate, latencies)
 
 
