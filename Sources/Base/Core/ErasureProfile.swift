@@ -17,7 +17,7 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
     package static var codedBytesMin: Int { ProcessDoors.limit(usualBytesMin, tight: 1) }
 
     /// Tests lower it to convert the release fixtures, which hold only small chunks.
-    private static let usualBytesMin =
+    static let usualBytesMin: Int =
         ProcessInfo.processInfo.environment["DST_TEST_CODED_BYTES_MIN"].flatMap { Int($0) }
         ?? 1 << 20
 

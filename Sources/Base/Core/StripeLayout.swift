@@ -28,7 +28,10 @@ package struct FragmentInfo: Hashable, Sendable {
 /// stripe are split into K equal parts, which ignore the borders of the encrypted blocks.
 package struct StripeLayout: Hashable, Sendable {
     /// Plaintext bytes of a small chunk. These are erasure-coded since feature version 5.
-    package static let smallChunkBytes: Range<Int> = 128 << 10..<1 << 20
+    ///
+    /// They end where earlier releases began to code, so that their fragments keep their layout.
+    package static let smallChunkBytes: Range<Int> = (128 << 10..<1 << 20).clamped(
+        to: Int.min..<max(128 << 10, ErasureProfile.usualBytesMin))
 
     package let profile: ErasureProfile
     /// Encrypted.

@@ -105,7 +105,8 @@ class MigrationChecks(ChecksCase):
         report = self.dry_run(bucket, url=proxy.url)
         counts = {"objects": 1, "versions": 3, "deleteMarkers": 1, "bytes": 100_100}
         self.assertEqual((report["buckets"], report["total"], report["fits"]), ({bucket: counts}, counts, True))
-        self.assertAlmostEqual(report["space"]["storage"]["neededBytes"], 100_000, delta=1_000)
+        # The chunk of 100,000 bytes takes whole pages.
+        self.assertEqual(report["space"]["storage"]["neededBytes"], 25 * 4096)
         self.assertGreater(report["space"]["coordinator"]["neededBytes"], 100)
         self.assertEqual(
             subjects(report, bucket),
