@@ -78,6 +78,7 @@ extension Scenario {
             $0.clients.sizes = [20_000, 140_000, 200_000]
             $0.clients.soleSizes = [40, 65_537, 131_072, 196_608, 200_000, 600_000, 1_060_000]
             $0.clients.partSizes = [40, 140_000]
+            $0.settings.chunkSegmentBytes = 2 << 20
             $0.settings.rangeCount = 2
             $0.settings.sweepAgeMilliseconds = 15_000
             $0.variation = { scenario, random in

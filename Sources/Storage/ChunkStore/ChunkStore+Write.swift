@@ -269,6 +269,8 @@ extension ChunkStore {
     /// Takes an extent that was promised; makes a segment where needed. Blocks.
     func take(_ bytes: Int, kind: SegmentKind) throws(ChunkStoreError) -> Extent {
         if let extent = state.withLock({ $0.segments.take(bytes, kind: kind) }) { return extent }
+        precondition(
+            ChunkStoreLimits.segmentHeaderBytes + bytes <= segmentBytes, "a new segment holds it")
         return try creation.withLock { _ throws(ChunkStoreError) in
             while true {
                 let extent = state.withLock { $0.segments.take(bytes, kind: kind) }
