@@ -76,16 +76,21 @@ import Testing
     func `a download keeps two fetches in flight`() async throws {
         let world = World(nodeCount: 3)
         try await world.makeBucket()
-        let bytes = pattern(4 << 20)
+        let bytes = pattern(6 << 20)
         try await world.put("k", bytes)
         let body = try await world.service.get(GetRequest(world.address("k"))).body
-        for node in world.nodes { world.chunks.set(.silent, on: node) }
-        async let read = World.bytes(of: body)
-        // One for the first bytes, and two that cannot finish while the clock is stopped.
-        while world.chunks.state.withLock({ $0.fetchesBegun }) < 3 {
+        #expect(world.chunks.state.withLock { $0.fetchesBegun } == 2)
+        let step = ObjectStoreLimits.fetchBlocksMax * Limits.sealedBlockBytes
+        while world.chunks.state.withLock({ $0.fetchedBytes }) < 2 * step {
             try await Task.sleep(for: .milliseconds(1))
         }
-        #expect(world.chunks.state.withLock { $0.fetchesBegun } == 3)
+        for node in world.nodes { world.chunks.set(.silent, on: node) }
+        async let read = World.bytes(of: body)
+        // Two before the response began, and two that cannot finish while the clock is stopped.
+        while world.chunks.state.withLock({ $0.fetchesBegun }) < 4 {
+            try await Task.sleep(for: .milliseconds(1))
+        }
+        #expect(world.chunks.state.withLock { $0.fetchesBegun } == 4)
         for node in world.nodes { world.chunks.set(.none, on: node) }
         #expect(try await read == bytes)
     }
