@@ -7,20 +7,21 @@ import Synchronization
 /// {"cluster": "…32 hex digits…", "format": 1, "node": "…", "role": "storage"}
 /// ```
 package struct NodeIdentity: Sendable, Equatable, Codable {
-    /// Version of the data directory's layout that this program writes and reads.
-    package static let formatVersion = 1
+    /// The formats that this program reads. A directory starts with the first; the second differs
+    /// only in that release 0.3.0 refuses it.
+    package static let formats: ClosedRange<Int> = 1...2
 
     package let node: NodeID
     /// `nil` until the node has found or formed its cluster.
     package internal(set) var cluster: ClusterID?
     package let role: NodeRole
-    package let format: Int
+    package internal(set) var format: Int
 
     package init(node: NodeID, cluster: ClusterID?, role: NodeRole) {
         self.node = node
         self.cluster = cluster
         self.role = role
-        self.format = Self.formatVersion
+        self.format = Self.formats.lowerBound
     }
 }
 
@@ -53,8 +54,8 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
                 + "DATA_PATH"
         case .otherVersion(let path, let found):
             "the data directory \(path) has format version \(found); this binary supports "
-                + "\(NodeIdentity.formatVersion): start the version of dstnode that wrote it, or a "
-                + "newer one"
+                + "1 to \(NodeIdentity.formats.upperBound): start the version of dstnode that wrote "
+                + "it, or a newer one"
         case .otherCluster(let path, let found, let wanted):
             "the data directory \(path) belongs to the cluster \(found), not to \(wanted): correct "
                 + "SEED_NODES. Keep the directory: it may hold the only copy of its cluster's data. "
@@ -165,6 +166,15 @@ package final class DataDirectory: Sendable {
         try Self.protectIdentity(in: path)
     }
 
+    /// Makes older releases refuse the directory before they open any other file. Blocks.
+    package func raiseFormat() throws(DataDirectoryError) {
+        var identity = state.value
+        if identity.format == NodeIdentity.formats.upperBound { return }
+        identity.format = NodeIdentity.formats.upperBound
+        try Self.write(identity, to: path, using: ShadowCopy.replace)
+        state.value = identity
+    }
+
     /// Makes the directory that of a new node in the same cluster.
     package func replaceNode(with node: NodeID) throws(DataDirectoryError) {
         let new = NodeIdentity(node: node, cluster: identity.cluster, role: identity.role)
@@ -200,7 +210,7 @@ package final class DataDirectory: Sendable {
         do {
             // The version first: another one may look quite different.
             let version = try JSONDecoder().decode(Version.self, from: bytes)
-            guard version.format == NodeIdentity.formatVersion else {
+            guard NodeIdentity.formats.contains(version.format) else {
                 throw DataDirectoryError.otherVersion(path: path, found: version.format)
             }
             return try JSONDecoder().decode(NodeIdentity.self, from: bytes)
@@ -212,13 +222,14 @@ package final class DataDirectory: Sendable {
     }
 
     static func write(
-        _ identity: NodeIdentity, to path: String
+        _ identity: NodeIdentity, to path: String,
+        using replace: (String, [UInt8]) throws -> Void = { try DurableFile.replace($0, with: $1) }
     ) throws(DataDirectoryError) {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
         do {
             let bytes = try encoder.encode(identity)
-            try DurableFile.replace(path + "/" + fileName, with: Array(bytes))
+            try replace(path + "/" + fileName, Array(bytes))
         } catch let error as DurableFileError {
             throw translate(SystemFile.Failure(operation: error.call, code: error.code), path: path)
         } catch {

@@ -40,6 +40,12 @@ package enum ShadowCopy {
         }
     }
 
+    /// Writes the copy first, so that a change of a few bytes is not taken for damage and undone.
+    static func replace(_ path: String, with content: [UInt8]) throws(DurableFileError) {
+        try DurableFile.replace(path + suffix, with: header(of: content) + content)
+        try DurableFile.replace(path, with: content)
+    }
+
     static func isDamaged(_ found: [UInt8], original: [UInt8]) -> Bool {
         if found == original { return false }
         if found.isEmpty || found.contains(0) || String(validating: found, as: UTF8.self) == nil {

@@ -10,6 +10,7 @@ struct IndexConversion: Sendable {
 
     let store: ChunkStore
     let featureVersion: @Sendable () -> Int
+    let raiseDirectoryFormat: @Sendable () throws -> Void
     /// Gets why the index has no checksums yet, for `dstnode status`.
     let report: @Sendable (String?) -> Void
     let clocks: any Clocks
@@ -24,9 +25,11 @@ struct IndexConversion: Sendable {
         defer { thread.stop() }
         while true {
             do {
-                if try await thread.runInterruptibly(store.addIndexChecksums) {
-                    logger.info("page checksums added to the chunk index")
+                let isConverted: Bool = try await thread.runInterruptibly {
+                    try raiseDirectoryFormat()
+                    return try store.addIndexChecksums(until: $0)
                 }
+                if isConverted { logger.info("page checksums added to the chunk index") }
                 return report(nil)
             } catch {
                 try Task.checkCancellation()

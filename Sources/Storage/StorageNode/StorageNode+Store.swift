@@ -106,6 +106,7 @@ extension StorageNode {
         let sweep = sweep(of: store)
         let conversion = IndexConversion(
             store: store, featureVersion: { self.follower.state.featureVersion },
+            raiseDirectoryFormat: base.raiseDirectoryFormat,
             report: { note in self.indexNote.withLock { $0 = note } }, clocks: clocks,
             logger: logger)
         async let _: Void = conversion.run()

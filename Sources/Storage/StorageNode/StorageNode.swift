@@ -68,6 +68,8 @@ package final class StorageNode: Service {
         package var cluster: ClusterID?
         /// Told once the cluster is found, before anything is served.
         package var clusterIsKnown: @Sendable (ClusterID) throws -> Void
+        /// Keeps older releases from the data directory. Blocks.
+        package var raiseDirectoryFormat: @Sendable () throws -> Void = {}
 
         package init(
             pool: WirePool, server: WireServer, addresses: AddressBook, clocks: any Clocks,

@@ -57,8 +57,20 @@ import Testing
         ) { try open(scratch, .gateway) }
     }
 
+    @Test func `a raised format is not taken for damage`() throws {
+        defer { try? FileManager.default.removeItem(atPath: scratch) }
+        try open(scratch).join(ClusterID(high: 1, low: 2))
+        var expected = try open(scratch).identity
+        #expect(expected.format == 1)
+        try open(scratch).raiseFormat()
+        expected.format = 2
+        let file = try Data(contentsOf: URL(filePath: scratch + "/node.json"))
+        #expect(try JSONDecoder().decode(NodeIdentity.self, from: file) == expected)
+        #expect(try open(scratch).identity == expected)
+    }
+
     @Test(arguments: [
-        #"{"format": 2, "shape": "unknown"}"#, #"{"format": 0}"#,
+        #"{"format": 3, "shape": "unknown"}"#, #"{"format": 0}"#,
     ])
     func `a directory of another version is refused`(text: String) throws {
         defer { try? FileManager.default.removeItem(atPath: scratch) }

@@ -54,6 +54,7 @@ enum StorageAssembly {
             clusterIsKnown: { try directory.join($0) })
         foundation.problems = problems
         foundation.disk = disk
+        foundation.raiseDirectoryFormat = { try directory.raiseFormat() }
         let node = StorageNode(settings, on: foundation)
         registerMetrics(of: node, on: base)
         return node
