@@ -38,22 +38,38 @@ own_modules() {
     basename -a "$ROOT"/Tests/Unit/*/ FuzzTests dstoragePackageTests
 }
 
+# A line for each package of the manifest: its URL, a comma, and its version and traits.
+pinned_packages() {
+    tr -d ' \n' <"$ROOT/Package.swift" | grep -oE '\.package\(url:[^)]*\)' | sed 's/\.git"/"/'
+}
+
 # copy_dependencies DIRECTORY: the release build without this package's modules.
 copy_dependencies() {
     local name
     copy_release_build "$1" || return
+    pinned_packages >"$1/packages.txt" || return
     for name in $(own_modules); do
         rm -rf "$1/release/$name"{,.*} "$1/release/Modules/$name".* "$1/release/ModuleCache"/*/"$name"-*.pcm* || return
     done
 }
 
+# is_reusable ENTRY: also if packages were added or removed, but not if one has changed. SwiftPM would not
+# compile its indirect users again.
+is_reusable() {
+    [ -f "$1/packages.txt" ] && [ -z "$(pinned_packages | sort -u - "$1/packages.txt" | cut -d , -f 1 | uniq -d)" ]
+}
+
 # with_cached_dependencies COMMAND...: SwiftPM reuses them only at the same path, so that is an input too.
 with_cached_dependencies() {
     local entry
-    entry=$({ echo "$ROOT" && grep -E 'url:|exact:' "$ROOT/Package.swift"; } | cache_entry dependencies) || return
-    if [ -d "$entry" ] && [ ! -e "$ROOT/.build/checkouts" ]; then
+    entry=$(echo "$ROOT" | cache_entry dependencies) || return
+    if is_reusable "$entry" && [ ! -e "$ROOT/.build/checkouts" ]; then
         echo "using the dependencies in $entry"
         flock "${entry%/*}.lock" cp -a --reflink=auto "$entry/." "$ROOT/.build" || return
     fi
-    "$@" && cache_store "$entry" copy_dependencies
+    "$@" || return
+    if [ -d "$entry" ] && ! cmp -s <(pinned_packages) "$entry/packages.txt"; then
+        flock "${entry%/*}.lock" rm -rf "$entry" || return
+    fi
+    cache_store "$entry" copy_dependencies
 }
