@@ -12,7 +12,7 @@ OLD, NEW = "0.0.1~test", "0.0.2~test"
 
 
 @functools.cache
-def package(version=OLD):
+def package(version):
     """The path of the package; `DSTNODE` is a release build with the Swift runtime in it."""
     output = Path(tempfile.mkdtemp(prefix="dst-package-"))
     call(

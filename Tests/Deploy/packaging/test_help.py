@@ -12,7 +12,7 @@ from pathlib import Path
 from cluster import DSTNODE, plain_environment, wait_until
 from guide import ROOT
 from machines import call
-from package import package
+from package import OLD, package
 
 # A command line up to the cursor, and its only completion.
 COMPLETIONS = {
@@ -40,7 +40,7 @@ class Help(unittest.TestCase):
         directory = tempfile.TemporaryDirectory(prefix="dst-unpacked-")
         cls.addClassCleanup(directory.cleanup)
         cls.root = Path(directory.name)
-        call("dpkg-deb", "--extract", str(package()), str(cls.root))
+        call("dpkg-deb", "--extract", str(package(OLD)), str(cls.root))
         cls.share = cls.root / "usr/share"
         cls.page = str(cls.share / "man/man1/dstnode.1.gz")
         (cls.root / FILE).touch()

@@ -11,7 +11,7 @@ import pytest
 from cluster import DSTNODE, plain_environment
 from guide import ROOT, blocks
 from machines import call
-from package import package
+from package import OLD, package
 
 UNITS = ROOT / "packaging" / "systemd"
 EXPOSURE_MAX = 2.0
@@ -21,8 +21,8 @@ EXPOSURE_MAX = 2.0
 class Dependencies(unittest.TestCase):
     def test_supported_systems(self):
         """every supported system that takes the package has what it depends on"""
-        self.assertIn("libisal2", call("dpkg-deb", "--field", str(package()), "Depends"))
-        call(str(ROOT / "packaging/check-systems"), str(package()))
+        self.assertIn("libisal2", call("dpkg-deb", "--field", str(package(OLD)), "Depends"))
+        call(str(ROOT / "packaging/check-systems"), str(package(OLD)))
 
 
 class Package(unittest.TestCase):
@@ -30,7 +30,7 @@ class Package(unittest.TestCase):
     def setUpClass(cls):
         cls.directory = tempfile.TemporaryDirectory(prefix="dst-unpacked-")
         cls.root = Path(cls.directory.name)
-        call("dpkg-deb", "--extract", str(package()), str(cls.root))
+        call("dpkg-deb", "--extract", str(package(OLD)), str(cls.root))
 
     @classmethod
     def tearDownClass(cls):
@@ -39,14 +39,14 @@ class Package(unittest.TestCase):
     def test_lintian(self):
         """lintian finds no error"""
         done = subprocess.run(
-            ["lintian", "--allow-root", "--fail-on=error", str(package())],
+            ["lintian", "--allow-root", "--fail-on=error", str(package(OLD))],
             capture_output=True, text=True, timeout=300,
         )
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_no_configuration(self):
         """no configuration and no secret come with it"""
-        content = call("dpkg-deb", "--contents", str(package()))
+        content = call("dpkg-deb", "--contents", str(package(OLD)))
         self.assertNotIn("./etc/dstnode", content)
         for example in (self.root / "usr/share/doc/dstnode/examples").glob("*.env"):
             text = example.read_text()
