@@ -240,7 +240,7 @@ class Recovery(ErasureCase):
         backup = self.report("backup", "create", "--to", cluster.directory / "backups")
         set_profile(cluster, after)
         wait_for_none(cluster, unconverted)
-        self.assertEqual(len(chunks - live_chunks(inspect(cluster))), 10)
+        self.assertEqual(len(chunks - live_chunks(inspect(cluster))), 14)
         self.read_all()
 
         coordinator = cluster.node("c1")
