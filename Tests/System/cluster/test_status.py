@@ -105,7 +105,7 @@ class Figures(StatusCase):
         )
         free = [node["freeBytes"] for node in report["nodes"] if node["role"] == "storage"]
         self.assertEqual(report["space"]["freeBytes"], sum(free))
-        self.assertEqual(report["space"]["usableBytes"], min(free))
+        self.assertEqual(report["space"]["usableBytes"], min(free) - (64 << 20))
         self.tolerates(1, 2)
         text = self.cluster.dstnode("status").stdout
         self.assertIn(f"stored: {before['objects'] + 2} objects", text)

@@ -19,9 +19,10 @@ import Testing
     /// - Parameters:
     ///   - machines: A letter for each disk, like `zones`.
     ///   - lacking: The disks with a queued repair of one coded chunk.
+    ///   - free: On each disk. By default 3 GiB above the reserve.
     private func report(
         machines: String = "abcde", zones: String = "xxyyz", down: Set<Int> = [],
-        lacking: [Int] = []
+        lacking: [Int] = [], free: UInt64 = (3 << 30) + (64 << 20)
     ) -> ClusterReport {
         var changes = ProtoChanges()
         (changes.settings.replicationFactor, changes.settings.erasureProfile) = (3, 2)
@@ -45,7 +46,7 @@ import Testing
         state.apply(
             (0..<machines.count).map { number in
                 ProtoNodeLiveness.with {
-                    ($0.node, $0.isHeard, $0.freeBytes) = (id(number).data, true, 3 << 30)
+                    ($0.node, $0.isHeard, $0.freeBytes) = (id(number).data, true, free)
                     $0.state = down.contains(number) ? .down : .up
                 }
             })
@@ -73,6 +74,12 @@ import Testing
         #expect(report.mayFail?.chunks == Domains(disks: 2, machines: 0, zones: 0))
         #expect(report.mayFail?.overall == Domains(disks: 0, machines: 0, zones: 0))
         #expect(report.notes?.contains { $0.contains("catalogue is on disk /d0 of a") } == true)
+    }
+
+    @Test func `the estimate leaves out the space that disks refuse to fill`() {
+        #expect(report(free: 63 << 20).space?.usableBytes == 0)
+        #expect(report(free: 74 << 20).space?.usableBytes == 30 << 20)
+        #expect(report(free: 74 << 20).space?.freeBytes == 370 << 20)
     }
 
     @Test func `the report has the profiles, a fallback to copies and a wider profile`() {

@@ -95,7 +95,7 @@ struct AdminMigrationChecks: AdminHandlers {
         let disks = state.nodes(of: .storage).filter(\.isMember).map {
             LayoutNode(
                 id: $0.id, zone: $0.zone, machine: $0.machine,
-                capacityBytes: free($0) - min(free($0), UInt64(PlacementLimits.refusalBytes)))
+                capacityBytes: RoomReport.writableBytes(free: free($0)))
         }
         var capacity = ClusterCapacity(disks: disks, copies: state.targetReplicationFactor)
         capacity.coordinatorFreeBytes = state.coordinatorFreeBytes

@@ -46,13 +46,18 @@ enum RoomReport {
                 of: state, mix: SizeMix(of: disks.map { ($0.sizeMix, $0.usedBytes) })))
     }
 
+    /// What a disk accepts before it refuses new chunks.
+    static func writableBytes(free: UInt64) -> UInt64 {
+        free - min(free, UInt64(PlacementLimits.refusalBytes))
+    }
+
     private static func usableBytes(of state: ClusterState, mix: SizeMix) -> UInt64 {
         let space = UsableSpace(
             state.nodes(of: .storage).filter(\.isMember).compactMap { node in
                 guard let disk = state.liveness[node.id], disk.state == .up else { return nil }
                 return LayoutNode(
                     id: node.id, zone: node.zone, machine: node.machine,
-                    capacityBytes: disk.freeBytes)
+                    capacityBytes: writableBytes(free: disk.freeBytes))
             })
         return mix.usableBytes(
             asCopies: space.bytes(copies: state.targetReplicationFactor),
