@@ -1,5 +1,3 @@
-import Core
-
 extension DurationText {
     /// For reports, and rounded down: `45 s`, `12 min`, `3 h 5 min`.
     package static func rounded(seconds: some BinaryInteger) -> String {
