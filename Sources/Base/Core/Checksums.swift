@@ -34,6 +34,8 @@ extension Checksum {
 package struct CRC32C: Checksum {
     package private(set) var value: UInt32 = 0
     package init() {}
+    /// Continues after bytes that have this checksum.
+    package init(after value: UInt32) { self.value = value }
     package mutating func update(_ bytes: UnsafeRawBufferPointer) {
         value = dst_crc32c(value, bytes.baseAddress, bytes.count)
     }

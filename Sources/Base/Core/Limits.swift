@@ -20,6 +20,8 @@ package enum Limits {
     package static let inlineBytesMax = 8 << 10
     /// Object keys: bytes of UTF-8 (S3 API, "Creating object key names").
     package static let objectKeyBytesMax = 1024
+    /// Objects and versions with which a range has been measured. Not enforced.
+    package static let supportedRangeObjects: UInt64 = 100_000_000
     /// S3's limits: one PUT or part, an object, parts in an upload.
     package static let partBytesMax = 5 << 30
     /// Of parts that others follow.

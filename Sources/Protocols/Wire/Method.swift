@@ -8,6 +8,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     // Catalogue and consensus.
     package static let raft = Method(rawValue: 1)
     package static let raftSnapshot = Method(rawValue: 2)
+    package static let raftResume = Method(rawValue: 3)
     package static let propose = Method(rawValue: 10)
     package static let query = Method(rawValue: 11)
     package static let sweep = Method(rawValue: 12)
@@ -76,6 +77,7 @@ package struct MethodRule: Sendable {
         return [
             .raft: rule("raft", .control, [.coordinator]),
             .raftSnapshot: rule("raft.snapshot", .bulk, [.coordinator]),
+            .raftResume: rule("raft.resume", .control, [.coordinator]),
             .propose: rule("catalogue.propose", .control, [.gateway, .coordinator]),
             .query: rule("catalogue.query", .control, [.gateway, .coordinator]),
             .confirmedQuery: rule("catalogue.confirmed", .control, [.gateway, .coordinator]),

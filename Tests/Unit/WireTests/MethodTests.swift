@@ -25,6 +25,7 @@ import Testing
             .formationProbe, .formationPropose, .formationDecide, .formationWithdraw, .watch,
             .heartbeat, .raft, .raftSnapshot, .propose, .query, .chunkDelete, .chunkPull,
             .partitionPull, .compare, .digest, .chunkProbe, .poolProbe, .confirmedQuery,
+            .raftResume,
         ],
     ]
 
@@ -48,7 +49,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [0, 3, 34, 200, .max] as [UInt16])
+    @Test(arguments: [0, 4, 34, 200, .max] as [UInt16])
     func `a number that no method has is unknown`(number: UInt16) {
         #expect(MethodRule.of(Wire.Method(rawValue: number)) == nil)
     }

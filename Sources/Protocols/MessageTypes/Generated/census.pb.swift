@@ -615,6 +615,15 @@ package nonisolated struct ProtoCensusStatus: @unchecked Sendable {
   /// Clears the value of `running`. Subsequent reads from it will return its default value.
   package mutating func clearRunning() {_uniqueStorage()._running = nil}
 
+  package var checkpoint: ProtoCensusCheckpoint {
+    get {_storage._checkpoint ?? ProtoCensusCheckpoint()}
+    set {_uniqueStorage()._checkpoint = newValue}
+  }
+  /// Returns true if `checkpoint` has been explicitly set.
+  package var hasCheckpoint: Bool {_storage._checkpoint != nil}
+  /// Clears the value of `checkpoint`. Subsequent reads from it will return its default value.
+  package mutating func clearCheckpoint() {_uniqueStorage()._checkpoint = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -634,6 +643,38 @@ package nonisolated struct ProtoCensusProgress: Sendable {
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+}
+
+/// Where an interrupted census continues. Since feature version 5.
+package nonisolated struct ProtoCensusCheckpoint: @unchecked Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// so far
+  package var totals: ProtoCensusRecord {
+    get {_storage._totals ?? ProtoCensusRecord()}
+    set {_uniqueStorage()._totals = newValue}
+  }
+  /// Returns true if `totals` has been explicitly set.
+  package var hasTotals: Bool {_storage._totals != nil}
+  /// Clears the value of `totals`. Subsequent reads from it will return its default value.
+  package mutating func clearTotals() {_uniqueStorage()._totals = nil}
+
+  package var next: ProtoWalkCursor {
+    get {_storage._next ?? ProtoWalkCursor()}
+    set {_uniqueStorage()._next = newValue}
+  }
+  /// Returns true if `next` has been explicitly set.
+  package var hasNext: Bool {_storage._next != nil}
+  /// Clears the value of `next`. Subsequent reads from it will return its default value.
+  package mutating func clearNext() {_uniqueStorage()._next = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// Which of these chunks have a repair that their write queued.
@@ -1575,7 +1616,7 @@ nonisolated extension ProtoGetCensus: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CensusStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}last\0\u{1}damaged\0\u{1}unreadable\0\u{3}repairs_left\0\u{3}repairs_queued\0\u{1}objects\0\u{3}oldest_repair\0\u{3}newest_row\0\u{1}running\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}last\0\u{1}damaged\0\u{1}unreadable\0\u{3}repairs_left\0\u{3}repairs_queued\0\u{1}objects\0\u{3}oldest_repair\0\u{3}newest_row\0\u{1}running\0\u{1}checkpoint\0")
 
   fileprivate class _StorageClass {
     var _last: ProtoCensusRecord? = nil
@@ -1587,6 +1628,7 @@ nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._M
     var _oldestRepair: UInt64 = 0
     var _newestRow: UInt64 = 0
     var _running: ProtoCensusProgress? = nil
+    var _checkpoint: ProtoCensusCheckpoint? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1606,6 +1648,7 @@ nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._M
       _oldestRepair = source._oldestRepair
       _newestRow = source._newestRow
       _running = source._running
+      _checkpoint = source._checkpoint
     }
   }
 
@@ -1633,6 +1676,7 @@ nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._M
         case 7: try { try decoder.decodeSingularUInt64Field(value: &_storage._oldestRepair) }()
         case 8: try { try decoder.decodeSingularUInt64Field(value: &_storage._newestRow) }()
         case 9: try { try decoder.decodeSingularMessageField(value: &_storage._running) }()
+        case 10: try { try decoder.decodeSingularMessageField(value: &_storage._checkpoint) }()
         default: break
         }
       }
@@ -1672,6 +1716,9 @@ nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._M
       try { if let v = _storage._running {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
       } }()
+      try { if let v = _storage._checkpoint {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1690,6 +1737,7 @@ nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._oldestRepair != rhs_storage._oldestRepair {return false}
         if _storage._newestRow != rhs_storage._newestRow {return false}
         if _storage._running != rhs_storage._running {return false}
+        if _storage._checkpoint != rhs_storage._checkpoint {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1729,6 +1777,83 @@ nonisolated extension ProtoCensusProgress: SwiftProtobuf.Message, SwiftProtobuf.
   package static func ==(lhs: ProtoCensusProgress, rhs: ProtoCensusProgress) -> Bool {
     if lhs.request != rhs.request {return false}
     if lhs.objects != rhs.objects {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoCensusCheckpoint: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CensusCheckpoint"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}totals\0\u{1}next\0")
+
+  fileprivate class _StorageClass {
+    var _totals: ProtoCensusRecord? = nil
+    var _next: ProtoWalkCursor? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _totals = source._totals
+      _next = source._next
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._totals) }()
+        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._next) }()
+        default: break
+        }
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._totals {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      try { if let v = _storage._next {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+      } }()
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoCensusCheckpoint, rhs: ProtoCensusCheckpoint) -> Bool {
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._totals != rhs_storage._totals {return false}
+        if _storage._next != rhs_storage._next {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

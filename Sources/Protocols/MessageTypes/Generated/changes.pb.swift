@@ -954,6 +954,12 @@ package nonisolated struct ProtoConsumer: @unchecked Sendable {
     set {_uniqueStorage()._targetBytes = newValue}
   }
 
+  /// in ListConsumers during a scan, with markers; since release 0.4.0
+  package var bucketVersions: UInt64 {
+    get {_storage._bucketVersions}
+    set {_uniqueStorage()._bucketVersions = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -2345,7 +2351,7 @@ nonisolated extension ProtoConsumerProgress: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Consumer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}spec\0\u{1}progress\0\u{1}backlog\0\u{3}queue_bytes\0\u{3}object_bytes\0\u{3}oldest_ms\0\u{1}created\0\u{3}target_bytes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}spec\0\u{1}progress\0\u{1}backlog\0\u{3}queue_bytes\0\u{3}object_bytes\0\u{3}oldest_ms\0\u{1}created\0\u{3}target_bytes\0\u{3}bucket_versions\0")
 
   fileprivate class _StorageClass {
     var _bucket: UInt64 = 0
@@ -2357,6 +2363,7 @@ nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._Messa
     var _oldestMs: Int64 = 0
     var _created: UInt64 = 0
     var _targetBytes: UInt64 = 0
+    var _bucketVersions: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2376,6 +2383,7 @@ nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._Messa
       _oldestMs = source._oldestMs
       _created = source._created
       _targetBytes = source._targetBytes
+      _bucketVersions = source._bucketVersions
     }
   }
 
@@ -2403,6 +2411,7 @@ nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._Messa
         case 7: try { try decoder.decodeSingularInt64Field(value: &_storage._oldestMs) }()
         case 8: try { try decoder.decodeSingularUInt64Field(value: &_storage._created) }()
         case 9: try { try decoder.decodeSingularUInt64Field(value: &_storage._targetBytes) }()
+        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._bucketVersions) }()
         default: break
         }
       }
@@ -2442,6 +2451,9 @@ nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._Messa
       if _storage._targetBytes != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._targetBytes, fieldNumber: 9)
       }
+      if _storage._bucketVersions != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._bucketVersions, fieldNumber: 10)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2460,6 +2472,7 @@ nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._Messa
         if _storage._oldestMs != rhs_storage._oldestMs {return false}
         if _storage._created != rhs_storage._created {return false}
         if _storage._targetBytes != rhs_storage._targetBytes {return false}
+        if _storage._bucketVersions != rhs_storage._bucketVersions {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -46,6 +46,9 @@ package nonisolated struct ProtoDigestSpan: Sendable {
   /// System range, after a replica was rebuilt: every watch starts again from the full state.
   package var restartsWatches: Bool = false
 
+  /// since feature version 5: eight times the usual rows and bytes
+  package var isLong: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -129,47 +132,163 @@ package nonisolated struct ProtoSpanDigest: Sendable {
 }
 
 /// The newest completed comparison of one range. The leader passes it to every member.
-package nonisolated struct ProtoComparisonStatus: Sendable {
+package nonisolated struct ProtoComparisonStatus: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// 0: none yet, and the schedule counts from started_ms
-  package var sequence: UInt64 = 0
+  package var sequence: UInt64 {
+    get {_storage._sequence}
+    set {_uniqueStorage()._sequence = newValue}
+  }
 
   /// the newest request when the comparison started
-  package var censusRequest: UInt64 = 0
+  package var censusRequest: UInt64 {
+    get {_storage._censusRequest}
+    set {_uniqueStorage()._censusRequest = newValue}
+  }
 
-  package var startedMs: Int64 = 0
+  package var startedMs: Int64 {
+    get {_storage._startedMs}
+    set {_uniqueStorage()._startedMs = newValue}
+  }
 
-  package var finishedMs: Int64 = 0
+  package var finishedMs: Int64 {
+    get {_storage._finishedMs}
+    set {_uniqueStorage()._finishedMs = newValue}
+  }
 
-  package var rows: UInt64 = 0
+  package var rows: UInt64 {
+    get {_storage._rows}
+    set {_uniqueStorage()._rows = newValue}
+  }
 
   /// NodeIDs: agreed with the majority in every span
-  package var verified: [Data] = []
+  package var verified: [Data] {
+    get {_storage._verified}
+    set {_uniqueStorage()._verified = newValue}
+  }
 
   /// being rebuilt, unless is_undecided
-  package var differing: [Data] = []
+  package var differing: [Data] {
+    get {_storage._differing}
+    set {_uniqueStorage()._differing = newValue}
+  }
 
   /// down, behind or being rebuilt
-  package var unknown: [Data] = []
+  package var unknown: [Data] {
+    get {_storage._unknown}
+    set {_uniqueStorage()._unknown = newValue}
+  }
 
   /// no majority, so nothing is rebuilt
-  package var isUndecided: Bool = false
+  package var isUndecided: Bool {
+    get {_storage._isUndecided}
+    set {_uniqueStorage()._isUndecided = newValue}
+  }
 
   /// differed earlier under this census request; verified since
-  package var rebuilt: [Data] = []
+  package var rebuilt: [Data] {
+    get {_storage._rebuilt}
+    set {_uniqueStorage()._rebuilt = newValue}
+  }
 
   /// of the first difference; empty: the schema or the registers
-  package var table: String = String()
+  package var table: String {
+    get {_storage._table}
+    set {_uniqueStorage()._table = newValue}
+  }
 
   /// comparisons in a row that did not verify every member
-  package var attempts: UInt32 = 0
+  package var attempts: UInt32 {
+    get {_storage._attempts}
+    set {_uniqueStorage()._attempts = newValue}
+  }
+
+  /// of the next comparison; since release 0.4.0
+  package var checkpoint: ProtoComparisonCheckpoint {
+    get {_storage._checkpoint ?? ProtoComparisonCheckpoint()}
+    set {_uniqueStorage()._checkpoint = newValue}
+  }
+  /// Returns true if `checkpoint` has been explicitly set.
+  package var hasCheckpoint: Bool {_storage._checkpoint != nil}
+  /// Clears the value of `checkpoint`. Subsequent reads from it will return its default value.
+  package mutating func clearCheckpoint() {_uniqueStorage()._checkpoint = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// Where an interrupted comparison continues. All participants have agreed so far.
+package nonisolated struct ProtoComparisonCheckpoint: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var censusRequest: UInt64 = 0
+
+  package var startedMs: Int64 = 0
+
+  package var savedMs: Int64 = 0
+
+  /// NodeIDs
+  package var participants: [Data] = []
+
+  /// without a token
+  package var next: ProtoDigestSpan {
+    get {_next ?? ProtoDigestSpan()}
+    set {_next = newValue}
+  }
+  /// Returns true if `next` has been explicitly set.
+  package var hasNext: Bool {self._next != nil}
+  /// Clears the value of `next`. Subsequent reads from it will return its default value.
+  package mutating func clearNext() {self._next = nil}
+
+  package var rows: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _next: ProtoDigestSpan? = nil
+}
+
+/// How far the leader is with a comparison. Both counts end near the number of rows.
+package nonisolated struct ProtoComparisonProgress: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// by its own integrity check; absent once that has ended
+  package var checkedRows: UInt64 {
+    get {_checkedRows ?? 0}
+    set {_checkedRows = newValue}
+  }
+  /// Returns true if `checkedRows` has been explicitly set.
+  package var hasCheckedRows: Bool {self._checkedRows != nil}
+  /// Clears the value of `checkedRows`. Subsequent reads from it will return its default value.
+  package mutating func clearCheckedRows() {self._checkedRows = nil}
+
+  /// absent: there is no other replica
+  package var comparedRows: UInt64 {
+    get {_comparedRows ?? 0}
+    set {_comparedRows = newValue}
+  }
+  /// Returns true if `comparedRows` has been explicitly set.
+  package var hasComparedRows: Bool {self._comparedRows != nil}
+  /// Clears the value of `comparedRows`. Subsequent reads from it will return its default value.
+  package mutating func clearComparedRows() {self._comparedRows = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _checkedRows: UInt64? = nil
+  fileprivate var _comparedRows: UInt64? = nil
 }
 
 /// catalogue.digest
@@ -263,93 +382,64 @@ package nonisolated struct ProtoWitnessRequest: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoDigestReply: @unchecked Sendable {
+package nonisolated struct ProtoDigestReply: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// absent: the command has not been applied
   package var digest: ProtoSpanDigest {
-    get {_storage._digest ?? ProtoSpanDigest()}
-    set {_uniqueStorage()._digest = newValue}
+    get {_digest ?? ProtoSpanDigest()}
+    set {_digest = newValue}
   }
   /// Returns true if `digest` has been explicitly set.
-  package var hasDigest: Bool {_storage._digest != nil}
+  package var hasDigest: Bool {self._digest != nil}
   /// Clears the value of `digest`. Subsequent reads from it will return its default value.
-  package mutating func clearDigest() {_uniqueStorage()._digest = nil}
+  package mutating func clearDigest() {self._digest = nil}
 
   package var status: ProtoComparisonStatus {
-    get {_storage._status ?? ProtoComparisonStatus()}
-    set {_uniqueStorage()._status = newValue}
+    get {_status ?? ProtoComparisonStatus()}
+    set {_status = newValue}
   }
   /// Returns true if `status` has been explicitly set.
-  package var hasStatus: Bool {_storage._status != nil}
+  package var hasStatus: Bool {self._status != nil}
   /// Clears the value of `status`. Subsequent reads from it will return its default value.
-  package mutating func clearStatus() {_uniqueStorage()._status = nil}
+  package mutating func clearStatus() {self._status = nil}
 
-  package var isRebuilding: Bool {
-    get {_storage._isRebuilding}
-    set {_uniqueStorage()._isRebuilding = newValue}
-  }
+  package var isRebuilding: Bool = false
 
   /// SQLite has reported corruption, or the file is missing
-  package var isDamaged: Bool {
-    get {_storage._isDamaged}
-    set {_uniqueStorage()._isDamaged = newValue}
-  }
+  package var isDamaged: Bool = false
 
   /// applies nothing, so no digest will come
-  package var isSuspended: Bool {
-    get {_storage._isSuspended}
-    set {_uniqueStorage()._isSuspended = newValue}
-  }
+  package var isSuspended: Bool = false
 
   /// since the last comparison
-  package var hadReadError: Bool {
-    get {_storage._hadReadError}
-    set {_uniqueStorage()._hadReadError = newValue}
-  }
+  package var hadReadError: Bool = false
 
   /// Since release 0.4.0.
-  package var answer: Data {
-    get {_storage._answer}
-    set {_uniqueStorage()._answer = newValue}
-  }
+  package var answer: Data = Data()
 
   /// by this coordinator's copy of the system range
-  package var isOnHold: Bool {
-    get {_storage._isOnHold}
-    set {_uniqueStorage()._isOnHold = newValue}
-  }
+  package var isOnHold: Bool = false
 
   /// the requested integrity check has not ended
-  package var isChecking: Bool {
-    get {_storage._isChecking}
-    set {_uniqueStorage()._isChecking = newValue}
-  }
+  package var isChecking: Bool = false
 
   /// rises while an integrity check advances
-  package var checkProgress: UInt64 {
-    get {_storage._checkProgress}
-    set {_uniqueStorage()._checkProgress = newValue}
-  }
+  package var checkProgress: UInt64 = 0
 
-  package var hasChecksums_p: Bool {
-    get {_storage._hasChecksums_p}
-    set {_uniqueStorage()._hasChecksums_p = newValue}
-  }
+  package var hasChecksums_p: Bool = false
 
   /// a witness disagreed, or the file waits to get checksums
-  package var wantsComparison: Bool {
-    get {_storage._wantsComparison}
-    set {_uniqueStorage()._wantsComparison = newValue}
-  }
+  package var wantsComparison: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _digest: ProtoSpanDigest? = nil
+  fileprivate var _status: ProtoComparisonStatus? = nil
 }
 
 /// comparison/RANGE.status in a coordinator's data directory.
@@ -383,7 +473,7 @@ fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DigestSpan"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}table\0\u{1}before\0\u{3}restarts_watches\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}table\0\u{1}before\0\u{3}restarts_watches\0\u{3}is_long\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -395,6 +485,7 @@ nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 2: try { try decoder.decodeSingularStringField(value: &self.table) }()
       case 3: try { try decoder.decodeRepeatedMessageField(value: &self.before) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.restartsWatches) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.isLong) }()
       default: break
       }
     }
@@ -413,6 +504,9 @@ nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.restartsWatches != false {
       try visitor.visitSingularBoolField(value: self.restartsWatches, fieldNumber: 4)
     }
+    if self.isLong != false {
+      try visitor.visitSingularBoolField(value: self.isLong, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -421,6 +515,7 @@ nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.table != rhs.table {return false}
     if lhs.before != rhs.before {return false}
     if lhs.restartsWatches != rhs.restartsWatches {return false}
+    if lhs.isLong != rhs.isLong {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -559,7 +654,161 @@ nonisolated extension ProtoSpanDigest: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoComparisonStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ComparisonStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{3}census_request\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}rows\0\u{1}verified\0\u{1}differing\0\u{1}unknown\0\u{3}is_undecided\0\u{1}rebuilt\0\u{1}table\0\u{1}attempts\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{3}census_request\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}rows\0\u{1}verified\0\u{1}differing\0\u{1}unknown\0\u{3}is_undecided\0\u{1}rebuilt\0\u{1}table\0\u{1}attempts\0\u{1}checkpoint\0")
+
+  fileprivate class _StorageClass {
+    var _sequence: UInt64 = 0
+    var _censusRequest: UInt64 = 0
+    var _startedMs: Int64 = 0
+    var _finishedMs: Int64 = 0
+    var _rows: UInt64 = 0
+    var _verified: [Data] = []
+    var _differing: [Data] = []
+    var _unknown: [Data] = []
+    var _isUndecided: Bool = false
+    var _rebuilt: [Data] = []
+    var _table: String = String()
+    var _attempts: UInt32 = 0
+    var _checkpoint: ProtoComparisonCheckpoint? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _sequence = source._sequence
+      _censusRequest = source._censusRequest
+      _startedMs = source._startedMs
+      _finishedMs = source._finishedMs
+      _rows = source._rows
+      _verified = source._verified
+      _differing = source._differing
+      _unknown = source._unknown
+      _isUndecided = source._isUndecided
+      _rebuilt = source._rebuilt
+      _table = source._table
+      _attempts = source._attempts
+      _checkpoint = source._checkpoint
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularUInt64Field(value: &_storage._sequence) }()
+        case 2: try { try decoder.decodeSingularUInt64Field(value: &_storage._censusRequest) }()
+        case 3: try { try decoder.decodeSingularInt64Field(value: &_storage._startedMs) }()
+        case 4: try { try decoder.decodeSingularInt64Field(value: &_storage._finishedMs) }()
+        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._rows) }()
+        case 6: try { try decoder.decodeRepeatedBytesField(value: &_storage._verified) }()
+        case 7: try { try decoder.decodeRepeatedBytesField(value: &_storage._differing) }()
+        case 8: try { try decoder.decodeRepeatedBytesField(value: &_storage._unknown) }()
+        case 9: try { try decoder.decodeSingularBoolField(value: &_storage._isUndecided) }()
+        case 10: try { try decoder.decodeRepeatedBytesField(value: &_storage._rebuilt) }()
+        case 11: try { try decoder.decodeSingularStringField(value: &_storage._table) }()
+        case 12: try { try decoder.decodeSingularUInt32Field(value: &_storage._attempts) }()
+        case 13: try { try decoder.decodeSingularMessageField(value: &_storage._checkpoint) }()
+        default: break
+        }
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._sequence != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._sequence, fieldNumber: 1)
+      }
+      if _storage._censusRequest != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._censusRequest, fieldNumber: 2)
+      }
+      if _storage._startedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._startedMs, fieldNumber: 3)
+      }
+      if _storage._finishedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._finishedMs, fieldNumber: 4)
+      }
+      if _storage._rows != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._rows, fieldNumber: 5)
+      }
+      if !_storage._verified.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._verified, fieldNumber: 6)
+      }
+      if !_storage._differing.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._differing, fieldNumber: 7)
+      }
+      if !_storage._unknown.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._unknown, fieldNumber: 8)
+      }
+      if _storage._isUndecided != false {
+        try visitor.visitSingularBoolField(value: _storage._isUndecided, fieldNumber: 9)
+      }
+      if !_storage._rebuilt.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._rebuilt, fieldNumber: 10)
+      }
+      if !_storage._table.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._table, fieldNumber: 11)
+      }
+      if _storage._attempts != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._attempts, fieldNumber: 12)
+      }
+      try { if let v = _storage._checkpoint {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      } }()
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoComparisonStatus, rhs: ProtoComparisonStatus) -> Bool {
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._sequence != rhs_storage._sequence {return false}
+        if _storage._censusRequest != rhs_storage._censusRequest {return false}
+        if _storage._startedMs != rhs_storage._startedMs {return false}
+        if _storage._finishedMs != rhs_storage._finishedMs {return false}
+        if _storage._rows != rhs_storage._rows {return false}
+        if _storage._verified != rhs_storage._verified {return false}
+        if _storage._differing != rhs_storage._differing {return false}
+        if _storage._unknown != rhs_storage._unknown {return false}
+        if _storage._isUndecided != rhs_storage._isUndecided {return false}
+        if _storage._rebuilt != rhs_storage._rebuilt {return false}
+        if _storage._table != rhs_storage._table {return false}
+        if _storage._attempts != rhs_storage._attempts {return false}
+        if _storage._checkpoint != rhs_storage._checkpoint {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoComparisonCheckpoint: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ComparisonCheckpoint"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}census_request\0\u{3}started_ms\0\u{3}saved_ms\0\u{1}participants\0\u{1}next\0\u{1}rows\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -567,76 +816,89 @@ nonisolated extension ProtoComparisonStatus: SwiftProtobuf.Message, SwiftProtobu
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
-      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.censusRequest) }()
-      case 3: try { try decoder.decodeSingularInt64Field(value: &self.startedMs) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self.finishedMs) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.rows) }()
-      case 6: try { try decoder.decodeRepeatedBytesField(value: &self.verified) }()
-      case 7: try { try decoder.decodeRepeatedBytesField(value: &self.differing) }()
-      case 8: try { try decoder.decodeRepeatedBytesField(value: &self.unknown) }()
-      case 9: try { try decoder.decodeSingularBoolField(value: &self.isUndecided) }()
-      case 10: try { try decoder.decodeRepeatedBytesField(value: &self.rebuilt) }()
-      case 11: try { try decoder.decodeSingularStringField(value: &self.table) }()
-      case 12: try { try decoder.decodeSingularUInt32Field(value: &self.attempts) }()
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.censusRequest) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.startedMs) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.savedMs) }()
+      case 4: try { try decoder.decodeRepeatedBytesField(value: &self.participants) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._next) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.rows) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.sequence != 0 {
-      try visitor.visitSingularUInt64Field(value: self.sequence, fieldNumber: 1)
-    }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.censusRequest != 0 {
-      try visitor.visitSingularUInt64Field(value: self.censusRequest, fieldNumber: 2)
+      try visitor.visitSingularUInt64Field(value: self.censusRequest, fieldNumber: 1)
     }
     if self.startedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.startedMs, fieldNumber: 3)
+      try visitor.visitSingularInt64Field(value: self.startedMs, fieldNumber: 2)
     }
-    if self.finishedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.finishedMs, fieldNumber: 4)
+    if self.savedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.savedMs, fieldNumber: 3)
     }
+    if !self.participants.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.participants, fieldNumber: 4)
+    }
+    try { if let v = self._next {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     if self.rows != 0 {
-      try visitor.visitSingularUInt64Field(value: self.rows, fieldNumber: 5)
-    }
-    if !self.verified.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.verified, fieldNumber: 6)
-    }
-    if !self.differing.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.differing, fieldNumber: 7)
-    }
-    if !self.unknown.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.unknown, fieldNumber: 8)
-    }
-    if self.isUndecided != false {
-      try visitor.visitSingularBoolField(value: self.isUndecided, fieldNumber: 9)
-    }
-    if !self.rebuilt.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.rebuilt, fieldNumber: 10)
-    }
-    if !self.table.isEmpty {
-      try visitor.visitSingularStringField(value: self.table, fieldNumber: 11)
-    }
-    if self.attempts != 0 {
-      try visitor.visitSingularUInt32Field(value: self.attempts, fieldNumber: 12)
+      try visitor.visitSingularUInt64Field(value: self.rows, fieldNumber: 6)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoComparisonStatus, rhs: ProtoComparisonStatus) -> Bool {
-    if lhs.sequence != rhs.sequence {return false}
+  package static func ==(lhs: ProtoComparisonCheckpoint, rhs: ProtoComparisonCheckpoint) -> Bool {
     if lhs.censusRequest != rhs.censusRequest {return false}
     if lhs.startedMs != rhs.startedMs {return false}
-    if lhs.finishedMs != rhs.finishedMs {return false}
+    if lhs.savedMs != rhs.savedMs {return false}
+    if lhs.participants != rhs.participants {return false}
+    if lhs._next != rhs._next {return false}
     if lhs.rows != rhs.rows {return false}
-    if lhs.verified != rhs.verified {return false}
-    if lhs.differing != rhs.differing {return false}
-    if lhs.unknown != rhs.unknown {return false}
-    if lhs.isUndecided != rhs.isUndecided {return false}
-    if lhs.rebuilt != rhs.rebuilt {return false}
-    if lhs.table != rhs.table {return false}
-    if lhs.attempts != rhs.attempts {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoComparisonProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ComparisonProgress"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}checked_rows\0\u{3}compared_rows\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self._checkedRows) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self._comparedRows) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._checkedRows {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 1)
+    } }()
+    try { if let v = self._comparedRows {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 2)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoComparisonProgress, rhs: ProtoComparisonProgress) -> Bool {
+    if lhs._checkedRows != rhs._checkedRows {return false}
+    if lhs._comparedRows != rhs._comparedRows {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -789,144 +1051,86 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static let protoMessageName: String = _protobuf_package + ".DigestReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}status\0\u{3}is_rebuilding\0\u{3}is_damaged\0\u{3}is_suspended\0\u{3}had_read_error\0\u{1}answer\0\u{3}is_on_hold\0\u{3}is_checking\0\u{3}check_progress\0\u{3}has_checksums\0\u{3}wants_comparison\0")
 
-  fileprivate class _StorageClass {
-    var _digest: ProtoSpanDigest? = nil
-    var _status: ProtoComparisonStatus? = nil
-    var _isRebuilding: Bool = false
-    var _isDamaged: Bool = false
-    var _isSuspended: Bool = false
-    var _hadReadError: Bool = false
-    var _answer: Data = Data()
-    var _isOnHold: Bool = false
-    var _isChecking: Bool = false
-    var _checkProgress: UInt64 = 0
-    var _hasChecksums_p: Bool = false
-    var _wantsComparison: Bool = false
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _digest = source._digest
-      _status = source._status
-      _isRebuilding = source._isRebuilding
-      _isDamaged = source._isDamaged
-      _isSuspended = source._isSuspended
-      _hadReadError = source._hadReadError
-      _answer = source._answer
-      _isOnHold = source._isOnHold
-      _isChecking = source._isChecking
-      _checkProgress = source._checkProgress
-      _hasChecksums_p = source._hasChecksums_p
-      _wantsComparison = source._wantsComparison
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._digest) }()
-        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._status) }()
-        case 3: try { try decoder.decodeSingularBoolField(value: &_storage._isRebuilding) }()
-        case 4: try { try decoder.decodeSingularBoolField(value: &_storage._isDamaged) }()
-        case 5: try { try decoder.decodeSingularBoolField(value: &_storage._isSuspended) }()
-        case 6: try { try decoder.decodeSingularBoolField(value: &_storage._hadReadError) }()
-        case 7: try { try decoder.decodeSingularBytesField(value: &_storage._answer) }()
-        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isOnHold) }()
-        case 9: try { try decoder.decodeSingularBoolField(value: &_storage._isChecking) }()
-        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._checkProgress) }()
-        case 11: try { try decoder.decodeSingularBoolField(value: &_storage._hasChecksums_p) }()
-        case 12: try { try decoder.decodeSingularBoolField(value: &_storage._wantsComparison) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._digest) }()
+      case 2: try { try decoder.decodeSingularMessageField(value: &self._status) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isRebuilding) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isDamaged) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.isSuspended) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.hadReadError) }()
+      case 7: try { try decoder.decodeSingularBytesField(value: &self.answer) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.isOnHold) }()
+      case 9: try { try decoder.decodeSingularBoolField(value: &self.isChecking) }()
+      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.checkProgress) }()
+      case 11: try { try decoder.decodeSingularBoolField(value: &self.hasChecksums_p) }()
+      case 12: try { try decoder.decodeSingularBoolField(value: &self.wantsComparison) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._digest {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      } }()
-      try { if let v = _storage._status {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      } }()
-      if _storage._isRebuilding != false {
-        try visitor.visitSingularBoolField(value: _storage._isRebuilding, fieldNumber: 3)
-      }
-      if _storage._isDamaged != false {
-        try visitor.visitSingularBoolField(value: _storage._isDamaged, fieldNumber: 4)
-      }
-      if _storage._isSuspended != false {
-        try visitor.visitSingularBoolField(value: _storage._isSuspended, fieldNumber: 5)
-      }
-      if _storage._hadReadError != false {
-        try visitor.visitSingularBoolField(value: _storage._hadReadError, fieldNumber: 6)
-      }
-      if !_storage._answer.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._answer, fieldNumber: 7)
-      }
-      if _storage._isOnHold != false {
-        try visitor.visitSingularBoolField(value: _storage._isOnHold, fieldNumber: 8)
-      }
-      if _storage._isChecking != false {
-        try visitor.visitSingularBoolField(value: _storage._isChecking, fieldNumber: 9)
-      }
-      if _storage._checkProgress != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._checkProgress, fieldNumber: 10)
-      }
-      if _storage._hasChecksums_p != false {
-        try visitor.visitSingularBoolField(value: _storage._hasChecksums_p, fieldNumber: 11)
-      }
-      if _storage._wantsComparison != false {
-        try visitor.visitSingularBoolField(value: _storage._wantsComparison, fieldNumber: 12)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._digest {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    try { if let v = self._status {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    } }()
+    if self.isRebuilding != false {
+      try visitor.visitSingularBoolField(value: self.isRebuilding, fieldNumber: 3)
+    }
+    if self.isDamaged != false {
+      try visitor.visitSingularBoolField(value: self.isDamaged, fieldNumber: 4)
+    }
+    if self.isSuspended != false {
+      try visitor.visitSingularBoolField(value: self.isSuspended, fieldNumber: 5)
+    }
+    if self.hadReadError != false {
+      try visitor.visitSingularBoolField(value: self.hadReadError, fieldNumber: 6)
+    }
+    if !self.answer.isEmpty {
+      try visitor.visitSingularBytesField(value: self.answer, fieldNumber: 7)
+    }
+    if self.isOnHold != false {
+      try visitor.visitSingularBoolField(value: self.isOnHold, fieldNumber: 8)
+    }
+    if self.isChecking != false {
+      try visitor.visitSingularBoolField(value: self.isChecking, fieldNumber: 9)
+    }
+    if self.checkProgress != 0 {
+      try visitor.visitSingularUInt64Field(value: self.checkProgress, fieldNumber: 10)
+    }
+    if self.hasChecksums_p != false {
+      try visitor.visitSingularBoolField(value: self.hasChecksums_p, fieldNumber: 11)
+    }
+    if self.wantsComparison != false {
+      try visitor.visitSingularBoolField(value: self.wantsComparison, fieldNumber: 12)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoDigestReply, rhs: ProtoDigestReply) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._digest != rhs_storage._digest {return false}
-        if _storage._status != rhs_storage._status {return false}
-        if _storage._isRebuilding != rhs_storage._isRebuilding {return false}
-        if _storage._isDamaged != rhs_storage._isDamaged {return false}
-        if _storage._isSuspended != rhs_storage._isSuspended {return false}
-        if _storage._hadReadError != rhs_storage._hadReadError {return false}
-        if _storage._answer != rhs_storage._answer {return false}
-        if _storage._isOnHold != rhs_storage._isOnHold {return false}
-        if _storage._isChecking != rhs_storage._isChecking {return false}
-        if _storage._checkProgress != rhs_storage._checkProgress {return false}
-        if _storage._hasChecksums_p != rhs_storage._hasChecksums_p {return false}
-        if _storage._wantsComparison != rhs_storage._wantsComparison {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs._digest != rhs._digest {return false}
+    if lhs._status != rhs._status {return false}
+    if lhs.isRebuilding != rhs.isRebuilding {return false}
+    if lhs.isDamaged != rhs.isDamaged {return false}
+    if lhs.isSuspended != rhs.isSuspended {return false}
+    if lhs.hadReadError != rhs.hadReadError {return false}
+    if lhs.answer != rhs.answer {return false}
+    if lhs.isOnHold != rhs.isOnHold {return false}
+    if lhs.isChecking != rhs.isChecking {return false}
+    if lhs.checkProgress != rhs.checkProgress {return false}
+    if lhs.hasChecksums_p != rhs.hasChecksums_p {return false}
+    if lhs.wantsComparison != rhs.wantsComparison {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -329,8 +329,9 @@ package nonisolated struct ProtoRaftMark: Sendable {
   fileprivate var _membership: ProtoRaftMembership? = nil
 }
 
-/// raft.snapshot: this, then `size` raw bytes of the state machine's file. The reply, empty, comes
-/// when all of them are stored; installing follows.
+/// raft.snapshot: this, then the raw bytes of the state machine's file from `offset` on. The reply,
+/// empty, comes when all of them are stored; installing follows.
+/// raft.resume, since release 0.4.0: this alone. The reply has the offset at which to continue.
 package nonisolated struct ProtoRaftSnapshot: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -355,6 +356,9 @@ package nonisolated struct ProtoRaftSnapshot: Sendable {
   /// CRC-32C of all bytes
   package var checksum: UInt32 = 0
 
+  /// 0, or what raft.resume has returned
+  package var offset: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -366,6 +370,8 @@ package nonisolated struct ProtoRaftSnapshotReply: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
+
+  package var offset: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1035,7 +1041,7 @@ nonisolated extension ProtoRaftMark: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftSnapshot"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}term\0\u{1}mark\0\u{1}size\0\u{1}checksum\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}term\0\u{1}mark\0\u{1}size\0\u{1}checksum\0\u{1}offset\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1048,6 +1054,7 @@ nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._M
       case 3: try { try decoder.decodeSingularMessageField(value: &self._mark) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
       case 5: try { try decoder.decodeSingularUInt32Field(value: &self.checksum) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.offset) }()
       default: break
       }
     }
@@ -1073,6 +1080,9 @@ nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.checksum != 0 {
       try visitor.visitSingularUInt32Field(value: self.checksum, fieldNumber: 5)
     }
+    if self.offset != 0 {
+      try visitor.visitSingularUInt64Field(value: self.offset, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1082,6 +1092,7 @@ nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs._mark != rhs._mark {return false}
     if lhs.size != rhs.size {return false}
     if lhs.checksum != rhs.checksum {return false}
+    if lhs.offset != rhs.offset {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1089,18 +1100,29 @@ nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoRaftSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftSnapshotReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}offset\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.offset) }()
+      default: break
+      }
+    }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.offset != 0 {
+      try visitor.visitSingularUInt64Field(value: self.offset, fieldNumber: 1)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoRaftSnapshotReply, rhs: ProtoRaftSnapshotReply) -> Bool {
+    if lhs.offset != rhs.offset {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

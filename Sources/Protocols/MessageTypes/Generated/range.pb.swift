@@ -1387,6 +1387,14 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .adoptVersions(newValue)}
   }
 
+  package var saveCensus: ProtoCensusCheckpoint {
+    get {
+      if case .saveCensus(let v)? = _storage._kind {return v}
+      return ProtoCensusCheckpoint()
+    }
+    set {_uniqueStorage()._kind = .saveCensus(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated indirect enum OneOf_Kind: Equatable, Sendable {
@@ -1431,6 +1439,7 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case controlConsumer(ProtoControlConsumer)
     case storeReplica(ProtoStoreReplica)
     case adoptVersions(ProtoAdoptVersions)
+    case saveCensus(ProtoCensusCheckpoint)
 
   }
 
@@ -4228,7 +4237,7 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0\u{4}\u{6}adopt_versions\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0\u{4}\u{6}adopt_versions\0\u{3}save_census\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4809,6 +4818,19 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
             _storage._kind = .adoptVersions(v)
           }
         }()
+        case 71: try {
+          var v: ProtoCensusCheckpoint?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .saveCensus(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .saveCensus(v)
+          }
+        }()
         default: break
         }
       }
@@ -5003,6 +5025,10 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
       case .adoptVersions?: try {
         guard case .adoptVersions(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 70)
+      }()
+      case .saveCensus?: try {
+        guard case .saveCensus(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 71)
       }()
       default: break
       }

@@ -887,11 +887,42 @@ package nonisolated struct ProtoGroupStatus: @unchecked Sendable {
     set {_uniqueStorage()._damage = newValue}
   }
 
+  /// absent unless this coordinator leads a comparison
+  package var comparing: ProtoComparisonProgress {
+    get {_storage._comparing ?? ProtoComparisonProgress()}
+    set {_uniqueStorage()._comparing = newValue}
+  }
+  /// Returns true if `comparing` has been explicitly set.
+  package var hasComparing: Bool {_storage._comparing != nil}
+  /// Clears the value of `comparing`. Subsequent reads from it will return its default value.
+  package mutating func clearComparing() {_uniqueStorage()._comparing = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// The space for a coordinator's catalogue.
+package nonisolated struct ProtoCatalogueDisk: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// including what temporary copies take
+  package var freeBytes: UInt64 = 0
+
+  package var reservedBytes: UInt64 = 0
+
+  package var largestRangeBytes: UInt64 = 0
+
+  /// by how much the free space has lately been falling
+  package var lossPerDayBytes: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 package nonisolated struct ProtoStatusReply: @unchecked Sendable {
@@ -983,6 +1014,16 @@ package nonisolated struct ProtoStatusReply: @unchecked Sendable {
     get {_storage._comparedRows}
     set {_uniqueStorage()._comparedRows = newValue}
   }
+
+  /// since release 0.4.0
+  package var disk: ProtoCatalogueDisk {
+    get {_storage._disk ?? ProtoCatalogueDisk()}
+    set {_uniqueStorage()._disk = newValue}
+  }
+  /// Returns true if `disk` has been explicitly set.
+  package var hasDisk: Bool {_storage._disk != nil}
+  /// Clears the value of `disk`. Subsequent reads from it will return its default value.
+  package mutating func clearDisk() {_uniqueStorage()._disk = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -2157,7 +2198,7 @@ nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GroupStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0\u{1}damage\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0\u{1}damage\0\u{1}comparing\0")
 
   fileprivate class _StorageClass {
     var _range: UInt32 = 0
@@ -2177,6 +2218,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _comparison: ProtoComparisonStatus? = nil
     var _fenceAheadS: UInt32 = 0
     var _damage: String = String()
+    var _comparing: ProtoComparisonProgress? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2204,6 +2246,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       _comparison = source._comparison
       _fenceAheadS = source._fenceAheadS
       _damage = source._damage
+      _comparing = source._comparing
     }
   }
 
@@ -2239,6 +2282,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 15: try { try decoder.decodeSingularMessageField(value: &_storage._comparison) }()
         case 17: try { try decoder.decodeSingularUInt32Field(value: &_storage._fenceAheadS) }()
         case 18: try { try decoder.decodeSingularStringField(value: &_storage._damage) }()
+        case 19: try { try decoder.decodeSingularMessageField(value: &_storage._comparing) }()
         default: break
         }
       }
@@ -2302,6 +2346,9 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       if !_storage._damage.isEmpty {
         try visitor.visitSingularStringField(value: _storage._damage, fieldNumber: 18)
       }
+      try { if let v = _storage._comparing {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2328,6 +2375,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._comparison != rhs_storage._comparison {return false}
         if _storage._fenceAheadS != rhs_storage._fenceAheadS {return false}
         if _storage._damage != rhs_storage._damage {return false}
+        if _storage._comparing != rhs_storage._comparing {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2337,9 +2385,54 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
+nonisolated extension ProtoCatalogueDisk: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CatalogueDisk"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}free_bytes\0\u{3}reserved_bytes\0\u{3}largest_range_bytes\0\u{3}loss_per_day_bytes\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.freeBytes) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.reservedBytes) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.largestRangeBytes) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.lossPerDayBytes) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.freeBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.freeBytes, fieldNumber: 1)
+    }
+    if self.reservedBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.reservedBytes, fieldNumber: 2)
+    }
+    if self.largestRangeBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.largestRangeBytes, fieldNumber: 3)
+    }
+    if self.lossPerDayBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lossPerDayBytes, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoCatalogueDisk, rhs: ProtoCatalogueDisk) -> Bool {
+    if lhs.freeBytes != rhs.freeBytes {return false}
+    if lhs.reservedBytes != rhs.reservedBytes {return false}
+    if lhs.largestRangeBytes != rhs.largestRangeBytes {return false}
+    if lhs.lossPerDayBytes != rhs.lossPerDayBytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StatusReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}cluster\0\u{3}cluster_name\0\u{3}is_system_leader\0\u{1}groups\0\u{1}state\0\u{1}liveness\0\u{1}problems\0\u{3}partitions_moving\0\u{3}under_replicated_partitions\0\u{1}upgrade\0\u{3}unresolved_rollback\0\u{1}details\0\u{3}compared_rows\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}cluster\0\u{3}cluster_name\0\u{3}is_system_leader\0\u{1}groups\0\u{1}state\0\u{1}liveness\0\u{1}problems\0\u{3}partitions_moving\0\u{3}under_replicated_partitions\0\u{1}upgrade\0\u{3}unresolved_rollback\0\u{1}details\0\u{3}compared_rows\0\u{1}disk\0")
 
   fileprivate class _StorageClass {
     var _node: Data = Data()
@@ -2356,6 +2449,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _unresolvedRollback: String = String()
     var _details: [ProtoNodeDetail] = []
     var _comparedRows: UInt64 = 0
+    var _disk: ProtoCatalogueDisk? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2380,6 +2474,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
       _unresolvedRollback = source._unresolvedRollback
       _details = source._details
       _comparedRows = source._comparedRows
+      _disk = source._disk
     }
   }
 
@@ -2412,6 +2507,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 12: try { try decoder.decodeSingularStringField(value: &_storage._unresolvedRollback) }()
         case 13: try { try decoder.decodeRepeatedMessageField(value: &_storage._details) }()
         case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._comparedRows) }()
+        case 15: try { try decoder.decodeSingularMessageField(value: &_storage._disk) }()
         default: break
         }
       }
@@ -2466,6 +2562,9 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
       if _storage._comparedRows != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._comparedRows, fieldNumber: 14)
       }
+      try { if let v = _storage._disk {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2489,6 +2588,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._unresolvedRollback != rhs_storage._unresolvedRollback {return false}
         if _storage._details != rhs_storage._details {return false}
         if _storage._comparedRows != rhs_storage._comparedRows {return false}
+        if _storage._disk != rhs_storage._disk {return false}
         return true
       }
       if !storagesAreEqual {return false}
