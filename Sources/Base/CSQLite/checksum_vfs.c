@@ -4,17 +4,19 @@
 #include <stdlib.h>
 
 #include "page_trailer.h"
+#include "read_ahead.h"
 
-// A copy that is synced only at its end would stall the other writers of its disk.
-enum { COPY_UNSYNCED_PAGES_MAX = 2048 };
+// A copy or checkpoint that is synced only at its end would stall the other writers of its disk.
+enum { UNSYNCED_PAGES_MAX = 2048 };
 enum { WAL_WRITE_LOCK = 0 };
 
 typedef struct checked_file {
     sqlite3_file base;
     sqlite3_file *lower;
     struct checked_file *database; // itself, a log's database, or null for other files
-    bool has_checksums, is_copy, is_in_checkpoint, is_writing;
-    uint32_t copied_pages;
+    bool has_checksums, is_copy, is_in_checkpoint, is_writing, reads_ahead;
+    int descriptor; // of a main database; -1 if it is not known
+    uint32_t unsynced_pages, pages_read;
     sqlite3_int64 frame_offset; // of the frame header that was just written, else 0
     uint8_t frame_header[FRAME_HEADER];
 } checked_file;
@@ -44,6 +46,10 @@ static int read_file(sqlite3_file *base, void *bytes, int count, sqlite3_int64 o
     int code = FORWARD(xRead, bytes, count, offset);
     if (file->database == file && offset == 0 && code == SQLITE_OK) {
         detect_checksums(file, bytes, count);
+    }
+    if (file->database == file && count == PAGE && code == SQLITE_OK) {
+        file->pages_read++;
+        if (file->reads_ahead) dst_prefetch_children(file->descriptor, bytes);
     }
     if (!file->database || !file->database->has_checksums) return code;
     if (file->database != file) {
@@ -105,8 +111,12 @@ static int prepare_page(checked_file *file, uint8_t *bytes, int count, sqlite3_i
     }
     if (number == 1 && bytes[RESERVED_OFFSET] != DST_TRAILER_BYTES) return SQLITE_IOERR_WRITE;
     dst_trailer_write(bytes, number, 0, 0);
-    bool is_sync_due = file->is_copy && ++file->copied_pages % COPY_UNSYNCED_PAGES_MAX == 0;
-    return is_sync_due ? FORWARD(xSync, SQLITE_SYNC_NORMAL) : SQLITE_OK;
+    return SQLITE_OK;
+}
+
+static int sync_file(sqlite3_file *file, int flags) {
+    ((checked_file *)file)->unsynced_pages = 0;
+    return FORWARD(xSync, flags);
 }
 
 // The buffer is SQLite's cached page, whose reserved bytes belong to the VFS.
@@ -118,15 +128,23 @@ static int write_file(sqlite3_file *base, const void *bytes, int count, sqlite3_
                                           : prepare_frame(file, (uint8_t *)bytes, count, offset);
         if (code != SQLITE_OK) return code;
     }
-    return FORWARD(xWrite, bytes, count, offset);
+    int code = FORWARD(xWrite, bytes, count, offset);
+    bool is_bulk = file->is_copy || file->is_in_checkpoint;
+    if (code != SQLITE_OK || !is_bulk || ++file->unsynced_pages < UNSYNCED_PAGES_MAX) return code;
+    return sync_file(base, SQLITE_SYNC_NORMAL);
 }
 
 static int control_file(sqlite3_file *base, int operation, void *argument) {
     checked_file *file = (checked_file *)base;
     if (operation == SQLITE_FCNTL_CKPT_START) file->is_in_checkpoint = true;
     if (operation == SQLITE_FCNTL_CKPT_DONE) file->is_in_checkpoint = false;
-    if (operation != DST_FCNTL_HAS_CHECKSUMS) return FORWARD(xFileControl, operation, argument);
-    *(int *)argument = file->has_checksums;
+    int *value = argument;
+    switch (operation) {
+    case DST_FCNTL_HAS_CHECKSUMS: *value = file->has_checksums; break;
+    case DST_FCNTL_READ_AHEAD: file->reads_ahead = *value && file->descriptor >= 0; break;
+    case DST_FCNTL_PAGES_READ: *value = (int)(file->pages_read & INT32_MAX); break;
+    default: return FORWARD(xFileControl, operation, argument);
+    }
     return SQLITE_OK;
 }
 
@@ -137,7 +155,6 @@ static int close_file(sqlite3_file *file) {
 }
 
 static int truncate_file(sqlite3_file *file, sqlite3_int64 end) { return FORWARD(xTruncate, end); }
-static int sync_file(sqlite3_file *file, int flags) { return FORWARD(xSync, flags); }
 static int file_size(sqlite3_file *file, sqlite3_int64 *size) { return FORWARD(xFileSize, size); }
 static int lock_file(sqlite3_file *file, int level) { return FORWARD(xLock, level); }
 static int unlock_file(sqlite3_file *file, int level) { return FORWARD(xUnlock, level); }
@@ -187,6 +204,7 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *base, int
     }
     if (flags & SQLITE_OPEN_MAIN_DB) {
         file->database = file;
+        file->descriptor = name ? dst_descriptor_of(below, file->lower, name) : -1;
         // Page 1 of a copy, which announces the checksums, is written last.
         file->has_checksums = file->is_copy = vfs == &copying && flags & SQLITE_OPEN_CREATE;
     }

@@ -71,6 +71,19 @@ package enum FileSync {
         guard unlink(path) == 0 || errno == ENOENT else { throw failure(path, "unlink") }
     }
 
+    /// Removes a temporary file that nothing reads any more. Freeing gigabytes at once would hold
+    /// up the other syncs of its file system for seconds.
+    package static func removeGradually(_ path: String) throws(SQLiteError) {
+        let step: Int = 32 << 20
+        var bytes: Int = size(path) ?? 0
+        while bytes > step {
+            bytes -= step
+            guard truncate(path, off_t(bytes)) == 0 else { throw failure(path, "truncate") }
+            _ = try syncFile(path)
+        }
+        try remove(path)
+    }
+
     /// Removes a closed database with its companion files.
     package static func removeDatabase(_ path: String) throws(SQLiteError) {
         for suffix in ["-wal", "-shm", "-journal", ""] { try remove(path + suffix) }

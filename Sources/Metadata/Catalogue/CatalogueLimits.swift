@@ -111,6 +111,15 @@ package enum CatalogueLimits {
     package static let readersMax = 4
     /// The write-ahead log is copied back by `apply` itself beyond this, should nobody else do it.
     package static var writeAheadPagesMax: Int { ProcessDoors.limit(32 << 10, tight: 64) }
+    /// From this size, a file's write-ahead log is copied back beside `apply`, each time that it
+    /// has grown by so many pages.
+    static var backgroundCheckpoints: (fileBytes: Int, pages: Int) {
+        ProcessDoors.limit((64 << 20, 8 << 10), tight: (0, 16))
+    }
+    /// Passes of a checkpoint beside `apply`, before the one that keeps it waiting.
+    static let checkpointPassesMax: Int = 4
+    /// What a write-ahead log shrinks to after a long read has made it grow.
+    static let writeAheadBytesKept: Int = 256 << 20
     /// Larger files are not read through at open; only their small tables are.
     package static let checkAtOpenBytesMax = 256 << 20
     /// A snapshot is synced as it is written: flushing gigabytes at once would hold up the syncs of

@@ -44,7 +44,7 @@ enum CommandVersions {
         case .setConversionPolicy, .swapChunk, .advanceConversion: FeatureVersion.interoperability
         case .beginImport, .endImport, .importVersion, .storeReplica:
             FeatureVersion.interoperability
-        case .adoptVersions: FeatureVersion.integrity
+        case .adoptVersions, .saveCensus: FeatureVersion.integrity
         }
     }
 }

@@ -12,14 +12,13 @@ package enum FileSpace: Hashable, Sendable {
 
     /// To be called before a new file gets its first page.
     func configure(_ writer: SQLiteConnection, isNew: Bool) throws(SQLiteError) {
-        guard case .returned(let bytes) = self else { return }
-        if isNew { try writer.execute("PRAGMA auto_vacuum = FULL") }
-        _ = try writer.integer("PRAGMA journal_size_limit = \(bytes)")
+        if isNew, self != .kept { try writer.execute("PRAGMA auto_vacuum = FULL") }
+        _ = try writer.integer("PRAGMA journal_size_limit = \(writeAheadBytes)")
     }
 
-    /// Bytes by which the write-ahead log may grow before a check ends its read transaction.
-    var growthDuringCheckMax: Int {
-        if case .returned(let bytes) = self { bytes } else { 256 << 20 }
+    /// What the write-ahead log shrinks to, and may grow by before a check ends its transaction.
+    var writeAheadBytes: Int {
+        if case .returned(let bytes) = self { bytes } else { CatalogueLimits.writeAheadBytesKept }
     }
 
     /// Whether the writer itself copies back a write-ahead log of this length.

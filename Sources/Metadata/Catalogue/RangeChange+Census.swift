@@ -24,6 +24,13 @@ extension RangeChange {
         record.finishedMs = time
         try connection.statement("INSERT OR REPLACE INTO census (id, value) VALUES (1, ?1)")
             .bind(1, (try? record.serializedBytes()) ?? [UInt8]()).run()
+        try connection.statement("DELETE FROM census WHERE id = 2").run()
+        return .done
+    }
+
+    func save(_ checkpoint: ProtoCensusCheckpoint) throws(SQLiteError) -> RangeResult {
+        try connection.statement("INSERT OR REPLACE INTO census (id, value) VALUES (2, ?1)")
+            .bind(1, encode(checkpoint)).run()
         return .done
     }
 

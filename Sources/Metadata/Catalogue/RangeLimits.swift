@@ -67,8 +67,10 @@ enum RangeLimits {
         case .recordFindings(let command):
             return command.findings.count > CatalogueLimits.findingsPerCommandMax
                 ? "too many findings" : command.findings.lazy.compactMap(finding).first
-        case .finishCensus(let record):
-            return record.nodes.count > CatalogueLimits.nodeRowsMax ? "too many nodes" : nil
+        case .finishCensus(let record): return totals(record)
+        case .saveCensus(let command):
+            let key = command.next.address.key
+            return (key.isEmpty ? nil : self.key(key)) ?? totals(command.totals)
         case .setConversionPolicy(let command): return ConversionLimits.broken(by: command)
         case .swapChunk(let command): return ConversionLimits.broken(by: command)
         case .advanceConversion(let command): return ConversionLimits.broken(by: command)
@@ -196,6 +198,10 @@ enum RangeLimits {
             return sum == size ? nil : "the chunks do not add up to the size"
         case .multipart, nil: return "the body is inline or in chunks"
         }
+    }
+
+    private static func totals(_ record: ProtoCensusRecord) -> String? {
+        record.nodes.count > CatalogueLimits.nodeRowsMax ? "too many nodes" : nil
     }
 
     static func missing(_ missing: [ProtoMissingCopy]) -> String? {

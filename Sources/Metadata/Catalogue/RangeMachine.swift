@@ -94,6 +94,7 @@ struct RangeMachine: StoreMachine {
         case .unpinGarbage(let command): return try change.unpin(command)
         case .recordFindings(let command): return try change.record(command)
         case .finishCensus(let command): return try change.finishCensus(command)
+        case .saveCensus(let command): return try change.save(command)
         case .setConversionPolicy(let command): return try change.setPolicy(command)
         case .swapChunk(let command): return try change.swapChunk(command)
         case .advanceConversion(let command): return try change.advance(command)

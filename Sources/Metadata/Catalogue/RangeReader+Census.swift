@@ -2,6 +2,7 @@ import Core
 import Foundation
 import Messages
 import SQLite
+import SwiftProtobuf
 
 /// The census and its findings. Before the feature version that creates their tables, there are
 /// none.
@@ -12,10 +13,12 @@ extension RangeReader {
         }
     }
 
-    func lastCensus() throws(SQLiteError) -> ProtoCensusRecord? {
-        let row = try connection.statement("SELECT value FROM census")
+    func lastCensus() throws(SQLiteError) -> ProtoCensusRecord? { try censusRow(1) }
+
+    private func censusRow<Value: Message>(_ id: Int) throws(SQLiteError) -> Value? {
+        let row = try connection.statement("SELECT value FROM census WHERE id = ?1").bind(1, id)
         defer { row.reset() }
-        return try row.step() ? try decode(ProtoCensusRecord.self, row.bytes(0)) : nil
+        return try row.step() ? try decode(Value.self, row.bytes(0)) : nil
     }
 
     func census() throws(SQLiteError) -> [UInt8] {
@@ -24,6 +27,9 @@ extension RangeReader {
         }
         var status = ProtoCensusStatus()
         if try hasCensusTables, let last = try lastCensus() { status.last = last }
+        if try hasCensusTables, let saved: ProtoCensusCheckpoint = try censusRow(2) {
+            status.checkpoint = saved
+        }
         status.damaged = try read(.damagedCount)
         status.unreadable = try read(.unreadableCount)
         status.repairsLeft = try read(.foundRepairCount)

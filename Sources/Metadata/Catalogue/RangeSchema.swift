@@ -72,7 +72,7 @@ enum RangeSchema {
                 backup TEXT PRIMARY KEY, first_row INTEGER NOT NULL, bytes INTEGER NOT NULL
             ) WITHOUT ROWID
             """,
-            // One row. value: CensusRecord.
+            // Row 1: the last CensusRecord. Row 2: a CensusCheckpoint, while one is unfinished.
             "CREATE TABLE census (id INTEGER PRIMARY KEY, value BLOB NOT NULL)",
             // upload and slot: of a part of an upload in progress, else empty and 0.
             // value: DamagedObject.

@@ -33,7 +33,9 @@ struct RangeWalk {
     ) throws(SQLiteError) -> ProtoWalkPage {
         var walk = try RangeWalk(query, connection)
         if !walk.isPastUploads, !query.scope.skipsUploads { try walk.uploads() }
-        if !walk.page.hasNext, !query.scope.skipsVersions { try walk.objects() }
+        if !walk.page.hasNext, !query.scope.skipsVersions {
+            try connection.readingAhead { () throws(SQLiteError) in try walk.objects() }
+        }
         return walk.page
     }
 
@@ -50,7 +52,7 @@ struct RangeWalk {
         walk.task = task
         walk.codesSmallChunks =
             try Registers.read(.rules, on: connection) >= FeatureVersion.integrity
-        try walk.objects()
+        try connection.readingAhead { () throws(SQLiteError) in try walk.objects() }
         var page = ProtoConversionPage()
         (page.entries, page.examinedBytes) = (walk.page.entries, walk.examinedBytes)
         if walk.page.hasNext { page.next = walk.page.next }

@@ -37,6 +37,8 @@ package class SQLiteStore: CatalogueStore, @unchecked Sendable {
     /// Whether this process created the file, and has applied little to it since.
     package var isNew: Bool { file.isNew.load(ordering: .relaxed) && appliedIndex <= 10_000 }
 
+    package static let rowsPerCheckStep: Int = 1_000
+
     /// Verifies every page, and checks the tables against each other. Blocks: O(bytes).
     ///
     /// - Parameter afterStep: Runs after each bounded piece of work, and may pause.
@@ -45,6 +47,18 @@ package class SQLiteStore: CatalogueStore, @unchecked Sendable {
     ) throws(CatalogueError) {
         try file.check(until: interruption, afterStep: afterStep)
     }
+
+    /// Whether a snapshot was installed without a check of its B-trees. `true` once.
+    package func takeCheckRequest() -> Bool { file.awaitsCheck.exchange(false, ordering: .relaxed) }
+
+    /// While the file is large, `apply` leaves its checkpoints to the caller.
+    ///
+    /// - Parameter start: Must have ``checkpoint()`` called on another thread, and not wait for it.
+    package func delegateCheckpoints(to start: @escaping @Sendable () -> Void) {
+        file.background.withLock { $0.start = start }
+    }
+
+    package var delegatesCheckpoints: Bool { file.checkpointsInBackground }
 
     package func beginConversion() -> ChecksumConversion { ChecksumConversion(file) }
 
@@ -79,6 +93,12 @@ package class SQLiteStore: CatalogueStore, @unchecked Sendable {
 
     package func writeSnapshot(to path: String) throws(CatalogueError) -> CatalogueSnapshot {
         try file.writeSnapshot(to: path)
+    }
+
+    package func writeSnapshot(
+        to path: String, until interruption: Interruption
+    ) throws(CatalogueError) -> CatalogueSnapshot {
+        try file.writeSnapshot(to: path, until: interruption)
     }
 
     package func writeUncheckedSnapshot(

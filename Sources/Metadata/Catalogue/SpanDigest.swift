@@ -12,6 +12,8 @@ struct SpanDigest {
     static let rowsMax = 1_000
     /// A span ends with the row that reaches this size.
     static let bytesMax = 512 << 10
+    /// Multiplies both for a long span.
+    private static let longFactor: Int = 8
     private static let schemaRowsMax = 1_000
     private static let keyColumnsMax = 16
     private static let keyBytesMax = 64 << 10
@@ -27,7 +29,13 @@ struct SpanDigest {
     }
 
     func digest(_ command: ProtoDigestSpan) throws(SQLiteError) -> ProtoSpanDigest {
-        command.table.isEmpty ? try schema() : try rows(of: command.table, before: command.before)
+        if command.table.isEmpty { return try schema() }
+        let rules: Int64 = try Registers.read(.rules, on: connection)
+        let isLong: Bool = command.isLong && rules >= FeatureVersion.integrity
+        return try connection.readingAhead { () throws(SQLiteError) in
+            try rows(
+                of: command.table, before: command.before, factor: isLong ? Self.longFactor : 1)
+        }
     }
 
     private func schema() throws(SQLiteError) -> ProtoSpanDigest {
@@ -64,7 +72,7 @@ struct SpanDigest {
     }
 
     private func rows(
-        of table: String, before: [ProtoKeyColumn]
+        of table: String, before: [ProtoKeyColumn], factor: Int
     ) throws(SQLiteError) -> ProtoSpanDigest {
         let key = try primaryKey(of: table)
         guard before.isEmpty || before.count == key.count else {
@@ -81,11 +89,11 @@ struct SpanDigest {
         for (slot, value) in before.enumerated() { rows.bind(Int32(slot + 1), value) }
         var result = ProtoSpanDigest()
         var content: [UInt8] = []
-        let (columns, rowsMax) = (0..<rows.columnCount, Self.rowsMax)
+        let (columns, rowsMax) = (0..<rows.columnCount, Self.rowsMax * factor)
         while try rows.step() {
             for column in columns { rows.appendCanonical(column, to: &content) }
             result.rows += 1
-            if result.rows == rowsMax || content.count >= Self.bytesMax {
+            if result.rows == rowsMax || content.count >= Self.bytesMax * factor {
                 result.next = key.indices.map { rows.keyColumn(Int32($0)) }
                 break
             }

@@ -17,7 +17,7 @@ extension StoreFile {
                 try connection.checkIntegrity(until: interruption)
             }
             // A read transaction keeps the write-ahead log from being reset.
-            let logBytesMax: Int = logBytes + space.growthDuringCheckMax
+            let logBytesMax: Int = logBytes + space.writeAheadBytes
             try TableCheck(connection).run {
                 guard !interruption.isRequested else { throw SQLiteError.interrupted }
                 return logBytes <= logBytesMax

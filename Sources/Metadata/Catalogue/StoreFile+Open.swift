@@ -1,7 +1,7 @@
 import Core
 import SQLite
 
-/// Opening, copying back, closing.
+/// Opening and closing.
 extension StoreFile {
     static func openWriter(
         path: String, machine: any StoreMachine, identity: Int64, space: FileSpace,
@@ -40,43 +40,6 @@ extension StoreFile {
             try FileSync.syncDirectory(of: path)
             return (try StoreWriter(connection: connection), try StoreSchema.note(on: connection))
         }
-    }
-
-    /// Copies the write-ahead log back in two passes: the long one beside `apply`, then, with
-    /// `apply` kept out, the little that came meanwhile; only so the log ever begins anew.
-    func checkpoint() throws(CatalogueError) -> UInt64 {
-        if Mutation.isOn(.checkpointWithoutCopy) {
-            return try finishCheckpoint(index: appliedIndex, isComplete: true)
-        }
-        return try checkpointer.withLock { (connection) throws(CatalogueError) -> UInt64 in
-            try CatalogueError.at(path) {
-                let copier = try connection ?? openCheckpointer()
-                connection = copier
-                _ = try copier.checkpointPassively()
-                let (index, isComplete) = try writer.withLock {
-                    (_) throws(SQLiteError) -> (UInt64, Bool) in
-                    (appliedIndex, try copier.checkpointPassively())
-                }
-                return try finishCheckpoint(index: index, isComplete: isComplete)
-            }
-        }
-    }
-
-    /// Where a reader kept the log from being copied, the log itself is synced: as durable.
-    private func finishCheckpoint(
-        index: UInt64, isComplete: Bool
-    ) throws(CatalogueError) -> UInt64 {
-        if !isComplete { _ = try CatalogueError.at(path) { try FileSync.syncFile(path + "-wal") } }
-        durable.store(index, ordering: .releasing)
-        return index
-    }
-
-    func openCheckpointer() throws(SQLiteError) -> SQLiteConnection {
-        let connection = try SQLiteConnection(
-            path: path, mode: .readWrite, cacheKiB: CatalogueLimits.readerCacheKiB)
-        try connection.execute("PRAGMA synchronous = NORMAL")
-        connection.ownCheckpoints()
-        return connection
     }
 
     func close() {

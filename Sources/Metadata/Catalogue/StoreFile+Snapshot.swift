@@ -2,12 +2,14 @@ import Core
 import SQLite
 
 extension CatalogueSnapshot {
-    /// Checks a snapshot file's pages, and its tables against each other. Blocks: O(bytes).
+    /// Checks the B-trees and tables of a snapshot whose pages the copy has verified. Blocks.
     package static func check(at path: String) throws(CatalogueError) {
         try CatalogueError.at(path) {
             let connection = try SQLiteConnection(
                 path: path, mode: .readOnly, cacheKiB: CatalogueLimits.readerCacheKiB)
-            try connection.checkIntegrity(until: Interruption())
+            if !StoreFile.isCheckedByPages(connection, at: path) {
+                try connection.checkIntegrity(until: Interruption())
+            }
             try TableCheck(connection).run()
         }
     }
@@ -33,13 +35,20 @@ package enum CatalogueFiles {
 
 /// Snapshots: a copy of the file's pages, and taking one in.
 extension StoreFile {
+    /// Whether page checksums stand in for SQLite's own check, which reads in random order.
+    static func isCheckedByPages(_ connection: SQLiteConnection, at path: String) -> Bool {
+        connection.hasChecksums && FileSync.size(path) ?? 0 > CatalogueLimits.checkAtOpenBytesMax
+    }
+
     /// - Parameter isChecked: Whether the copy is checked for damage and synced.
     func writeSnapshot(
-        to target: String, isChecked: Bool = true
+        to target: String, isChecked: Bool = true, until interruption: Interruption = Interruption()
     ) throws(CatalogueError) -> CatalogueSnapshot {
         do {
             return try CatalogueError.at(target) {
-                try snapshots.withLock { _ in try copy(to: target, isChecked: isChecked) }
+                try snapshots.withLock { _ in
+                    try copy(to: target, isChecked: isChecked, until: interruption)
+                }
             }
         } catch {
             try Self.removeFiles(at: target)
@@ -48,7 +57,9 @@ extension StoreFile {
         }
     }
 
-    private func copy(to target: String, isChecked: Bool) throws -> CatalogueSnapshot {
+    private func copy(
+        to target: String, isChecked: Bool, until interruption: Interruption
+    ) throws -> CatalogueSnapshot {
         try FileSync.removeDatabase(target)
         let source = try SQLiteConnection(
             path: path, mode: .readOnly, cacheKiB: CatalogueLimits.readerCacheKiB)
@@ -57,8 +68,10 @@ extension StoreFile {
         // Synced as a whole below.
         try copy.execute("PRAGMA synchronous = OFF")
         let pages = Int32(CatalogueLimits.snapshotUnsyncedBytesMax / StoreSchema.pageBytes)
+        let isSynced: Bool = isChecked || byteCount > CatalogueLimits.checkAtOpenBytesMax
         try source.copy(to: copy, pagesPerStep: pages) { () throws(SQLiteError) in
-            if isChecked { try copy.syncMainFile() }
+            if interruption.isRequested { throw .interrupted }
+            if isSynced { try copy.syncMainFile() }
         }
         // One file, without a log beside it.
         try copy.execute("PRAGMA journal_mode = DELETE")
@@ -82,6 +95,7 @@ extension StoreFile {
         _ = try CatalogueError.at(source) { try FileSync.syncFile(source) }
         isNew.store(false, ordering: .relaxed)
         try exclusively { try swap(in: source, &$0, &$1, discardOld: discardOld) }
+        awaitsCheck.store(snapshot.bytes > CatalogueLimits.checkAtOpenBytesMax, ordering: .relaxed)
         return snapshot
     }
 
@@ -146,8 +160,11 @@ extension StoreFile {
         return try CatalogueError.at(source) {
             let connection = try SQLiteConnection(
                 path: source, mode: .readWrite, cacheKiB: CatalogueLimits.readerCacheKiB)
+            let isByPages: Bool = Self.isCheckedByPages(connection, at: source)
             try StoreSchema.verify(
-                connection, path: source, machine: machine, identity: identity, check: .whole)
+                connection, path: source, machine: machine, identity: identity,
+                check: isByPages ? .atOpen : .whole)
+            if isByPages { _ = try connection.verifyPages(1..<bytes / StoreSchema.pageBytes + 1) }
             return try Self.describe(connection, bytes: bytes)
         }
     }

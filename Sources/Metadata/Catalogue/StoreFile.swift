@@ -43,6 +43,9 @@ final class StoreFile: Sendable {
     let hasChecksums = Atomic(false)
     /// Whether this process has applied every entry.
     let isNew = Atomic(false)
+    /// Set by installing a snapshot that was too large for a check of its B-trees.
+    let awaitsCheck = Atomic(false)
+    let background = Mutex(BackgroundCheckpoints())
 
     init(
         path: String, machine: any StoreMachine, identity: Int64, space: FileSpace = .kept,
@@ -72,6 +75,7 @@ final class StoreFile: Sendable {
         applied.store(UInt64(bitPattern: writer.registers[.applied]), ordering: .releasing)
         hasChecksums.store(writer.connection.hasChecksums, ordering: .relaxed)
         isOpen.store(true, ordering: .relaxed)
+        measure()
         return writer
     }
 
@@ -186,12 +190,6 @@ final class StoreFile: Sendable {
         } catch {
             try? connection.execute("ROLLBACK")
             throw error
-        }
-    }
-
-    private func limitWriteAheadLog(of connection: SQLiteConnection) throws(SQLiteError) {
-        if space.isCheckpointDue(writeAheadPages: connection.writeAheadPages) {
-            _ = try connection.checkpointPassively()
         }
     }
 

@@ -13,6 +13,10 @@ int dst_sqlite_configure(void);
 #define DST_TRAILER_BYTES 24
 // A file control whose argument is a pointer to an int.
 #define DST_FCNTL_HAS_CHECKSUMS 0x445354
+// The same. While the int is not 0, reading an interior page prefetches its children.
+#define DST_FCNTL_READ_AHEAD 0x445355
+// The same. Returns how many pages the connection has read from the main file.
+#define DST_FCNTL_PAGES_READ 0x445356
 
 // The name of the VFS that verifies page checksums. With `adds_checksums`, the databases that a
 // read-only connection creates by VACUUM INTO get checksums.

@@ -48,6 +48,14 @@ extension RangeReader {
             bytes += state.count + spec.count
             var consumer = try decode(ProtoConsumer.self, state)
             consumer.spec = try decode(ProtoConsumerSpec.self, spec)
+            if consumer.progress.hasScan {
+                let usage: ProtoBucketUsage = try UsageTable(
+                    connection: connection, isCounting: false
+                )
+                .usage(of: consumer.bucket).proto
+                consumer.bucketVersions =
+                    usage.objectCount + usage.noncurrentCount + usage.markerCount
+            }
             let first = try changeLog.records(of: rows.integer(2), limit: 1).rows.first
             consumer.oldestMs = first?.record.timeMs ?? 0
             let target = consumer.spec.target

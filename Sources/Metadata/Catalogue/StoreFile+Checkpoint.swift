@@ -1,0 +1,84 @@
+import Core
+import SQLite
+
+/// Who copies back the write-ahead log of a large file. With random keys each row dirties a page of
+/// its own, and writing those would keep `apply` waiting for seconds.
+struct BackgroundCheckpoints: Sendable {
+    /// Starts a checkpoint on another thread. `nil`: the writer does it.
+    var start: (@Sendable () -> Void)?
+    var isLarge: Bool = false
+    /// The length of the log when one was last started.
+    var startedAtPages: Int = 0
+}
+
+/// Copying the write-ahead log back.
+extension StoreFile {
+    var checkpointsInBackground: Bool { background.withLock { $0.isLarge && $0.start != nil } }
+
+    func measure() {
+        let isLarge = FileSync.size(path) ?? 0 >= CatalogueLimits.backgroundCheckpoints.fileBytes
+        background.withLock { $0.isLarge = isLarge }
+    }
+
+    /// After each commit.
+    func limitWriteAheadLog(of connection: SQLiteConnection) throws(SQLiteError) {
+        let pages: Int = connection.writeAheadPages
+        guard checkpointsInBackground else {
+            guard space.isCheckpointDue(writeAheadPages: pages) else { return }
+            _ = try connection.checkpointPassively()
+            return measure()
+        }
+        let step: Int = min(
+            CatalogueLimits.backgroundCheckpoints.pages,
+            space.writeAheadBytes / StoreSchema.pageBytes / 2)
+        let start = background.withLock { state -> (@Sendable () -> Void)? in
+            if pages < state.startedAtPages { state.startedAtPages = 0 }
+            guard pages >= state.startedAtPages + step else { return nil }
+            state.startedAtPages = pages
+            return state.start
+        }
+        start?()
+    }
+
+    /// Copies the write-ahead log back in passes: the long ones beside `apply`, then, with `apply`
+    /// kept out, the little that came meanwhile; only so the log ever begins anew.
+    func checkpoint() throws(CatalogueError) -> UInt64 {
+        if Mutation.isOn(.checkpointWithoutCopy) {
+            return try finishCheckpoint(index: appliedIndex, isComplete: true)
+        }
+        return try checkpointer.withLock { (connection) throws(CatalogueError) -> UInt64 in
+            try CatalogueError.at(path) {
+                let copier = try connection ?? openCheckpointer()
+                connection = copier
+                for _ in 0..<CatalogueLimits.checkpointPassesMax {
+                    let before: UInt64 = appliedIndex
+                    _ = try copier.checkpointPassively()
+                    if appliedIndex == before { break }
+                }
+                let (index, isComplete) = try writer.withLock {
+                    (_) throws(SQLiteError) -> (UInt64, Bool) in
+                    (appliedIndex, try copier.checkpointPassively())
+                }
+                return try finishCheckpoint(index: index, isComplete: isComplete)
+            }
+        }
+    }
+
+    /// Where a reader kept the log from being copied, the log itself is synced: as durable.
+    private func finishCheckpoint(
+        index: UInt64, isComplete: Bool
+    ) throws(CatalogueError) -> UInt64 {
+        if !isComplete { _ = try CatalogueError.at(path) { try FileSync.syncFile(path + "-wal") } }
+        durable.store(index, ordering: .releasing)
+        measure()
+        return index
+    }
+
+    func openCheckpointer() throws(SQLiteError) -> SQLiteConnection {
+        let connection = try SQLiteConnection(
+            path: path, mode: .readWrite, cacheKiB: CatalogueLimits.readerCacheKiB)
+        try connection.execute("PRAGMA synchronous = NORMAL")
+        connection.ownCheckpoints()
+        return connection
+    }
+}
