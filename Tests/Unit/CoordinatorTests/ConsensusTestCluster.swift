@@ -22,6 +22,9 @@ final class TestNetwork: RaftTransport {
         var snapshotCount = 0
         /// What the first byte of a snapshot waits for.
         var snapshotGate: @Sendable () async -> Void = {}
+        var snapshotBytes = 0
+        /// The connection breaks once, when so many bytes of snapshots have been sent.
+        var snapshotBreak: (bytes: Int, cuts: Bool)?
     }
 
     struct Lost: Error {}
@@ -69,8 +72,23 @@ final class TestNetwork: RaftTransport {
         await gate()
         try await host.receiveSnapshot(header, from: me) {
             guard self.receiver(node) != nil else { throw Lost() }
-            return try await next()
+            let piece = try await next()
+            try self.shared.state.withLock { state in
+                state.snapshotBytes += piece?.readableBytes ?? 0
+                guard let limit = state.snapshotBreak, state.snapshotBytes >= limit.bytes else {
+                    return
+                }
+                state.snapshotBreak = nil
+                if limit.cuts { state.cut.insert(node) }
+                throw Lost()
+            }
+            return piece
         }
+    }
+
+    func snapshotOffset(_ header: ByteBuffer, on node: NodeID) async throws -> Int {
+        guard let (host, _) = receiver(node) else { throw Lost() }
+        return try await host.snapshotOffset(header)
     }
 }
 

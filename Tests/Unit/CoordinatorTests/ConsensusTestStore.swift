@@ -42,6 +42,9 @@ final class CounterDisk: Sendable {
     let isUnreadable = Atomic(false)
     /// What removed rows have left.
     let reusableBytes = Atomic(0)
+    /// Added to the store's size.
+    let claimedBytes = Atomic(0)
+    let beforeSnapshot = Mutex<@Sendable () -> Void>({})
     /// Runs on the apply thread before a snapshot is installed.
     let beforeInstall = Mutex<@Sendable () -> Void>({})
 
@@ -91,7 +94,9 @@ final class CounterStore: CatalogueStore {
     var appliedIndex: UInt64 { state.withLock { $0.applied } }
     var durableIndex: UInt64 { disk.durable.applied }
     var rules: Int { 1 }
-    var byteCount: Int { state.withLock { $0.byteCount } }
+    var byteCount: Int {
+        state.withLock { $0.byteCount } + disk.claimedBytes.load(ordering: .relaxed)
+    }
     var reusableBytes: Int { disk.reusableBytes.load(ordering: .relaxed) }
     var note: [UInt8] { state.withLock { $0.note } }
 
@@ -123,6 +128,7 @@ final class CounterStore: CatalogueStore {
     }
 
     func writeSnapshot(to path: String) throws(CatalogueError) -> CatalogueSnapshot {
+        disk.beforeSnapshot.withLock { $0 }()
         let state = state.withLock { $0 }
         guard let bytes = try? JSONEncoder().encode(state),
             (try? bytes.write(to: URL(fileURLWithPath: path))) != nil

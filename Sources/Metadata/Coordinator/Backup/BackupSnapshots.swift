@@ -3,6 +3,7 @@ import Core
 import Foundation
 import Messages
 import NIOCore
+import SQLite
 import Synchronization
 import Wire
 
@@ -90,8 +91,12 @@ final class BackupSnapshots: Sendable {
         } catch {
             sent = .failure(error)
         }
-        try await thread.run { try RangeStore.remove(path: path) }
-        if withChunks { try await thread.run { try RangeStore.remove(path: path + Self.sorted) } }
+        for file in withChunks ? [path, path + Self.sorted] : [path] {
+            try await thread.run {
+                try FileSync.removeGradually(file)
+                try RangeStore.remove(path: file)
+            }
+        }
         try sent.get()
     }
 

@@ -17,6 +17,8 @@ final class ApplyLane: Sendable {
     enum Job: Sendable {
         case apply([Item])
         case checkpoint
+        /// Also of a large store: it finds again the damage that the background has met.
+        case blockingCheckpoint
         case install(ReceivedSnapshot)
     }
 
@@ -39,6 +41,7 @@ final class ApplyLane: Sendable {
         /// The store has these entries from a snapshot that the Raft core knows nothing of.
         var skipsThrough: UInt64 = 0
         var spareIndex: UInt64?
+        var installCount: Int = 0
     }
 
     let range: RangeID
@@ -50,6 +53,7 @@ final class ApplyLane: Sendable {
     private let inbox: HostInbox
     private let observer: any ConsensusObserver
     private let state: Mutex<State>
+    private let checkpointer: Checkpointer?
     /// What the store's note says, or will once the next batch is applied.
     private let note: Mutex<StoreNote>
 
@@ -70,10 +74,15 @@ final class ApplyLane: Sendable {
         self.inbox = inbox
         self.observer = observer
         self.thread = DiskThread(name: "apply-\(range.rawValue)", jobCountMax: 16)
+        let file: SQLiteStore? = range == .system ? nil : store as? SQLiteStore
+        checkpointer = file.map { Checkpointer($0, of: range) }
+        file?.delegateCheckpoints { [weak self] in self?.checkpointInBackground() }
     }
 
     var health: ReplicaHealth { state.withLock { $0.health } }
     var position: UInt64 { state.withLock { $0.position } }
+    /// How often a snapshot has replaced the store's content.
+    var installCount: Int { state.withLock { $0.installCount } }
 
     /// As ``DiskThread/progress``. An installation is no stall: the node cannot lead during it.
     var progress: UInt64? { isInstalling.load(ordering: .relaxed) ? nil : thread.progress }
@@ -111,6 +120,7 @@ final class ApplyLane: Sendable {
     /// - Parameter isClosing: Close the store too, after what runs.
     func end(isClosing: Bool) async {
         Self.drop(takeAll())
+        await checkpointer?.end()
         try? await thread.run { [store] in if isClosing { store.close() } }
         thread.stop()
     }
@@ -196,7 +206,8 @@ final class ApplyLane: Sendable {
                     let new = skippingKnown(items)
                     jobs[number] = .apply(new)
                     try apply(new)
-                case .checkpoint: try checkpoint()
+                case .checkpoint where checkpointer?.isNeeded == true: checkpointInBackground()
+                case .checkpoint, .blockingCheckpoint: try checkpoint()
                 case .install(let snapshot): try install(snapshot)
                 }
             } catch {
@@ -232,9 +243,24 @@ final class ApplyLane: Sendable {
     }
 
     private func checkpoint() throws(CatalogueError) {
-        let durable = LogIndex(rawValue: try store.checkpoint())
+        let durable: UInt64 = try store.checkpoint()
         try updateSpare()
-        inbox.post(.applied(range, .checkpointed(durable: durable, storeBytes: store.byteCount)))
+        report(durable: durable)
+    }
+
+    private func checkpointInBackground() {
+        checkpointer?.start { [self] result in
+            switch result {
+            case .success(let durable): report(durable: durable)
+            case .failure(.damaged): submit(.blockingCheckpoint)
+            case .failure(let error): fail([.checkpoint], with: error)
+            }
+        }
+    }
+
+    private func report(durable: UInt64) {
+        let index = LogIndex(rawValue: durable)
+        inbox.post(.applied(range, .checkpointed(durable: index, storeBytes: store.byteCount)))
     }
 
     /// Nothing is served without the system range, and it is small. So its only voter keeps a
@@ -304,6 +330,7 @@ final class ApplyLane: Sendable {
             )
         }
         note.withLock { $0 = expected }
+        state.withLock { $0.installCount += 1 }
         changeWaiters.advance(to: store.changeRevision)
     }
 }

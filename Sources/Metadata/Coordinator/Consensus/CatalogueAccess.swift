@@ -77,7 +77,7 @@ enum CatalogueAccess {
         case .raiseRules: [.coordinator]
         case .restoreBucket: [.gateway]
         case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .unpinGarbage,
-            .digestSpan, .finishCensus, .countUsage, .expireVersions, nil:
+            .digestSpan, .finishCensus, .saveCensus, .countUsage, .expireVersions, nil:
             []
         }
     }

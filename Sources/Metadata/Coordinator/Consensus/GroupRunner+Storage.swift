@@ -50,7 +50,8 @@ extension GroupRunner {
             node.applied(position.index)
         case .checkpointed(let durable, let bytes):
             checkpoint.isRunning = false
-            checkpoint.durable = durable
+            // One that ran in the background may report after a snapshot was installed.
+            checkpoint.durable = max(checkpoint.durable, durable)
             storeBytes = bytes
             compact(isPinning: isPinning, isShortOfRoom: isShortOfRoom, now: now, &effects)
         case .installed(let mark):
@@ -128,7 +129,7 @@ extension GroupRunner {
             let peer = peers.first { $0.node == receiver }
             snapshotFloors[receiver] = peer.flatMap { peer in
                 if peer.isReceivingSnapshot { return floor }
-                let end = (peer.ackedAt ?? 0) + RaftHostLimits.snapshotFloorMilliseconds
+                let end = (peer.ackedAt ?? 0) + RaftHostLimits.snapshotFloor(forBytes: storeBytes)
                 return peer.match < index && now.milliseconds < end ? max(floor, peer.match) : nil
             }
         }

@@ -68,6 +68,7 @@ final class GroupRunner {
         self.applied = applied
         self.logFirst = logFirst
         self.policy = policy
+        storeBytes = handle.store.byteCount
         self.checkpoint = CheckpointState(lastAt: now, durable: applied.index)
         followSuspension(now: now)
         sampleProgress()
@@ -121,8 +122,14 @@ final class GroupRunner {
         for state in ready.readStates { confirmed(state, &effects) }
         if let mark = ready.snapshotToInstall { install(mark) }
         for node in ready.snapshotsToSend {
-            snapshotFloors[node] = applied.index
-            effects.snapshots.append(SnapshotJob(range: range, node: node, term: self.node.term))
+            // An interrupted transfer continues with its older snapshot, if the log reaches it.
+            let oldest = LogIndex(rawValue: logFirst.rawValue - 1)
+            let isLarge: Bool = storeBytes > RaftHostLimits.resumption.stepBytes
+            snapshotFloors[node] = isLarge ? oldest : applied.index
+            effects.snapshots.append(
+                SnapshotJob(
+                    range: range, node: node, term: self.node.term,
+                    indexMin: snapshotFloors[node]?.rawValue ?? 0))
         }
         for wanted in ready.entriesWanted { effects.log.append(.read(range, wanted)) }
     }

@@ -43,4 +43,6 @@ struct SnapshotJob: Hashable, Sendable {
     var node: NodeID
     /// The sender's; zero for a replacement that the receiver has asked for.
     var term: Term
+    /// An older snapshot is of no use to the receiver.
+    var indexMin: UInt64
 }

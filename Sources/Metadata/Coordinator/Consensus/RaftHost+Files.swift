@@ -33,8 +33,6 @@ extension RaftHost {
     private static func openLog(_ configuration: Configuration) throws(RaftHostError) -> RaftLog {
         let snapshots = configuration.directory + "/snapshots"
         let logs = configuration.directory + "/raft-log"
-        // Snapshots on their way when the process ended are useless.
-        try? FileManager.default.removeItem(atPath: snapshots)
         do {
             for path in [snapshots, logs] {
                 try FileManager.default.createDirectory(

@@ -96,8 +96,7 @@ extension RaftHost: ReplicaControl {
             throw ReplacementError.busy
         }
         defer { isSendingReplacement.store(false, ordering: .releasing) }
-        guard await sender.send(SnapshotJob(range: range, node: node, term: .zero)) else {
-            throw ReplacementError.notDelivered
-        }
+        let job = SnapshotJob(range: range, node: node, term: .zero, indexMin: index)
+        guard await sender.send(job) else { throw ReplacementError.notDelivered }
     }
 }

@@ -9,6 +9,17 @@ import Messages
 extension RaftHost {
     package var room: HostRoom.Left? { counters.value.room }
 
+    /// Removes the files of transfers that have not resumed in time, or all if space is short.
+    func expireKeptSnapshots() {
+        if sender.kept.isEmpty, receiver.kept.isEmpty { return }
+        let time: UInt64 = room?.isShort == true ? .max : clocks.monotonic.milliseconds
+        // Refused: the next call finds the same work.
+        _ = snapshotThread.offer { [sender, receiver] in
+            sender.kept.expire(by: time)
+            receiver.kept.expire(by: time)
+        }
+    }
+
     package func setCramped(_ freeBytes: [NodeID: UInt64]) { cramped.withLock { $0 = freeBytes } }
 
     /// The free bytes of coordinators below their reserve. Heartbeats take a second to report

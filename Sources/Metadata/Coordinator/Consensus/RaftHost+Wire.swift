@@ -20,6 +20,13 @@ extension RaftHost: RunningConsensus {
                 call.reply(ProtoRaftSnapshotReply())
             }
         }
+        routes.on(.raftResume) { [weak self] call in
+            guard let self else { return call.fail(WireFailure(.unavailable)) }
+            call.respond { call in
+                let offset: Int = try await self.snapshotOffset(call.message)
+                return ProtoRaftSnapshotReply.with { $0.offset = UInt64(offset) }
+            }
+        }
         routes.on(.propose) { [weak self] call in
             guard let self else { return call.fail(WireFailure(.unavailable)) }
             self.propose(call)
@@ -57,6 +64,11 @@ extension RaftHost: RunningConsensus {
         _ header: ByteBuffer, from node: NodeID, next: () async throws -> ByteBuffer?
     ) async throws {
         try await receiver.receive(header, from: node, next: next)
+    }
+
+    /// The receiver's part of ``RaftTransport/snapshotOffset(_:on:)``.
+    package func snapshotOffset(_ header: ByteBuffer) async throws -> Int {
+        try await receiver.offset(of: header)
     }
 
     private func propose(_ call: ServerCall) {
@@ -166,12 +178,24 @@ extension ConsensusOutcome {
 package struct WireRaftTransport: RaftTransport {
     private let pool: WirePool
 
-    /// A snapshot may be large and the receiver slow; a broken connection ends it sooner.
+    /// Of one attempt, after which the transfer resumes; a broken connection ends it sooner.
     private static let snapshotDeadline = TimeAmount.hours(2)
+    private static let resumeDeadline = TimeAmount.seconds(30)
 
     package init(_ pool: WirePool) { self.pool = pool }
 
     package func send(_ batch: ByteBuffer, to node: NodeID) { pool.send(.raft, to: node, batch) }
+
+    package func snapshotOffset(_ header: ByteBuffer, on node: NodeID) async throws -> Int {
+        let request = try ProtoRaftSnapshot(serializedBytes: Array(buffer: header))
+        do {
+            let reply: ProtoRaftSnapshotReply = try await pool.call(
+                .raftResume, to: node, request, deadline: pool.now + Self.resumeDeadline)
+            return Int(clamping: reply.offset)
+        } catch .remote(let failure) where failure.code == .unknownMethod {
+            return 0
+        }
+    }
 
     package func sendSnapshot(
         _ header: ByteBuffer, to node: NodeID, next: @Sendable () async throws -> ByteBuffer?

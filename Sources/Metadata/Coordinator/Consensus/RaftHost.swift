@@ -100,7 +100,7 @@ package final class RaftHost: Sendable {
     let cramped = Mutex<[NodeID: UInt64]>([:])
     private let loop: NIOLoopBoundBox<HostLoop?>
     let log: LogLane
-    private let snapshotThread: DiskThread
+    let snapshotThread: DiskThread
     private let snapshotJobs: AsyncStream<SnapshotJob>
     private let failures: AsyncStream<RaftHostError>
     private let endOfFailures: AsyncStream<RaftHostError>.Continuation
@@ -245,7 +245,8 @@ extension RaftHost {
             clocks: clocks,
             counters: HostCounters(),
             receiver: SnapshotReceiver(
-                directory: directory, ranges: Set(handles.keys), inbox: inbox, thread: thread),
+                directory: directory, ranges: Set(handles.keys), inbox: inbox, thread: thread,
+                clocks: clocks),
             eventLoop: eventLoop, loop: loop,
             log: LogLane(log, room: configuration.room, inbox: inbox),
             snapshotThread: thread,
@@ -254,6 +255,7 @@ extension RaftHost {
                 thread: thread, room: configuration.room, clocks: clocks, logger: logger),
             snapshotJobs: jobs, endOfJobs: endOfJobs, failures: failures,
             endOfFailures: endOfFailures)
+        try await thread.run { try parts.receiver.clearDirectory() }
         try await start(parts, configuration, transport, observer, logger)
         // Writes the spare.
         if let system = handles[.system], system.store.hasChecksums {

@@ -1,3 +1,4 @@
+import Catalogue
 import Core
 import Raft
 import RaftLog
@@ -25,7 +26,15 @@ package enum RaftHostLimits {
     static var readyRoundsMax: Int { ProcessDoors.limit(4, tight: 1) }
     /// Bytes of a snapshot read, sent and written at once.
     static var snapshotPieceBytes: Int { ProcessDoors.limit(256 << 10, tight: 8 << 10) }
-    /// Snapshots being sent at the same time, and waiting to be.
+    /// A receiver records its position each `stepBytes`. Both ends keep the files of an interrupted
+    /// transfer that is longer than one step, for so long without progress.
+    static var resumption: (stepBytes: Int, milliseconds: UInt64) {
+        ProcessDoors.limit(
+            (CatalogueLimits.snapshotUnsyncedBytesMax, 600_000), tight: (16 << 10, 10_000))
+    }
+    /// Larger snapshots have a queue and a thread of their own.
+    static var smallSnapshotBytesMax: Int { ProcessDoors.limit(64 << 20, tight: 256 << 10) }
+    /// Snapshots of either size being sent at the same time, and waiting to be.
     static let snapshotSendersMax = 2
     static let snapshotJobsMax = 64
     package static let snapshotBytesMax = 1 << 40
@@ -42,7 +51,9 @@ package enum RaftHostLimits {
     /// the disks are short of room.
     static let reusableBytesMin = 16 << 20
     /// How long entries are kept for a follower that was sent a snapshot and is silent since.
-    static let snapshotFloorMilliseconds: UInt64 = 60_000
+    static func snapshotFloor(forBytes bytes: Int) -> UInt64 {
+        max(60_000, bytes > resumption.stepBytes ? resumption.milliseconds : 0)
+    }
     /// Pause after a snapshot could not be sent.
     static let snapshotRetry = Duration.seconds(1)
     /// The same where the state machine is damaged: to find it out copies all of it.

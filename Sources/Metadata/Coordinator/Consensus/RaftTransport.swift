@@ -11,4 +11,7 @@ package protocol RaftTransport: Sendable {
     func sendSnapshot(
         _ header: ByteBuffer, to node: NodeID, next: @Sendable () async throws -> ByteBuffer?
     ) async throws
+
+    /// How many bytes of the snapshot with this header the receiver has from earlier attempts.
+    func snapshotOffset(_ header: ByteBuffer, on node: NodeID) async throws -> Int
 }

@@ -1,5 +1,7 @@
 import Core
 import Messages
+import RaftLog
+import SQLite
 
 /// What this node's replica of a range holds, for metrics.
 package struct ReplicaUsage: Sendable {
@@ -11,6 +13,26 @@ package struct ReplicaUsage: Sendable {
 }
 
 extension RaftHost {
+    package func fileSizes() async throws -> (largestRange: Int, snapshots: Int) {
+        try await onReaderThread { [self] in
+            let folder: String = directory + "/snapshots"
+            let names: [String] = try FileDisk(directory: folder).list()
+            return (
+                handles.values.map(\.store.byteCount).max() ?? 0,
+                names.reduce(0) { $0 + (FileSync.size(folder + "/" + $1) ?? 0) }
+            )
+        }
+    }
+
+    private func onReaderThread<Value: Sendable>(
+        _ body: @escaping @Sendable () throws -> Value
+    ) async throws -> Value {
+        try await withCheckedThrowingContinuation { continuation in
+            if readers.offer({ continuation.resume(with: Result(catching: body)) }) { return }
+            continuation.resume(throwing: RaftHostError.stopped("the reader threads are busy"))
+        }
+    }
+
     /// Reads the local replica, on the reader threads.
     ///
     /// - Throws: Where the replica is suspended or cannot be read now.
@@ -18,11 +40,7 @@ extension RaftHost {
         guard let store = store(of: range) else {
             throw RaftHostError.stopped("the replica of \(range) is suspended")
         }
-        let fileBytes = try await withCheckedThrowingContinuation { continuation in
-            if readers.offer({ continuation.resume(returning: store.byteCount) }) { return }
-            continuation.resume(throwing: RaftHostError.stopped("the reader threads are busy"))
-        }
-        var usage = ReplicaUsage(fileBytes: fileBytes)
+        var usage = ReplicaUsage(fileBytes: try await onReaderThread { store.byteCount })
         guard range != .system else { return usage }
         func ask(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
             try ProtoRangeAnswer(serializedBytes: await localAnswer(range, query.serializedBytes()))

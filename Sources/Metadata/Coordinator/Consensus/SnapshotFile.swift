@@ -1,4 +1,3 @@
-import Catalogue
 import Core
 import NIOCore
 import RaftLog
@@ -19,6 +18,8 @@ final class SnapshotFile: Sendable {
         var offset = 0
         var sum = CRC32C()
     }
+
+    private static let positionBytes: Int = 12
 
     let path: String
     let size: Int
@@ -43,9 +44,33 @@ final class SnapshotFile: Sendable {
     ) throws(DiskError) -> SnapshotFile {
         let path = directory + "/" + name
         remove(path)
-        let file = try FileDisk(directory: directory).create(name, bytes: size)
+        let file = try FileDisk(directory: directory).create(name, bytes: size + positionBytes)
         return SnapshotFile(path: path, size: size, file: file)
     }
+
+    /// A file that was being filled, at the position that it has recorded behind its `size` bytes.
+    /// A damaged position makes ``finish(checksum:)`` fail.
+    ///
+    /// - Returns: `nil` if there is no such file or position.
+    static func resume(
+        _ name: String, size: Int, in directory: String
+    ) throws(DiskError) -> SnapshotFile? {
+        guard access(directory + "/" + name, F_OK) == 0 else { return nil }
+        let file = try FileDisk(directory: directory).open(name)
+        var position = ByteBuffer(bytes: try file.read(size..<size + positionBytes))
+        guard let (offset, sum) = position.readMultipleIntegers(as: (Int, UInt32).self),
+            (0...size).contains(offset)
+        else { return nil }
+        let resumed = SnapshotFile(path: directory + "/" + name, size: size, file: file)
+        resumed.state.withLock { $0 = State(offset: offset, sum: CRC32C(after: sum)) }
+        return resumed
+    }
+
+    /// Of the next bytes to read or to append.
+    var offset: Int { state.withLock { $0.offset } }
+
+    /// For reading.
+    func seek(to offset: Int) { state.withLock { $0.offset = offset } }
 
     static func remove(_ path: String) { unlink(path) }
 
@@ -77,12 +102,15 @@ final class SnapshotFile: Sendable {
         let start = state.withLock { $0.offset }
         guard start + bytes.count <= size else { return false }
         try file.write(bytes, at: start)
-        let step = CatalogueLimits.snapshotUnsyncedBytesMax
-        if (start + bytes.count) / step > start / step { try file.sync() }
-        state.withLock { state in
+        let now: State = state.withLock { state in
             state.offset += bytes.count
             state.sum.update(bytes)
+            return state
         }
+        let step = RaftHostLimits.resumption.stepBytes
+        guard now.offset / step > start / step else { return true }
+        try file.sync()
+        try file.write(now.offset.bigEndianBytes + now.sum.value.bigEndianBytes, at: size)
         return true
     }
 
@@ -90,6 +118,7 @@ final class SnapshotFile: Sendable {
     ///
     /// - Returns: whether it is complete and has this checksum.
     func finish(checksum: UInt32) throws(DiskError) -> Bool {
+        try file.truncate(to: size)
         try file.sync()
         return state.withLock { $0.offset == size && $0.sum.value == checksum }
     }

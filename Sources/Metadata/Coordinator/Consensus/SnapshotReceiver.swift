@@ -1,10 +1,13 @@
 import Core
+import Foundation
 import Messages
 import NIOCore
 import Raft
+import RaftLog
+import SQLite
 import Synchronization
 
-/// Why a snapshot was not taken. The sender tries again later, from the beginning.
+/// Why a snapshot was not taken. The sender tries again later.
 package enum SnapshotRefusal: Error, Hashable, Sendable {
     /// Another one of the group is under way.
     case busy
@@ -27,20 +30,75 @@ extension SnapshotRefusal: CustomStringConvertible {
 
 /// Stores snapshots that arrive, then tells the loop.
 final class SnapshotReceiver: Sendable {
+    /// Begins the name of a file that is being filled. It survives a restart.
+    private static let partial: String = "partial-"
+
+    let kept = KeptFiles<Void>()
     private let directory: String
     private let ranges: Set<RangeID>
     private let inbox: HostInbox
     private let thread: DiskThread
+    private let clocks: any Clocks
     private let busy = Mutex<Set<RangeID>>([])
     /// Replacements that this node has asked for: from whom, and what has arrived.
     private let requested = Mutex<[RangeID: (source: NodeID, snapshot: ReceivedSnapshot?)]>([:])
     private let count = Atomic<UInt64>(0)
 
-    init(directory: String, ranges: Set<RangeID>, inbox: HostInbox, thread: DiskThread) {
+    init(
+        directory: String, ranges: Set<RangeID>, inbox: HostInbox, thread: DiskThread,
+        clocks: any Clocks
+    ) {
+        self.clocks = clocks
         self.directory = directory
         self.ranges = ranges
         self.inbox = inbox
         self.thread = thread
+    }
+
+    /// At the start: removes all files of the directory but one partial snapshot for each range.
+    /// Blocks.
+    func clearDirectory() throws {
+        for name in try FileDisk(directory: directory).list().sorted() {
+            let range: RangeID? = ranges.first { name.hasPrefix("\(Self.partial)\($0.rawValue)-") }
+            guard let range else {
+                try FileManager.default.removeItem(atPath: directory + "/" + name)
+                continue
+            }
+            keep(directory + "/" + name, of: range)
+        }
+    }
+
+    private func keep(_ path: String, of range: RangeID) {
+        let expiry: UInt64 = clocks.monotonic.milliseconds + RaftHostLimits.resumption.milliseconds
+        kept.keep(.init(path: path, value: (), expiry: expiry), of: range)
+    }
+
+    /// How many bytes of the snapshot are here.
+    func offset(of header: ByteBuffer) async throws -> Int {
+        let snapshot: ProtoRaftSnapshot = try decode(header)
+        if busy.withLock({ $0.contains(RangeID(rawValue: snapshot.range)) }) {
+            throw SnapshotRefusal.busy
+        }
+        return try await thread.run { try self.resume(snapshot)?.offset ?? 0 }
+    }
+
+    private func decode(_ header: ByteBuffer) throws(SnapshotRefusal) -> ProtoRaftSnapshot {
+        guard let snapshot = try? ProtoRaftSnapshot(serializedBytes: Array(buffer: header)) else {
+            throw .malformed("invalid header")
+        }
+        guard ranges.contains(RangeID(rawValue: snapshot.range)) else { throw .noSuchRange }
+        guard snapshot.size <= UInt64(RaftHostLimits.snapshotBytesMax) else {
+            throw .malformed("invalid size of \(snapshot.size) bytes")
+        }
+        return snapshot
+    }
+
+    private static func name(of snapshot: ProtoRaftSnapshot) -> String {
+        "\(partial)\(snapshot.range)-\(snapshot.mark.index)-\(snapshot.size)-\(snapshot.checksum)"
+    }
+
+    private func resume(_ snapshot: ProtoRaftSnapshot) throws -> SnapshotFile? {
+        try SnapshotFile.resume(Self.name(of: snapshot), size: Int(snapshot.size), in: directory)
     }
 
     /// Takes the snapshot that `source` sends while `request` runs. The caller removes its file.
@@ -62,14 +120,8 @@ final class SnapshotReceiver: Sendable {
     func receive(
         _ header: ByteBuffer, from node: NodeID, next: () async throws -> ByteBuffer?
     ) async throws {
-        guard
-            let snapshot = try? ProtoRaftSnapshot(serializedBytes: Array(header.readableBytesView))
-        else { throw SnapshotRefusal.malformed("invalid header") }
+        let snapshot: ProtoRaftSnapshot = try decode(header)
         let range = RangeID(rawValue: snapshot.range)
-        guard ranges.contains(range) else { throw SnapshotRefusal.noSuchRange }
-        guard snapshot.size <= UInt64(RaftHostLimits.snapshotBytesMax) else {
-            throw SnapshotRefusal.malformed("invalid size of \(snapshot.size) bytes")
-        }
         let mark = try RaftCodec.decode(snapshot.mark)
         let term = try RaftCodec.term(snapshot.term)
         guard busy.withLock({ $0.insert(range).inserted }) else { throw SnapshotRefusal.busy }
@@ -98,24 +150,46 @@ final class SnapshotReceiver: Sendable {
         _ snapshot: ProtoRaftSnapshot, _ range: RangeID,
         _ next: () async throws -> ByteBuffer?
     ) async throws -> String {
-        let directory = directory
+        let file: SnapshotFile = try await thread.run { try self.open(snapshot, of: range) }
         let number = count.wrappingAdd(1, ordering: .relaxed).newValue
-        let name = "incoming-\(range.rawValue)-\(number)"
-        let (size, checksum) = (Int(snapshot.size), snapshot.checksum)
-        let file = try await thread.run {
-            try SnapshotFile.create(name, size: size, in: directory)
-        }
+        let path = "\(directory)/incoming-\(range.rawValue)-\(number)"
+        // After an error of the connection, what has arrived is intact.
+        var isIntact: Bool = false
         do {
-            while let piece = try await next() {
+            while true {
+                isIntact = true
+                let piece: ByteBuffer? = try await next()
+                isIntact = false
+                guard let piece else { break }
                 let isTaken = try await thread.run { try file.append(piece) }
                 guard isTaken else { throw SnapshotRefusal.damaged }
             }
-            let isComplete = try await thread.run { try file.finish(checksum: checksum) }
-            guard isComplete else { throw SnapshotRefusal.damaged }
+            try await thread.run {
+                guard try file.finish(checksum: snapshot.checksum) else {
+                    throw SnapshotRefusal.damaged
+                }
+                try FileSync.rename(file.path, to: path)
+            }
         } catch {
-            SnapshotFile.remove(file.path)
+            if isIntact, file.offset >= RaftHostLimits.resumption.stepBytes {
+                keep(file.path, of: range)
+            } else {
+                SnapshotFile.remove(file.path)
+            }
             throw error
         }
-        return file.path
+        return path
+    }
+
+    /// Blocks.
+    private func open(_ snapshot: ProtoRaftSnapshot, of range: RangeID) throws -> SnapshotFile {
+        let earlier: String? = kept.take(range)?.path
+        if snapshot.offset > 0, let file = try resume(snapshot), file.offset == snapshot.offset {
+            return file
+        }
+        if let earlier { SnapshotFile.remove(earlier) }
+        guard snapshot.offset == 0 else { throw SnapshotRefusal.damaged }
+        return try SnapshotFile.create(
+            Self.name(of: snapshot), size: Int(snapshot.size), in: directory)
     }
 }

@@ -6,21 +6,65 @@ import Messages
 import NIOCore
 import Raft
 import RaftLog
+import SQLite
+import Synchronization
 import Wire
 
-/// Writes snapshots of the state machines to files and sends them to followers that lag.
-struct SnapshotSender: Sendable {
-    let directory: String
-    let handles: [RangeID: GroupHandle]
-    let transport: any RaftTransport
-    let inbox: HostInbox
-    let thread: DiskThread
-    let room: HostRoom
-    let clocks: any Clocks
-    let logger: Logger
+/// Writes snapshots of the state machines to files and sends them to followers that lag. After an
+/// interruption it keeps the file, and the next attempt continues where the receiver is.
+final class SnapshotSender: Sendable {
+    struct Prepared: Sendable {
+        let file: SnapshotFile
+        let mark: SnapshotMark
+        let checksum: UInt32
+        /// The lane's: a snapshot of content that was replaced since may be of a damaged replica.
+        let installCount: Int
+        /// The most that an attempt has sent.
+        var sentBytes: Int = 0
+    }
 
-    /// Sends what is asked for, a few at a time, until `jobs` ends.
+    let kept = KeptFiles<Prepared>()
+    private let directory: String
+    private let handles: [RangeID: GroupHandle]
+    private let transport: any RaftTransport
+    private let inbox: HostInbox
+    /// For short jobs, which include writing a small snapshot.
+    private let thread: DiskThread
+    private let largeThread = DiskThread(name: "raft-large", jobCountMax: 16)
+    private let room: HostRoom
+    private let clocks: any Clocks
+    private let logger: Logger
+    private let count: Atomic<UInt64> = Atomic(0)
+
+    init(
+        directory: String, handles: [RangeID: GroupHandle], transport: any RaftTransport,
+        inbox: HostInbox, thread: DiskThread, room: HostRoom, clocks: any Clocks, logger: Logger
+    ) {
+        (self.directory, self.handles, self.transport) = (directory, handles, transport)
+        (self.inbox, self.thread, self.room) = (inbox, thread, room)
+        (self.clocks, self.logger) = (clocks, logger)
+    }
+
+    deinit { largeThread.stop() }
+
+    /// Sends what is asked for, a few of either size at a time, until `jobs` ends.
     func run(_ jobs: AsyncStream<SnapshotJob>) async {
+        let queues = [false, true].map { _ in
+            AsyncStream<SnapshotJob>.makeStream(
+                bufferingPolicy: .bufferingOldest(RaftHostLimits.snapshotJobsMax))
+        }
+        await withTaskGroup(of: Void.self) { group in
+            for queue in queues { group.addTask { await self.drain(queue.stream) } }
+            for await job in jobs {
+                let queue = queues[await isLarge(job.range) ? 1 : 0].continuation
+                if case .enqueued = queue.yield(job) { continue }
+                inbox.post(.snapshotSent(job.range, to: job.node, mark: nil, isDelivered: false))
+            }
+            group.cancelAll()
+        }
+    }
+
+    private func drain(_ jobs: AsyncStream<SnapshotJob>) async {
         await withTaskGroup(of: Void.self) { group in
             var running = 0
             for await job in jobs {
@@ -29,88 +73,153 @@ struct SnapshotSender: Sendable {
                     running -= 1
                 }
                 running += 1
-                group.addTask { _ = await send(job) }
+                group.addTask { _ = await self.send(job) }
             }
             group.cancelAll()
         }
     }
 
+    /// A thread that is too busy to tell gets no more work.
+    private func isLarge(_ range: RangeID) async -> Bool {
+        let bytes: Int? = try? await thread.run { self.handles[range]?.store.byteCount ?? 0 }
+        return bytes ?? .max > RaftHostLimits.smallSnapshotBytesMax
+    }
+
     /// - Returns: Whether it was delivered.
     func send(_ job: SnapshotJob) async -> Bool {
         guard let handle = handles[job.range] else { return false }
-        let isReplacement = job.term == .zero
-        let name =
-            "\(isReplacement ? "replacement" : "outgoing")-\(job.range.rawValue)-\(job.node.hex)"
-        var mark: SnapshotMark?
+        let earlier: KeptFiles<Prepared>.Entry? = await takeKept(for: job, handle)
+        var prepared: Prepared? = earlier?.value
         var isDelivered = false
         var isDamaged = false
         do {
             // What had not begun when the host ended is still handed out.
             try Task.checkCancellation()
-            let prepared = try await prepare(job, handle, name: name)
-            mark = prepared.mark
-            let (file, thread) = (prepared.file, thread)
-            try await transport.sendSnapshot(prepared.header, to: job.node) {
-                try Task.checkCancellation()
-                return try await thread.run { try file.next() }
-            }
+            let snapshot: Prepared = if let prepared { prepared } else { try await prepare(handle) }
+            prepared = snapshot
+            try await transfer(snapshot, for: job, resumes: earlier != nil)
             isDelivered = true
-            logger.info(
-                "snapshot sent",
-                metadata: [
-                    "group": "\(job.range)", "to": "\(job.node)", "bytes": "\(file.size)",
-                    "position": "\(prepared.mark.position)",
-                ])
         } catch {
             logger.warning(
                 "snapshot transfer failed",
                 metadata: ["group": "\(job.range)", "to": "\(job.node)", "error": "\(error)"])
-            if let error = error as? CatalogueError {
+            if let error = error as? CatalogueError, !Task.isCancelled {
                 if case .damaged = error { isDamaged = true }
                 inbox.report(error, of: job.range)
             }
         }
         // Before the pause: it may be what fills the disk.
-        SnapshotFile.remove(directory + "/" + name)
-        if isReplacement { return isDelivered }
+        if let prepared {
+            await release(
+                prepared, of: job.range, isDelivered: isDelivered, expiry: earlier?.expiry)
+        }
+        if job.term == .zero { return isDelivered }
         if !isDelivered {
             let pause =
                 isDamaged ? RaftHostLimits.damagedSnapshotRetry : RaftHostLimits.snapshotRetry
             try? await clocks.sleep(for: pause)
         }
         inbox.post(
-            .snapshotSent(job.range, to: job.node, mark: mark, isDelivered: isDelivered))
+            .snapshotSent(job.range, to: job.node, mark: prepared?.mark, isDelivered: isDelivered))
         return isDelivered
     }
 
-    private struct Prepared: Sendable {
-        var file: SnapshotFile
-        var header: ByteBuffer
-        var mark: SnapshotMark
+    private func takeKept(
+        for job: SnapshotJob, _ handle: GroupHandle
+    ) async -> KeptFiles<Prepared>.Entry? {
+        guard let entry = kept.take(job.range) else { return nil }
+        if entry.value.mark.position.index.rawValue >= job.indexMin,
+            handle.lane.health.isTrusted, entry.value.installCount == handle.lane.installCount,
+            entry.expiry > clocks.monotonic.milliseconds
+        {
+            return entry
+        }
+        await onThread { SnapshotFile.remove(entry.path) }
+        return nil
     }
 
-    private func prepare(
-        _ job: SnapshotJob, _ handle: GroupHandle, name: String
-    ) async throws -> Prepared {
-        let (directory, room) = (directory, room)
-        return try await thread.run {
-            if !handle.lane.health.isTrusted { throw ReplacementError.inDoubt }
-            try room.check(forSnapshotOf: handle.store.byteCount)
-            let written = try handle.store.writeSnapshot(to: directory + "/" + name)
-            guard let note = StoreNote(bytes: written.note) else {
-                throw RaftCodec.Malformed(what: "an empty snapshot")
-            }
-            let file = try SnapshotFile.open(name, in: directory)
-            let mark = note.mark(at: written.appliedIndex)
-            let checksum = try file.checksum()
-            let header = ProtoRaftSnapshot.with {
-                $0.range = job.range.rawValue
-                $0.term = job.term.rawValue
-                $0.mark = RaftCodec.encode(mark)
-                $0.size = UInt64(file.size)
-                $0.checksum = checksum
-            }
-            return Prepared(file: file, header: ByteBuffer(message: header), mark: mark)
+    /// - Parameter expiry: Of a file that was kept before. Only progress postpones it.
+    private func release(
+        _ snapshot: Prepared, of range: RangeID, isDelivered: Bool, expiry: UInt64?
+    ) async {
+        let (file, limits) = (snapshot.file, RaftHostLimits.resumption)
+        var value: Prepared = snapshot
+        value.sentBytes = max(snapshot.sentBytes, file.offset)
+        let entry = KeptFiles<Prepared>.Entry(
+            path: file.path, value: value,
+            expiry: (value.sentBytes > snapshot.sentBytes ? nil : expiry)
+                ?? clocks.monotonic.milliseconds + limits.milliseconds)
+        let isWanted: Bool = !isDelivered && file.size > limits.stepBytes && !Task.isCancelled
+        if isDelivered, file.size > RaftHostLimits.smallSnapshotBytesMax,
+            largeThread.offer({ Self.removeLarge(file.path) })
+        {
+            return
         }
+        await onThread { [self] in
+            guard isWanted, room.left?.isShort != true else {
+                return SnapshotFile.remove(file.path)
+            }
+            kept.keep(entry, of: range)
+        }
+    }
+
+    private static func removeLarge(_ path: String) {
+        do { try FileSync.removeGradually(path) } catch { SnapshotFile.remove(path) }
+    }
+
+    /// Runs here once the thread has stopped.
+    private func onThread(_ body: @escaping @Sendable () -> Void) async {
+        do { try await thread.run(body) } catch { body() }
+    }
+
+    private func prepare(_ handle: GroupHandle) async throws -> Prepared {
+        let number: UInt64 = count.wrappingAdd(1, ordering: .relaxed).newValue
+        let name: String = "outgoing-\(handle.range.rawValue)-\(number)"
+        let (store, path) = (handle.store, directory + "/" + name)
+        return try await (isLarge(handle.range) ? largeThread : thread).runInterruptibly { [self] in
+            let installCount: Int = handle.lane.installCount
+            if !handle.lane.health.isTrusted { throw ReplacementError.inDoubt }
+            try room.check(forSnapshotOf: store.byteCount)
+            do {
+                let written: CatalogueSnapshot =
+                    try (store as? SQLiteStore)?.writeSnapshot(to: path, until: $0)
+                    ?? store.writeSnapshot(to: path)
+                guard let note = StoreNote(bytes: written.note) else {
+                    throw RaftCodec.Malformed(what: "an empty snapshot")
+                }
+                let file = try SnapshotFile.open(name, in: directory)
+                return Prepared(
+                    file: file, mark: note.mark(at: written.appliedIndex),
+                    checksum: try file.checksum(), installCount: installCount)
+            } catch {
+                SnapshotFile.remove(path)
+                throw error
+            }
+        }
+    }
+
+    private func transfer(_ snapshot: Prepared, for job: SnapshotJob, resumes: Bool) async throws {
+        let (file, thread) = (snapshot.file, thread)
+        var header = ProtoRaftSnapshot.with {
+            ($0.range, $0.term) = (job.range.rawValue, job.term.rawValue)
+            ($0.size, $0.checksum) = (UInt64(file.size), snapshot.checksum)
+            $0.mark = RaftCodec.encode(snapshot.mark)
+        }
+        if resumes {
+            let offset = try await transport.snapshotOffset(
+                ByteBuffer(message: header), on: job.node)
+            header.offset = UInt64(min(offset, file.size))
+        }
+        file.seek(to: Int(header.offset))
+        try await transport.sendSnapshot(ByteBuffer(message: header), to: job.node) {
+            try Task.checkCancellation()
+            return try await thread.run { try file.next() }
+        }
+        logger.info(
+            "snapshot sent",
+            metadata: [
+                "group": "\(job.range)", "to": "\(job.node)", "bytes": "\(file.size)",
+                "position": "\(snapshot.mark.position)", "resumed.at": "\(header.offset)",
+            ])
     }
 }
