@@ -11,6 +11,9 @@ enum CensusLimits {
     /// A node with heartbeats is asked again for this long: it may be overloaded, or reopening its
     /// store because the probe made it detect damage.
     static let probeRetries: UInt64 = 10_000
+    /// Multiplies both for a node with so many bytes: on a hard disk whose index is not cached,
+    /// each chunk is a seek.
+    static let largeNode: (bytes: UInt64, factor: Int64) = (100 << 30, 6)
     static let probePause = Duration.milliseconds(200)
     /// A node that did not respond is left out for this long.
     static let unresponsive: UInt64 = 60_000
@@ -18,6 +21,9 @@ enum CensusLimits {
     static let confirmationsMax = 4
     /// A copy that its write has queued for repair is no finding for this long.
     static let inFlight: Int64 = 30_000
+
+    /// How much of a long census or comparison a restart repeats.
+    static var checkpoint: UInt64 { ProcessDoors.limit(5_000, tight: 20) }
 
     static let tick = Duration.milliseconds(500)
     static let refreshPause = Duration.seconds(2)

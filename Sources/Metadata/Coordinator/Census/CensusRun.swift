@@ -34,20 +34,35 @@ struct CensusRun {
     /// Kept until the walk has left the object: a later chunk may be damaged too.
     private var clearances: [ProtoFinding] = []
 
-    init(_ context: CoordinatorContext, range: RangeID, request: UInt64) {
+    private var cursor = ProtoWalkCursor()
+
+    /// - Parameter status: Its checkpoint is used unless a newer request asks about every object.
+    init(_ context: CoordinatorContext, range: RangeID, request: UInt64, status: ProtoCensusStatus)
+    {
         self.context = context
         self.range = range
         prober = ChunkProber(context)
         map = context.mirror.state
         record.request = request
+        guard status.hasCheckpoint, status.checkpoint.totals.request == request else { return }
+        (record, cursor) = (status.checkpoint.totals, status.checkpoint.next)
+        for findings in record.nodes {
+            if let node = NodeID(bytes: findings.node) { nodes[node] = findings }
+        }
     }
 
     /// Stores the totals at the end.
     ///
     /// - Parameter progress: Told the number of objects so far.
     mutating func run(progress: (UInt64) -> Void) async throws {
-        let start = context.clocks.monotonic
-        var next = try await Self.page(from: ProtoWalkCursor(), of: range, context)
+        var savedAt = context.clocks.monotonic
+        func updateTotals() {
+            let now = context.clocks.monotonic
+            record.nodes = nodes.sorted { $0.key < $1.key }.map(\.value)
+            record.durationMs &+= now.milliseconds - exchange(&savedAt, with: now).milliseconds
+        }
+        progress(record.objects)
+        var next = try await Self.page(from: cursor, of: range, context)
         while let page = next {
             async let following = Self.page(
                 from: page.hasNext ? page.next : nil, of: range, context)
@@ -55,9 +70,15 @@ struct CensusRun {
             record.objects += UInt64(page.objectCount)
             progress(record.objects)
             next = try await following
+            guard next != nil, clearances.isEmpty,
+                context.clocks.monotonic.milliseconds >= savedAt.milliseconds
+                    + CensusLimits.checkpoint,
+                context.consensus.rules(of: range) >= FeatureVersion.integrity
+            else { continue }
+            updateTotals()
+            _ = try await propose(.saveCensus(.with { ($0.totals, $0.next) = (record, page.next) }))
         }
-        record.nodes = nodes.sorted { $0.key < $1.key }.map(\.value)
-        record.durationMs = context.clocks.monotonic.milliseconds - start.milliseconds
+        updateTotals()
         _ = try await propose(.finishCensus(record))
     }
 
@@ -218,7 +239,7 @@ struct CensusRun {
         throw Interrupted()
     }
 
-    /// Repeating either command is harmless.
+    /// Repeating any of the commands is harmless.
     private func propose(_ kind: ProtoRangeCommand.OneOf_Kind) async throws -> ProtoRangeResult {
         for _ in 0..<CensusLimits.confirmationsMax where context.consensus.isLeader(range) {
             let result = await SystemProposal.propose(

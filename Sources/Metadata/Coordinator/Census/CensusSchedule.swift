@@ -36,7 +36,7 @@ struct CensusSchedule {
         {
             return false
         }
-        if request > status.last.request { return true }
+        if request > status.last.request || status.hasCheckpoint { return true }
         // A time far ahead is of a wrong clock, and must not postpone the next census.
         if let intervalMilliseconds,
             !status.hasLast

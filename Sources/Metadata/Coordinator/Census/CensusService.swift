@@ -89,7 +89,7 @@ final class CensusService: Sendable {
                 if isDue(statuses.withLock { $0[range] } ?? ProtoCensusStatus(), by: schedule),
                     let status = await refresh(range), isDue(status, by: schedule)
                 {
-                    try await census(of: range, &schedule)
+                    try await census(of: range, after: status, &schedule)
                 }
                 schedules[range] = schedule
             }
@@ -112,7 +112,9 @@ final class CensusService: Sendable {
             hasRepairs: status.repairsLeft > 0, damaged: status.damaged)
     }
 
-    private func census(of range: RangeID, _ schedule: inout CensusSchedule) async throws {
+    private func census(
+        of range: RangeID, after before: ProtoCensusStatus, _ schedule: inout CensusSchedule
+    ) async throws {
         let request = context.mirror.state.censusRequest
         var conditions = conditions(ProtoCensusStatus())
         func show(_ objects: UInt64) {
@@ -120,10 +122,9 @@ final class CensusService: Sendable {
                 $0 = (range, .with { ($0.request, $0.objects) = (request, objects) })
             }
         }
-        show(0)
         defer { running.withLock { $0 = nil } }
         do {
-            var census = CensusRun(context, range: range, request: request)
+            var census = CensusRun(context, range: range, request: request, status: before)
             try await census.run(progress: show)
             guard let status = await refresh(range) else { throw CensusRun.Interrupted() }
             (conditions.hasRepairs, conditions.damaged) = (status.repairsLeft > 0, status.damaged)
@@ -133,7 +134,7 @@ final class CensusService: Sendable {
             try Task.checkCancellation()
             schedule.failed(now: context.clocks.monotonic)
             context.logger.info(
-                "census interrupted; the range's leader will start it again",
+                "census interrupted; the range's leader will continue it",
                 metadata: ["range": "\(range)", "reason": "\(error)"])
         }
     }

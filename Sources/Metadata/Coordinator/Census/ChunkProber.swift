@@ -51,10 +51,13 @@ struct ChunkProber {
     ) async -> ProtoProbeChunksReply? {
         let request = ProtoProbeChunksRequest.with { $0.chunks = chunks.map(\.data) }
         var isUp: Bool { context.follower.state.liveness[node]?.state ?? .up == .up }
-        let end = context.clocks.monotonic.milliseconds + CensusLimits.probeRetries
+        let used: UInt64 = context.follower.state.liveness[node]?.usedBytes ?? 0
+        let factor: Int64 = used >= CensusLimits.largeNode.bytes ? CensusLimits.largeNode.factor : 1
+        let end = context.clocks.monotonic.milliseconds + CensusLimits.probeRetries * UInt64(factor)
         var reason = ""
         repeat {
-            let timeout = isUp ? CensusLimits.probeDeadline : CensusLimits.probeDeadlineWhenDown
+            let timeout =
+                isUp ? CensusLimits.probeDeadline * factor : CensusLimits.probeDeadlineWhenDown
             do {
                 let reply: ProtoProbeChunksReply = try await context.pool.call(
                     .chunkProbe, to: node, request, deadline: context.pool.now + timeout)

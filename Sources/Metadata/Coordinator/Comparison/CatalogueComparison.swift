@@ -45,6 +45,13 @@ struct CatalogueComparison: Sendable {
         for slot in reply.groups.indices {
             let range = RangeID(rawValue: reply.groups[slot].range)
             if let status = records[range] { reply.groups[slot].comparison = status }
+            if let running = records.running.withLock({ $0 }), running.range == range {
+                var progress: ProtoComparisonProgress = running.progress
+                if progress.hasCheckedRows {
+                    progress.checkedRows = peers.witnesses.checks.checkedRows(of: range) ?? .max
+                }
+                reply.groups[slot].comparing = progress
+            }
             if context.consensus.isOnlyVoter(of: range) {
                 reply.groups[slot].damage = ownProblem(of: range) ?? ""
             }

@@ -62,30 +62,57 @@ struct ComparisonLeader: Sendable {
         guard let schedule = schedule(of: range),
             let reason = schedule.reason(members: members, replies: replies)
         else { return }
-        if reason != .followUp || replies.values.contains(where: \.wantsComparison) {
+        func tally(among known: Set<NodeID>) -> ComparisonTally {
+            ComparisonTally(
+                voters: Set(group.voters), members: members,
+                participants: known.intersection(replies.filter { !$0.value.isSuspended }.keys),
+                damaged: Set(replies.filter { $0.value.isDamaged && !$0.value.isRebuilding }.keys))
+        }
+        let checkpoint = schedule.checkpoint.flatMap {
+            reason != .followUp && tally(among: Set(nodes: $0.participants)).canReachMajority
+                ? $0 : nil
+        }
+        // The check has read every row of an only replica, and there is nothing to compare it with.
+        let isAlone: Bool =
+            members == [context.me] && reason != .followUp
+            && replies[context.me]?.hasChecksums_p == true
+        var progress = ProtoComparisonProgress()
+        if !isAlone { progress.comparedRows = checkpoint?.rows ?? 0 }
+        defer { peers.records.running.withLock { $0 = nil } }
+        if checkpoint == nil,
+            reason != .followUp || replies.values.contains(where: \.wantsComparison)
+        {
+            progress.checkedRows = 0
+            peers.records.running.withLock { [progress] in $0 = (range, progress) }
             try await check(range, on: Set(replies.keys))
             replies = await exchange(range, with: members)
+            progress.clearCheckedRows()
         }
-        let tally = ComparisonTally(
-            voters: Set(group.voters), members: members,
-            participants: Set(replies.filter { !$0.value.isSuspended }.keys),
-            damaged: Set(replies.filter { $0.value.isDamaged && !$0.value.isRebuilding }.keys))
-        guard tally.canReachMajority else { return }
-        var pass = ComparisonPass(of: range, by: peers, reason: reason, tally: tally)
+        peers.records.running.withLock { [progress] in $0 = (range, progress) }
+        let start = tally(among: checkpoint.map { Set(nodes: $0.participants) } ?? members)
+        guard start.canReachMajority else { return }
+        var pass = ComparisonPass(
+            of: range, by: peers, reason: reason, tally: start,
+            from: checkpoint
+                ?? .with {
+                    ($0.censusRequest, $0.startedMs) = (schedule.request, schedule.now.milliseconds)
+                })
         // Nodes may have read the system state from the replica that differed.
         let last = schedule.last
         let restartsWatches = range == .system && !last.isUndecided && !last.differing.isEmpty
-        guard let verdict = try await pass.run(restartsWatches: restartsWatches),
+        let verdict = try await pass.run(
+            restartsWatches: restartsWatches, skipsTables: isAlone && start.differing.isEmpty)
+        guard let verdict,
             await context.consensus.state(of: range)?.voters == group.voters
         else {
             return context.logger.info(
-                "catalogue comparison interrupted; it will be repeated",
+                "catalogue comparison interrupted; it will be continued",
                 metadata: ["range": "\(range)"])
         }
         var status = last.next(verdict, request: schedule.request, reason: reason)
-        status.startedMs = schedule.now.milliseconds
+        status.startedMs = pass.position.startedMs
         status.finishedMs = context.clocks.wall.milliseconds
-        status.rows = pass.rows
+        status.rows = pass.position.rows
         status.table = pass.differingTable ?? ""
         report(status, of: range)
         await peers.records.accept(status, of: range)

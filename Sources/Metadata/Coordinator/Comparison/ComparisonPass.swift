@@ -9,7 +9,8 @@ import Messages
 struct ComparisonPass: Sendable {
     /// A member without the digest after this long is unknown for the rest of the pass.
     private static let digestWaitMilliseconds: UInt64 = 10_000
-    private static let pollBackoff = Backoff(from: .milliseconds(1), to: .milliseconds(128))
+    private static let pollBackoff = Backoff(
+        from: .milliseconds(1), to: .milliseconds(128), factor: 1.3)
     private static let proposalAttemptsMax = 5
     private static let pauseMillisecondsMax: UInt64 = 1_000
 
@@ -17,7 +18,10 @@ struct ComparisonPass: Sendable {
     private let range: RangeID
     private let reason: ComparisonSchedule.Reason
     private(set) var tally: ComparisonTally
-    private(set) var rows: UInt64 = 0
+    private(set) var position: ProtoComparisonCheckpoint
+    private var savedAt: UInt64
+    /// Whether anything else was applied here during the last span.
+    private var isBusy: Bool = true
     /// Where a digest first differed; empty for the schema and the registers.
     private(set) var differingTable: String?
 
@@ -25,8 +29,10 @@ struct ComparisonPass: Sendable {
 
     init(
         of range: RangeID, by peers: ComparisonPeers, reason: ComparisonSchedule.Reason,
-        tally: ComparisonTally
+        tally: ComparisonTally, from position: ProtoComparisonCheckpoint
     ) {
+        self.position = position
+        savedAt = peers.context.clocks.monotonic.milliseconds
         self.range = range
         self.peers = peers
         self.reason = reason
@@ -34,14 +40,20 @@ struct ComparisonPass: Sendable {
     }
 
     /// - Returns: `nil` if leadership or the majority was lost.
-    mutating func run(restartsWatches: Bool) async throws -> ComparisonTally.Verdict? {
+    mutating func run(restartsWatches: Bool, skipsTables: Bool) async throws -> ComparisonTally
+        .Verdict?
+    {
         let first = ProtoDigestSpan.with { $0.restartsWatches = restartsWatches }
-        guard let schema = try await compare(first) else { return tally.verdict }
-        for table in schema.tables {
-            var span = ProtoDigestSpan.with { $0.table = table }
+        guard let schema = try await compare(first), !skipsTables else { return tally.verdict }
+        let resumed: ProtoDigestSpan = position.next
+        for table in schema.tables[(schema.tables.firstIndex(of: resumed.table) ?? 0)...] {
+            var span = table == resumed.table ? resumed : .with { $0.table = table }
             repeat {
+                await save(before: span)
+                // A long span keeps the writes of its range waiting for longer.
+                span.isLong = !isBusy && reason != .scheduled
                 guard let digest = try await compare(span) else { return tally.verdict }
-                rows += UInt64(digest.rows)
+                position.rows += UInt64(digest.rows)
                 peers.records.comparedRows.wrappingAdd(UInt64(digest.rows), ordering: .relaxed)
                 span.before = digest.next
             } while !span.before.isEmpty
@@ -49,11 +61,28 @@ struct ComparisonPass: Sendable {
         return tally.verdict
     }
 
+    /// Tells the members now and then where the pass is, so that the next leader continues it.
+    private mutating func save(before span: ProtoDigestSpan) async {
+        peers.records.running.withLock { [position] in $0?.progress.comparedRows = position.rows }
+        let now: UInt64 = context.clocks.monotonic.milliseconds
+        guard now >= savedAt + CensusLimits.checkpoint, reason != .followUp,
+            tally.differing.isEmpty,
+            context.consensus.store(of: range)?.hasChecksums == true,
+            var status = peers.records[range]
+        else { return }
+        (savedAt, position.savedMs, position.next) = (now, context.clocks.wall.milliseconds, span)
+        position.participants = tally.participants.sorted().map(\.data)
+        status.checkpoint = position
+        _ = await peers.ask(tally.participants.union([context.me]), about: range, .status(status))
+    }
+
     /// - Returns: The majority's digest.
     private mutating func compare(_ span: ProtoDigestSpan) async throws -> ProtoSpanDigest? {
         let begun = context.clocks.monotonic.milliseconds
+        let applied: UInt64 = context.appliedTotal
         var digests: [NodeID: ProtoSpanDigest] = [:]
         if let token = try await propose(span) { digests = try await collect(token) }
+        isBusy = context.appliedTotal != applied &+ 1
         let before = tally.differing
         let agreed = tally.add(digests)
         for node in tally.differing.subtracting(before).sorted() {
@@ -66,7 +95,8 @@ struct ComparisonPass: Sendable {
                 ])
         }
         // Only full spans are paced. A replica that differs may serve clients until the pass ends.
-        guard tally.differing.isEmpty, agreed?.next.isEmpty == false else { return agreed }
+        guard tally.differing.isEmpty, agreed?.next.isEmpty == false, isBusy || reason == .scheduled
+        else { return agreed }
         let elapsed = max(1, context.clocks.monotonic.milliseconds - begun)
         let pause = min(elapsed * (reason == .scheduled ? 9 : 1), Self.pauseMillisecondsMax)
         try await context.clocks.sleep(for: .milliseconds(pause))

@@ -14,6 +14,8 @@ final class ComparisonRecords: Sendable {
     private let thread = DiskThread(name: "comparison", jobCountMax: 256)
     /// By the comparisons that this process has led: `fsck` waits while it rises.
     let comparedRows = Atomic<UInt64>(0)
+    /// The comparison that this process leads now.
+    let running = Mutex<(range: RangeID, progress: ProtoComparisonProgress)?>(nil)
 
     init(_ context: CoordinatorContext, _ checks: ReplicaChecks, isScheduled: Bool) {
         self.checks = checks
@@ -39,12 +41,14 @@ final class ComparisonRecords: Sendable {
 
     /// Keeps a status that is newer than the one known, and quarantines this replica if it says so.
     func accept(_ status: ProtoComparisonStatus, of range: RangeID) async {
-        let isNewer = statuses.withLock { statuses in
-            guard let known = statuses[range], status.supersedes(known) else { return false }
+        let known = statuses.withLock { statuses -> ProtoComparisonStatus? in
+            guard let known = statuses[range], status.supersedes(known) || status.continues(known)
+            else { return nil }
             statuses[range] = status
-            return true
+            return known
         }
-        guard isNewer else { return }
+        guard let known else { return }
+        guard status.supersedes(known) else { return await save(range) }
         context.consensus.comparisonCompleted(of: range)
         checks.requestComparison(of: range, false)
         if status.ordersRebuild(of: context.me) {
@@ -85,7 +89,9 @@ final class ComparisonRecords: Sendable {
     private func save(_ range: RangeID) async {
         do {
             try await thread.run { [self] in
-                guard let status = self[range], isScheduled || status.sequence > 0 else { return }
+                guard let status = self[range],
+                    isScheduled || status.sequence > 0 || status.hasCheckpoint
+                else { return }
                 let stored = ProtoStoredComparison.with {
                     $0.node = context.me.data
                     $0.status = status

@@ -14,6 +14,7 @@ struct ComparisonSchedule: Sendable {
     /// The pause before a follow-up doubles with each one that leaves a member unverified.
     static let followUp = Backoff(from: .seconds(1), to: .seconds(600))
     static let readErrorMilliseconds: Int64 = 60_000
+    static let checkpointAgeMillisecondsMax: Int64 = 3_600_000
 
     let last: ProtoComparisonStatus
     /// The newest request for a census; 0 if none is known.
@@ -31,6 +32,13 @@ struct ComparisonSchedule: Sendable {
         guard let intervalMilliseconds, hasPassed(intervalMilliseconds, since: last.startedMs)
         else { return nil }
         return .scheduled
+    }
+
+    /// Where an interrupted comparison for the same request continues.
+    var checkpoint: ProtoComparisonCheckpoint? {
+        let saved: ProtoComparisonCheckpoint = last.checkpoint
+        return last.hasCheckpoint && saved.censusRequest == request
+            && !hasPassed(Self.checkpointAgeMillisecondsMax, since: saved.savedMs) ? saved : nil
     }
 
     private func needsFollowUp(members: Set<NodeID>, replies: [NodeID: ProtoDigestReply]) -> Bool {
@@ -62,6 +70,12 @@ extension ProtoComparisonStatus {
     func supersedes(_ other: Self) -> Bool {
         if sequence != other.sequence { return sequence > other.sequence }
         return sequence == 0 ? startedMs < other.startedMs : startedMs > other.startedMs
+    }
+
+    /// Whether both are the same comparison, and this one knows more of the next.
+    func continues(_ other: Self) -> Bool {
+        sequence == other.sequence && !other.supersedes(self)
+            && checkpoint.savedMs > other.checkpoint.savedMs
     }
 
     func ordersRebuild(of node: NodeID) -> Bool { !isUndecided && differing.contains(node.data) }

@@ -1,3 +1,4 @@
+import Catalogue
 import Core
 import Logging
 import Messages
@@ -10,8 +11,8 @@ struct ReplicaRebuilder: Sendable {
     private static let tick = Duration.milliseconds(500)
     /// The pause doubles with each failed round: each attempt may copy a whole range.
     private static let pauseMax = Duration.seconds(30)
-    /// A broken connection ends the transfer sooner.
-    private static let transferTimeout = TimeAmount.hours(2)
+    /// The source ends each attempt sooner, and the next one resumes the transfer.
+    private static let transferTimeout = TimeAmount.hours(7 * 24)
 
     private static let verdictWaitMilliseconds: UInt64 = 60_000
 
@@ -34,6 +35,10 @@ struct ReplicaRebuilder: Sendable {
             }
             var isDone = true
             for range in context.consensus.ranges {
+                if (context.consensus.store(of: range) as? SQLiteStore)?.takeCheckRequest() == true
+                {
+                    peers.witnesses.checks.hasPassed(range, within: 0, isUrgent: true)
+                }
                 let health = context.consensus.health(of: range)
                 let now = context.clocks.monotonic.milliseconds
                 damagedAt[range] = health.isTrusted ? nil : damagedAt[range] ?? now

@@ -13,6 +13,8 @@ final class ReplicaChecks: Sendable {
         var wantedSince: Int64?
         var last: (begun: Int64, duration: Int64, hasPassed: Bool)?
         var wantsComparison: Bool = false
+        /// Of the check in progress.
+        var steps: UInt64?
     }
 
     /// Checks for deletions take at most about one part in so many of the time.
@@ -67,6 +69,13 @@ final class ReplicaChecks: Sendable {
         throw Unconfirmed.unchecked
     }
 
+    /// About how many rows the running check of the range has read; `nil` if there is none.
+    func checkedRows(of range: RangeID) -> UInt64? {
+        update(range) { $0.steps ?? $0.wantedSince.map { _ in 0 } }.map {
+            $0 * UInt64(SQLiteStore.rowsPerCheckStep)
+        }
+    }
+
     func requestComparison(of range: RangeID, _ isWanted: Bool = true) {
         update(range) { $0.wantsComparison = isWanted }
     }
@@ -99,7 +108,7 @@ final class ReplicaChecks: Sendable {
         for attempt in 1...Self.attemptsMax {
             guard let store = context.consensus.store(of: range) as? SQLiteStore else { break }
             do {
-                try await thread.runInterruptibly { try self.check(store, until: $0) }
+                try await thread.runInterruptibly { try self.check(store, of: range, until: $0) }
                 return true
             } catch let error as CatalogueError {
                 try Task.checkCancellation()
@@ -110,13 +119,20 @@ final class ReplicaChecks: Sendable {
         return false
     }
 
-    /// Pauses for as long as it works.
-    private func check(_ store: SQLiteStore, until interruption: Interruption) throws {
-        var resumed: Int64 = now
+    /// While this node's replicas take writes, it pauses for as long as it works.
+    private func check(_ store: SQLiteStore, of range: RangeID, until interruption: Interruption)
+        throws
+    {
+        var (resumed, applied): (Int64, UInt64) = (now, context.appliedTotal)
+        update(range) { $0.steps = 0 }
+        defer { update(range) { $0.steps = nil } }
         try store.check(until: interruption) {
             progress.wrappingAdd(1, ordering: .relaxed)
+            update(range) { $0.steps? += 1 }
             guard ProcessDoors.replacement == nil else { return }
-            usleep(UInt32(min(now - resumed, 500)) * 1_000)
+            if exchange(&applied, with: context.appliedTotal) != applied {
+                usleep(UInt32(min(now - resumed, 500)) * 1_000)
+            }
             resumed = now
         }
     }
@@ -124,5 +140,12 @@ final class ReplicaChecks: Sendable {
     private func update<Value: Sendable>(_ range: RangeID, _ body: (inout Record) -> Value) -> Value
     {
         records.withLock { body(&$0[range, default: Record()]) }
+    }
+}
+
+extension CoordinatorContext {
+    /// Rises by one with each entry that this node applies to any range.
+    var appliedTotal: UInt64 {
+        consensus.ranges.reduce(0) { $0 &+ (consensus.store(of: $1)?.appliedIndex ?? 0) }
     }
 }
