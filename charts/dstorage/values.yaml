@@ -128,8 +128,8 @@ gateway:
 podDisruptionBudget:
   enabled: true
 
-# /health. It allows six hours, because rebuilding a damaged index reads the whole volume.
-startupProbe: {periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 10800}
+# /health. It allows three days, because rebuilding a damaged index reads the whole volume.
+startupProbe: {periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 129600}
 # /health
 livenessProbe: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
 # /ready?redundancy

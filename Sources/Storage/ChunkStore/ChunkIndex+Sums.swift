@@ -171,34 +171,38 @@ extension ChunkIndex {
         }
     }
 
-    /// Forgets every chunk of a segment that is not there any more. Goes through all chunks where
-    /// it has any.
+    /// Forgets every chunk of segments that are not there any more. Goes through all chunks if they
+    /// have any.
     ///
-    /// - Parameter willLose: Called first if it has any.
+    /// - Parameter willLose: Called first, with each of them that has any.
     /// - Returns: How many.
-    func forget(segment: UInt32, willLose: () -> Void = {}) throws -> Int {
-        try pool.write { db in
+    func forget(segments: [UInt32], willLose: (UInt32) -> Void = { _ in }) throws -> Int {
+        guard !segments.isEmpty else { return 0 }
+        let list: String = Self.list(segments)
+        return try pool.write { db in
             let isTrusted = try Self.isTrusted(in: db)
-            let query = "SELECT chunks FROM segment_sums WHERE number = \(segment)"
-            let row = try db.prepare(query)
-            let count: Int = try row.step() ? Self.integer(row, 0) : 0
-            row.reset()
-            if count != 0 {
-                willLose()
+            let counts: [(segment: UInt32, chunks: Int)] = try db.prepare(
+                "SELECT number, chunks FROM segment_sums WHERE chunks != 0 AND number IN \(list)"
+            ).rows { (try Self.integer($0, 0), try Self.integer($0, 1)) }
+            for count in counts { willLose(count.segment) }
+            if !counts.isEmpty {
                 var change = ChunkSums()
-                try Self.eachStored(in: db, Self.countQuery + " AND segment = \(segment)") {
+                try Self.eachStored(in: db, Self.countQuery + " AND segment IN \(list)") {
                     change.remove($0, from: $1)
                 }
-                try db.statement("DELETE FROM chunks WHERE segment = ?")
-                    .bind(1, Int64(segment)).run()
+                try db.execute("DELETE FROM chunks WHERE segment IN \(list)")
                 try Self.add(change, in: db)
             }
             for table in ["segment_sums", "segments", "segment_tails"] {
-                try db.prepare("DELETE FROM \(table) WHERE number = ?")
-                    .bind(1, Int64(segment)).run()
+                try db.execute("DELETE FROM \(table) WHERE number IN \(list)")
             }
             if isTrusted { try Self.trust(in: db) }
-            return count
+            return counts.reduce(0) { $0 &+ $1.chunks }
         }
+    }
+
+    /// For SQL's `IN`.
+    static func list(_ segments: [UInt32]) -> String {
+        "(" + segments.map(String.init).joined(separator: ",") + ")"
     }
 }

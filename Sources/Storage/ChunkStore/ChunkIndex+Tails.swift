@@ -45,23 +45,25 @@ extension ChunkIndex {
         }
     }
 
-    /// The chunks of one segment, by offset. Goes through all rows.
-    func chunks(inSegment number: UInt32) throws -> [(chunk: ChunkID, location: ChunkLocation)] {
+    /// The chunks of each of the segments, by offset. Goes through all rows.
+    func chunks(
+        inSegments numbers: [UInt32]
+    ) throws -> [UInt32: [(chunk: ChunkID, location: ChunkLocation)]] {
         try pool.read { db in
             let row = try db.prepare(
                 """
-                SELECT segment, offset, header, bytes, high, low FROM chunks WHERE segment = ?
-                """
-            ).bind(1, Int64(number))
-            var chunks: [(chunk: ChunkID, location: ChunkLocation)] = []
+                SELECT segment, offset, header, bytes, high, low FROM chunks
+                WHERE segment IN \(Self.list(numbers))
+                """)
+            var chunks: [UInt32: [(chunk: ChunkID, location: ChunkLocation)]] = [:]
             while try row.step() {
                 guard let location = try Self.entry(row).location else { continue }
                 let chunk = ChunkID(
                     high: Self.unsigned(try Self.integer(row, 4)),
                     low: Self.unsigned(try Self.integer(row, 5)))
-                chunks.append((chunk, location))
+                chunks[location.segment, default: []].append((chunk, location))
             }
-            return chunks.sorted { $0.location.offset < $1.location.offset }
+            return chunks.mapValues { $0.sorted { $0.location.offset < $1.location.offset } }
         }
     }
 

@@ -15,6 +15,8 @@ struct FileCheck: Sendable {
     var index: [String: FileStatus] = [:]
     /// Until then, in monotonic milliseconds, the result stands.
     var validUntil: UInt64 = 0
+    /// Until then ``ChunkStore/maintain()`` makes none: a large disk has 20,000 files.
+    var routineAfter: UInt64 = 0
 }
 
 /// Detects files that were deleted, replaced or truncated under the open store. The store then
@@ -96,7 +98,17 @@ extension ChunkStore {
             }
             let now = clocks.monotonic.milliseconds
             check.validUntil = now + max(ChunkStoreLimits.fileCheckMilliseconds, 9 * (now - begun))
+            check.routineAfter = now + (now - begun) * ChunkStoreLimits.routineCheckDivisor
         }
+    }
+
+    /// Every time, unless there are many files. Blocks.
+    func checkFilesRoutinely() {
+        let isLarge: Bool = usage.segmentCount > ChunkStoreLimits.openFilesMax
+        if isLarge, clocks.monotonic.milliseconds < fileCheck.withLock({ $0.routineAfter }) {
+            return
+        }
+        checkFiles(isForced: true)
     }
 
     /// The files of the tombstone log that take new records, and the store's own. Blocks.

@@ -6,7 +6,7 @@ extension ChunkStore {
     /// much room the disk has, checks the files.
     package func maintain() async {
         await runMaintenance { store in
-            store.checkFiles(isForced: true)
+            store.checkFilesRoutinely()
             store.checkOtherFiles()
             if let free = try? store.disk.freeBytes(), !Mutation.isOn(.roomNeverSeen) {
                 store.state.withLock { $0.diskFreeBytes = free }

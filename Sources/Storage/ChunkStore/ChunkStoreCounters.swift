@@ -19,6 +19,8 @@ package struct ChunkStoreCounters: Sendable, Equatable {
     package var lostChunks: UInt64 = 0
     package var damagedTombstones: UInt64 = 0
     package var indexRebuilds: UInt64 = 0
+    /// Passes over the whole index that damaged segments took then.
+    package var indexPasses: UInt64 = 0
     /// Pages that the disk did not give then.
     package var unreadablePages: UInt64 = 0
     package init() {}

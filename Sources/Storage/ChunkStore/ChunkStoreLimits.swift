@@ -73,8 +73,11 @@ package enum ChunkStoreLimits {
     static let staleCopiesMax = 65_536
     /// Extents that wait for their holes: deletes punch them themselves above that.
     static var buriedMax: Int { ProcessDoors.limit(16_384, tight: 2) }
-    /// Rows in one transaction of recovery, and extents that it frees at once; rows of old
-    /// tombstones that go in one.
+    /// Rows in one transaction of recovery: several for each partition, whose rows share a page.
+    static var scannedRowsMax: Int { ProcessDoors.limit(recentCountMax, tight: 1) }
+    /// Chunks of damaged segments that one pass over the index collects.
+    static var suspectChunksMax: Int { ProcessDoors.limit(262_144, tight: 1) }
+    /// Extents that recovery frees at once, and rows of old tombstones that go in one transaction.
     static var recoveryBatchCount: Int { ProcessDoors.limit(4_096, tight: 1) }
 
     /// The sample of chunk sizes: the least chunks to take one of, and its extent.
@@ -84,6 +87,8 @@ package enum ChunkStoreLimits {
 
     /// How long a check of the files serves look-ups, at least.
     static let fileCheckMilliseconds: UInt64 = 20
+    /// Checks that nothing asks for take at most one part in so many of the time.
+    static let routineCheckDivisor: UInt64 = 100
     /// Corrupt copies that are remembered, and those that a problem names.
     package static let corruptCountMax = 16_384
     static let corruptNamesMax = 4

@@ -4,10 +4,11 @@ import Core
 /// index was synced before, and a segment is shortened only after its seal is durable.
 extension Recovery {
     /// Forgets the chunks that are no longer in their segment's file, and closes such segments.
-    /// Costs one small read per segment, and a pass over the index for each damaged one.
+    /// Costs one small read per segment, and a pass over the index for each group of damaged ones.
     mutating func forgetTruncated() throws {
         let sums = try index.sums()
         let tails = try index.tails()
+        var (suspects, chunkCount): ([UInt32], Int) = ([], 0)
         for (number, segment) in found.sorted(by: { $0.key < $1.key }) {
             let file = try files.file(number)
             let size = try file.size()
@@ -16,17 +17,32 @@ extension Recovery {
                 || tails[number].map { (try? file.lacksEnd(of: $0)) == true } ?? false
             if isCut { damage.raise("\(SegmentHeader.fileName(number)) was truncated") }
             let isShort = size < sums.segments[number]?.end ?? 0
-            if isCut || isShort || segment.hasBadHeader { try forgetLost(in: number, size: size) }
             found[number]!.next = min(segment.next, size)
             if isCut { found[number]!.isDamaged = true }
+            guard isCut || isShort || segment.hasBadHeader else { continue }
+            suspects.append(number)
+            chunkCount &+= sums.segments[number]?.chunkCount ?? 0
+            guard chunkCount >= ChunkStoreLimits.suspectChunksMax else { continue }
+            try forgetLost(in: suspects)
+            (suspects, chunkCount) = ([], 0)
         }
+        if !suspects.isEmpty { try forgetLost(in: suspects) }
     }
 
-    private mutating func forgetLost(in number: UInt32, size: Int) throws {
+    private mutating func forgetLost(in numbers: [UInt32]) throws {
+        let chunks = try index.chunks(inSegments: numbers)
+        counters.indexPasses += 1
+        for number in numbers { try forgetLost(among: chunks[number] ?? [], in: number) }
+    }
+
+    private mutating func forgetLost(
+        among chunks: [(chunk: ChunkID, location: ChunkLocation)], in number: UInt32
+    ) throws {
         let file = try files.file(number)
+        let size: Int = try file.size()
         var lost: [(ChunkID, ChunkEntry)] = []
         var kept: [(ChunkID, ChunkEntry)] = []
-        for (chunk, location) in try index.chunks(inSegment: number) {
+        for (chunk, location) in chunks {
             if location.extent.range.upperBound > size || Self.isLost(chunk, at: location, file) {
                 lost.append((chunk, .dropped))
             } else {
@@ -51,11 +67,16 @@ extension Recovery {
         (try? file.header(at: location)?.chunk != chunk || file.lacksEnd(of: location)) == true
     }
 
-    /// Forgets a segment whose file is gone or empty.
-    mutating func forgetSegment(_ number: UInt32) throws {
-        let lost = try index.forget(segment: number) { [damage] in
-            damage.raise("\(SegmentHeader.fileName(number)) was deleted or emptied")
+    /// Forgets segments whose files are gone or empty.
+    mutating func forgetSegments(_ numbers: [UInt32]) throws {
+        var first: UInt32?
+        let lost = try index.forget(segments: numbers) { [damage] number in
+            if first == nil {
+                damage.raise("\(SegmentHeader.fileName(number)) was deleted or emptied")
+            }
+            first = first ?? number
         }
+        if lost != 0 { counters.indexPasses += 1 }
         counters.lostChunks += UInt64(lost)
     }
 

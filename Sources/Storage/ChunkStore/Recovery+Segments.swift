@@ -54,7 +54,7 @@ extension Recovery {
                 unsynced.insert(number)
             }
             let isKnown = mark?.identity == header.identity
-            if mark != nil, !isKnown { _ = try index.forget(segment: number) }
+            if mark != nil, !isKnown { _ = try index.forget(segments: [number]) }
             let from = isKnown ? max(start, mark?.offset ?? 0) : start
             return FoundSegment(header: header, mark: from, next: from)
         } catch HeaderProblem.unknownVersion(let version) {
@@ -71,7 +71,7 @@ extension Recovery {
                     throw ChunkStoreError.unusable("\(name) is completely unreadable")
                 }
                 // Its header was never synced, so nothing in it was ever acknowledged.
-                try forgetSegment(number)
+                try forgetSegments([number])
                 files.remove(number)
                 try disk.remove(name)
                 segments.skipNumbers(through: number)
@@ -161,10 +161,9 @@ extension Recovery {
     /// Rows of segments that are not there are of no use: the other copies replace the chunks.
     private mutating func forgetMissing(_ marks: [SegmentMark]) throws {
         let named = Set(try index.sums().segments.keys).union(marks.map(\.segment))
-        for number in named where found[number] == nil {
-            try forgetSegment(number)
-            segments.skipNumbers(through: number)
-        }
+        let missing: [UInt32] = named.filter { found[$0] == nil }.sorted()
+        try forgetSegments(missing)
+        if let last = missing.last { segments.skipNumbers(through: last) }
     }
 
     private func entry(of chunk: ChunkID) throws -> ChunkEntry? {
@@ -253,7 +252,9 @@ extension Recovery {
     // MARK: Writing
 
     private mutating func flushIfDue() throws {
-        if max(batch.count, dead.count) >= ChunkStoreLimits.recoveryBatchCount {
+        if batch.count >= ChunkStoreLimits.scannedRowsMax
+            || dead.count >= ChunkStoreLimits.recoveryBatchCount
+        {
             try flushRows()
         }
     }

@@ -20,6 +20,12 @@ struct ChunkScrub: Sendable {
 
     /// Goes on until cancelled.
     func run() async throws {
+        // Brings a large index into the page cache in one sweep, and not with a seek for each page.
+        if store.usage.chunkCount >= StorageNodeLimits.largeIndexChunks {
+            do { try await verifyIndex() } catch let error as ChunkStoreError {
+                logger.debug("cannot read the index ahead", metadata: ["reason": "\(error)"])
+            }
+        }
         while true {
             try await clocks.tick(every: StorageNodeLimits.scrubPauseMin)
             let round = progress.change { state -> ProtoScrubRound? in
@@ -53,8 +59,11 @@ struct ChunkScrub: Sendable {
                 after = isTruncated && !Mutation.isOn(.scrubReadsOnePage) ? chunks.last : nil
                 for chunk in chunks {
                     guard try await wait(pause ?? .zero, in: round) else { return }
+                    let begun: UInt64 = clocks.monotonic.milliseconds
                     let bytes = try await examine(chunk, in: round)
-                    pause = pace.pause(after: bytes, of: store.usage.usedBytes)
+                    pause = pace.pause(
+                        after: bytes, of: store.usage.usedBytes,
+                        spentMilliseconds: clocks.monotonic.milliseconds - begun)
                 }
             } while after != nil
         }
@@ -169,10 +178,14 @@ extension ChunkScrub {
         }
 
         /// - Parameter usedBytes: All that is here now.
+        /// - Parameter spentMilliseconds: On reading them, which counts against the pause.
         /// - Returns: How long to wait; `nil`: not worth a timer yet.
-        mutating func pause(after bytes: Int, of usedBytes: Int) -> Duration? {
+        mutating func pause(after bytes: Int, of usedBytes: Int, spentMilliseconds: UInt64 = 0)
+            -> Duration?
+        {
             let share = seconds / Double(max(usedBytes, bytes, 1))
             owed += Double(bytes) * max(share, 1 / Double(bytesPerSecond))
+            owed = max(-0.1, owed - Double(spentMilliseconds) / 1000)
             guard owed >= 0.1 else { return nil }
             defer { owed = 0 }
             // There may be much more soon.

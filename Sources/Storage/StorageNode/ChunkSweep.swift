@@ -43,6 +43,7 @@ struct ChunkSweep: Sendable {
     let lastCount: LastSweepCount
     let clocks: any Clocks
     let logger: Logger
+    var examined = ChunkCount()
     var rememberedMax = StorageNodeLimits.sweepRememberedMax
 
     static func pause(age: Duration) -> Duration {
@@ -210,6 +211,7 @@ struct ChunkSweep: Sendable {
             // An answer names no others; were it to, they are not for this node to remove.
             unnamed = unnamed.filter(Set(answer).contains)
         }
+        examined.add(chunks.count)
         return unnamed
     }
 

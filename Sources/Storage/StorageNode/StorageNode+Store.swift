@@ -176,7 +176,7 @@ extension StorageNode {
             probe: TombstoneProbe(pool: base.pool, logger: base.logger),
             map: { [follower] in follower.state }, isFresh: { [follower] in follower.isFresh },
             pause: ChunkSweep.pause(age: configuration.settings[.data.sweepAge]), swept: swept,
-            lastCount: lastSweep, clocks: base.clocks, logger: base.logger)
+            lastCount: lastSweep, clocks: base.clocks, logger: base.logger, examined: sweepExamined)
     }
 
     /// The scrub's progress and settings; `nil` while the store is not open.

@@ -111,6 +111,7 @@ package final class StorageNode: Service {
     private let departure = Mutex<String?>(nil)
     private let announcement: DepartureNote
     let swept = ChunkCount()
+    let sweepExamined = ChunkCount()
     let lastSweep = LastSweepCount()
     let scrubbed = ChunkCount()
     let recovered = ChunkCount()
@@ -217,6 +218,7 @@ package final class StorageNode: Service {
 
     /// Chunks that this node has removed because nothing named them.
     package var sweptChunks: UInt64 { swept.chunks }
+    package var sweepExaminedChunks: UInt64 { sweepExamined.chunks }
     /// Whether the last round of the sweep found too many unreferenced chunks to delete any.
     package var isSweepBraked: Bool { lastSweep.problem(in: gate.map) != nil }
     /// Copies that the scrub has read and found good.

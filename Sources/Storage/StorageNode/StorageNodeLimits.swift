@@ -80,6 +80,7 @@ package enum StorageNodeLimits {
     static let scrubWaitsMax = 60
     static let scrubWait = Duration.seconds(1)
     static let indexPagesPerStep = 256
+    static let largeIndexChunks: Int = 1_000_000
     /// How long a round of the sweep waits for the integrity check of a range.
     static let sweepCheckWaitMilliseconds: UInt64 = 24 * 3_600_000
     /// Writes under way that a graceful stop waits for.

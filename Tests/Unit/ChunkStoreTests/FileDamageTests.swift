@@ -60,6 +60,27 @@ import Testing
         }
     }
 
+    @Test func `many damaged segments cost two passes over the index`() async throws {
+        func open() throws -> ChunkStore {
+            try ChunkStore.open(
+                disk: FileDisk(directory: folder.path + "/segments"),
+                indexPath: folder.path + "/index",
+                capacityBytes: 1 << 30, segmentBytes: 28 << 10)
+        }
+        var store = try open()
+        for number in 0..<24 as Range<UInt64> { try await write(chunk(number), to: store) }
+        await store.maintain()
+        await store.close()
+        for number in 1...10 as ClosedRange<UInt32> {
+            let path = folder.path + "/segments/" + SegmentHeader.fileName(number)
+            #expect((number % 2 == 0 ? unlink(path) : truncate(path, 4096 + 12_288)) == 0)
+        }
+        store = try open()
+        #expect(store.counters.lostChunks == 15 && store.usage.chunkCount == 9)
+        #expect(store.counters.indexPasses == 2)
+        await store.close()
+    }
+
     /// The damage is reported until it is repaired, and the lost chunks can be written again.
     private func expectRecovery(keeping count: Int) async throws {
         var store = try await open()

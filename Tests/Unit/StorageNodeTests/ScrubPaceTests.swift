@@ -12,6 +12,14 @@ import Testing
             .reduce(0) { $0 + Double($1.wholeMilliseconds) / 1000 }
     }
 
+    @Test func `the time that reading takes is part of the interval`() {
+        var pace = ChunkScrub.Pace(interval: .seconds(600), bytesPerSecond: 64 << 20)
+        let pauses = (0..<20_000).compactMap { _ in
+            pace.pause(after: 1 << 20, of: 20_000 << 20, spentMilliseconds: 12)
+        }
+        #expect(abs(pauses.reduce(.zero, +) / Duration.seconds(1) - (600 - 240)) < 1)
+    }
+
     @Test(arguments: [100, 8 << 20])
     func `what is here is read in one interval, small chunks too`(bytes: Int) {
         let took = seconds(20_000, of: bytes, interval: .seconds(100_000))

@@ -72,6 +72,7 @@ enum StorageAssembly {
             return samples(usage, counters) + [
                 count("swept", node.sweptChunks), count("scrubbed", node.scrubbedChunks),
                 count("recovered", node.recoveredChunks),
+                count("sweep.examined", node.sweepExaminedChunks),
                 MetricRegistry.Sample("sweep.brake.engaged", [], node.isSweepBraked ? 1 : 0),
             ]
         }

@@ -27,6 +27,9 @@ extension MetricDescriptions {
             .counter(
                 "dst_chunks_swept_total",
                 help: "Unreferenced chunks that the sweep has deleted."),
+            .counter(
+                "dst_chunks_sweep_examined_total",
+                help: "Chunks that the sweep has looked up in the catalogue."),
             .gauge(
                 "dst_sweep_brake_engaged",
                 help: """
