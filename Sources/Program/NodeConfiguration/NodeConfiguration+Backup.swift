@@ -48,6 +48,7 @@ extension NodeConfiguration {
     ) -> BackupSettings {
         let target = readBackupTarget(&reader)
         reader.read([.backup.interval, .backup.keep, .backup.withData, .backup.rate])
+        reader.read([.backup.incrementalSize])
         let settings = BackupSettings(
             target: target, s3: readS3Target(&reader, sources, isUsed: role == .gateway))
         guard role == .gateway else { return settings }

@@ -22,6 +22,10 @@ package struct BackupDeclarations: Sendable {
         "BACKUP_RATE", .size(min: 64 << 10),
         "The most bytes per second that a gateway writes to BACKUP_TARGET, such as 50MiB. "
             + "Default: no limit.")
+    package let incrementalSize = TypedSetting<Int>(
+        "BACKUP_INCREMENTAL_SIZE", .size(min: 4 << 10), default: "256MiB",
+        "Of a catalogue range of this size or more, a scheduled backup writes only the pages that "
+            + "have changed. With 1TiB, each backup is a full copy in its own directory.")
     package let s3Endpoint = Setting(
         "BACKUP_S3_ENDPOINT",
         "URL of the S3 service that holds the backups. Without it and the keys, Amazon S3 is used "

@@ -12,6 +12,8 @@ package enum BackupEvent: Equatable, Sendable {
     /// In a complete backup, begins the chunk list of the range whose file came before.
     case list(RangeID, count: Int)
     case data(ByteBuffer)
+    /// A source within the gateway writes the range's layer itself, and has added so many bytes.
+    case layer(RangeID, bytes: Int)
     /// The content of the ``ManifestFile``. Ends the backup.
     case manifest([UInt8])
     /// Ends the backup with a reason.
@@ -25,7 +27,7 @@ package enum BackupEvent: Equatable, Sendable {
     package var frame: [ByteBuffer] {
         let (kind, payload): (Kind, ByteBuffer) =
             switch self {
-            case .waiting: (.waiting, ByteBuffer())
+            case .waiting, .layer: (.waiting, ByteBuffer())
             case .file(let range, let bytes):
                 (.file, ByteBuffer(bytes: range.rawValue.bigEndianBytes + bytes.bigEndianBytes))
             case .list(let range, let count):

@@ -12,6 +12,10 @@ package enum BackupLimits {
     static let manifestBytesMax = 1 << 20
     /// Of one range's snapshot, as between coordinators.
     static let snapshotBytesMax = 1 << 40
+    /// The unit in which an incremental backup compares snapshots. Part of the format.
+    static let pageBytes: Int = 4096
+    /// Of one range. The manifest lists them all.
+    static let layersMax: Int = 48
     /// Names in one directory of a target.
     static let entriesMax = 100_000
     static let locationBytesMax = 900

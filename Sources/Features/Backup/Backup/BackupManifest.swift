@@ -16,10 +16,12 @@ package struct BackupManifest: Codable, Equatable, Sendable {
         package var appliedIndex: UInt64
         /// Size of the snapshot before encryption.
         package var bytes: Int
-        /// In hex. Makes the file's key unique.
+        /// In hex. Makes the file's key unique. Empty with ``layers``.
         package var salt: String
-        /// Of the encrypted file.
+        /// Of the encrypted file; with ``layers``, of the snapshot.
         package var crc32c: UInt32
+        /// `nil` if the snapshot is one file in the backup's directory. Since feature version 5.
+        package var layers: Layers?
 
         package var name: String { Self.name(of: RangeID(rawValue: range)) }
         package var encryptedBytes: Int { Self.encryptedBytes(of: bytes) }
@@ -31,6 +33,35 @@ package struct BackupManifest: Codable, Equatable, Sendable {
         static func encryptedBytes(of bytes: Int) -> Int {
             let blocks = (bytes + BackupLimits.blockBytes - 1) / BackupLimits.blockBytes
             return bytes + blocks * BlockCipher.tagBytes
+        }
+    }
+
+    /// A snapshot that an incremental backup shares with earlier ones.
+    package struct Layers: Codable, Equatable, Sendable {
+        /// A whole snapshot, then the pages that each later backup has found changed.
+        package var chain: [Part]
+        /// Of the snapshot's pages, for the next backup to compare with.
+        var digests: Part
+        /// The coordinator whose replica it is. Another one may have its rows in other pages.
+        var source: String
+    }
+
+    /// An encrypted file, with the fields of ``File``.
+    package struct Part: Codable, Equatable, Sendable {
+        /// The one that wrote it.
+        var backup: BackupID
+        package var bytes: Int
+        var salt: String
+        var crc32c: UInt32
+
+        var encryptedBytes: Int { File.encryptedBytes(of: bytes) }
+
+        var isWellFormed: Bool {
+            (1...BackupLimits.snapshotBytesMax).contains(bytes) && Hex.decode(salt) != nil
+        }
+
+        init(_ file: File, of backup: BackupID) {
+            (self.backup, bytes, salt, crc32c) = (backup, file.bytes, file.salt, file.crc32c)
         }
     }
 
@@ -75,12 +106,17 @@ package struct BackupManifest: Codable, Equatable, Sendable {
     /// Size of all snapshots before encryption.
     package var bytes: Int { files.reduce(0) { $0 + $1.bytes } }
 
+    package var isIncremental: Bool { files.contains { $0.layers != nil } }
+
     var isWellFormed: Bool {
         let ranges = Set(files.map(\.range))
         return ranges.count == files.count && ranges.contains(RangeID.system.rawValue)
             && (0..<1 << 47).contains(createdMilliseconds) && data?.isWellFormed != false
-            && files.allSatisfy {
-                (1...BackupLimits.snapshotBytesMax).contains($0.bytes) && Hex.decode($0.salt) != nil
+            && files.allSatisfy { file in
+                Part(file, of: id).isWellFormed
+                    && file.layers.map {
+                        !$0.chain.isEmpty && ($0.chain + [$0.digests]).allSatisfy(\.isWellFormed)
+                    } != false
             }
     }
 }

@@ -17,13 +17,18 @@ package struct BackupReader: Sendable {
             return try LocalFile.creating(path)
         }
         do {
-            try await backup.scan(file, progress: progress) { piece, firstBlock in
-                let plain = try decrypt(piece, of: file, firstBlock: firstBlock)
-                try await LocalFile.thread.run {
-                    try plain.withUnsafeBytes { try output.append($0) }
-                }
+            var patcher = LayerPatcher(output: output, snapshotBytes: file.bytes)
+            try await backup.scan(file, with: key, progress: progress) { plain, layer in
+                let work: LayerPatcher = patcher
+                patcher = try await LocalFile.thread.run { try work.adding(plain, of: layer) }
             }
-            try await LocalFile.thread.run { try output.sync() }
+            try await LocalFile.thread.run {
+                try output.sync()
+                guard file.layers != nil, try LocalFile.reading(path).checksum() != file.crc32c
+                else { return }
+                throw BackupError.altered(
+                    file: backup.location, detail: "has layers that do not add up to the snapshot")
+            }
         } catch {
             try await LocalFile.thread.run { try LocalFile.remove(path) }
             throw error
@@ -32,36 +37,6 @@ package struct BackupReader: Sendable {
 
     /// Authenticates and decrypts every block, and keeps nothing.
     package func verify(_ file: BackupManifest.File, progress: StoredBackup.Progress) async throws {
-        try await backup.scan(file, progress: progress) { piece, firstBlock in
-            _ = try decrypt(piece, of: file, firstBlock: firstBlock)
-        }
-    }
-
-    private func decrypt(
-        _ piece: [UInt8], of file: BackupManifest.File, firstBlock: Int
-    ) throws -> [UInt8] {
-        var cipher = BlockCipher(
-            key: key.fileKey(range: file.range, salt: Hex.decode(file.salt) ?? []))
-        let step = BackupLimits.encryptedBlockBytes
-        return try [UInt8](unsafeUninitializedCapacity: piece.count) { buffer, count in
-            let output = UnsafeMutableRawBufferPointer(buffer)
-            for start in stride(from: 0, to: piece.count, by: step) {
-                let number = firstBlock + start / step
-                let block = start..<min(start + step, piece.count)
-                let end = count + block.count - BlockCipher.tagBytes
-                let isAuthentic = piece.withUnsafeBytes { [count] in
-                    cipher.open(
-                        UnsafeRawBufferPointer(rebasing: $0[block]),
-                        nonce: BackupKey.nonce(ofBlock: number),
-                        into: UnsafeMutableRawBufferPointer(rebasing: output[count..<end]))
-                }
-                guard isAuthentic else {
-                    throw BackupError.altered(
-                        file: backup.path(of: file),
-                        detail: "fails authentication in block \(number)")
-                }
-                count = end
-            }
-        }
+        try await backup.verify(file, with: key, progress: progress)
     }
 }

@@ -36,14 +36,13 @@ package actor BackupWriter {
         case .failure(let reason): throw BackupError.source(reason)
         case .manifest(let bytes): manifestBytes = bytes
         case .file(let range, let bytes):
-            let name = BackupManifest.File.name(of: range)
-            if open?.range == range {
-                try await open.take()?.upload.abort()
-                if checksums.removeValue(forKey: name) != nil {
-                    try await target.remove("\(id)/\(name)")
-                }
-            }
-            try await begin(name, of: range, bytes: BackupManifest.File.encryptedBytes(of: bytes))
+            try await discardAttempt(at: range)
+            try await begin(
+                BackupManifest.File.name(of: range), of: range,
+                bytes: BackupManifest.File.encryptedBytes(of: bytes))
+        case .layer(let range, _):
+            hasBegun = true
+            try await discardAttempt(at: range)
         case .list(let range, let count):
             try await begin(
                 BackupData.List.name(of: range), of: range, bytes: count * ChunkEntry.byteCount)
@@ -72,17 +71,20 @@ package actor BackupWriter {
         let manifest = try ManifestFile(manifestBytes, path: "the gateway's manifest").manifest
         let sizes = try await target.list("\(id)").files
         for file in manifest.files
-        where checksums[file.name] != file.crc32c || sizes[file.name] != file.encryptedBytes {
+        where file.layers == nil
+            && (checksums[file.name] != file.crc32c || sizes[file.name] != file.encryptedBytes)
+        {
             throw BackupError.source("\(file.name) was damaged in transit; try again")
         }
         if manifest.data != nil { try await copyData(manifest) }
         try await target.write("\(id)/\(ManifestFile.name)", manifestBytes)
-        if manifest.data != nil {
-            // From now on the manifest protects the packs. Until now the claim had to.
+        if manifest.data != nil || manifest.isIncremental {
+            // From now on the manifest protects the packs and layers. Until now the claim had to.
             let files = try await target.list("\(id)").files
             guard (sizes.keys + [BackupClaim.name]).allSatisfy({ files[$0] != nil }) else {
                 throw BackupError.source("the backup was deleted while it was written; try again")
             }
+            try await LayerStore(target: target, cluster: manifest.cluster).require(manifest.files)
         }
         return manifest
     }
@@ -92,6 +94,14 @@ package actor BackupWriter {
         guard hasBegun else { return }
         try await open?.upload.abort()
         try await target.removeBackup(id)
+    }
+
+    /// Removes what another coordinator has sent of the range.
+    private func discardAttempt(at range: RangeID) async throws {
+        guard open?.range == range else { return }
+        let name: String = BackupManifest.File.name(of: range)
+        try await open.take()?.upload.abort()
+        if checksums.removeValue(forKey: name) != nil { try await target.remove("\(id)/\(name)") }
     }
 
     private func begin(_ name: String, of range: RangeID, bytes: Int) async throws {

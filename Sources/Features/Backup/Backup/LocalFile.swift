@@ -72,6 +72,26 @@ final class LocalFile: Sendable {
         startWriteback(after: count)
     }
 
+    func overwrite(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(BackupError) {
+        var count = 0
+        while count < bytes.count, let base = bytes.baseAddress {
+            let result = pwrite(
+                descriptor, base + count, bytes.count - count, off_t(offset + count))
+            if result < 0, errno != EINTR { throw Self.failure(path) }
+            count += max(0, result)
+        }
+    }
+
+    /// CRC-32C of all bytes.
+    func checksum() throws -> UInt32 {
+        var (sum, offset): (CRC32C, Int) = (CRC32C(), 0)
+        while case let bytes = try read(offset..<offset + BackupLimits.blockBytes), !bytes.isEmpty {
+            sum.update(bytes)
+            offset += bytes.count
+        }
+        return sum.value
+    }
+
     /// Lets the disk work while the next bytes are produced, so that the final sync is short and
     /// does not stall other writers. Only a hint: ``sync()`` reports errors.
     private func startWriteback(after count: Int) {

@@ -44,6 +44,14 @@ package struct SnapshotEncryptor: ~Copyable {
         return blocks
     }
 
+    /// Ends a file whose size was only an upper bound.
+    ///
+    /// - Returns: Its last block, if that is not a whole one.
+    mutating func endEarly() -> ByteBuffer? {
+        file.bytes -= exchange(&remaining, with: 0)
+        return block.readableBytes > 0 ? encryptBlock() : nil
+    }
+
     /// - Returns: The file's entry in the manifest.
     package func finish() throws(BackupError) -> BackupManifest.File {
         guard remaining == 0 else { throw .source("the snapshot is shorter than announced") }

@@ -10,7 +10,7 @@ package struct StoredBackup: Sendable {
     let directory: String
     let file: ManifestFile
     let sizes: [String: Int]
-    /// Holds the packs, if `target` is the backup's own directory.
+    /// Holds the packs and layers, if `target` is the backup's own directory.
     var parent: (any BackupTarget)?
 
     /// Not authenticated: see ``authenticate(with:)``.
@@ -32,6 +32,7 @@ package struct StoredBackup: Sendable {
         var backup = try inventory.newest()
         if backup.directory.isEmpty { backup.parent = try location.parent.target(s3: settings) }
         try backup.checkUsable()
+        try await backup.layerStore.require(backup.manifest.files)
         return backup
     }
 
@@ -39,7 +40,9 @@ package struct StoredBackup: Sendable {
         guard manifest.featureVersion <= FeatureVersion.current else {
             throw .newerFeatureVersion(found: manifest.featureVersion, writtenBy: manifest.version)
         }
-        for file in manifest.files { try checkSize(of: file.name, is: file.encryptedBytes) }
+        for file in manifest.files where file.layers == nil {
+            try checkSize(of: file.name, is: file.encryptedBytes)
+        }
         guard let data = manifest.data else { return }
         // Without its claim, packs may have been pruned while the backup was written.
         _ = try size(of: BackupClaim.name)
@@ -78,41 +81,49 @@ package struct StoredBackup: Sendable {
         try await BackupInventory(of: target).entries.reversed().compactMap(\.backup?.manifest)
     }
 
-    /// Reads one file and compares its checksum. Needs no key.
+    /// Reads one range's files and compares their checksums. Needs no key.
     package func verifyChecksum(of file: BackupManifest.File, progress: Progress) async throws {
-        try await scan(file, progress: progress) { _, _ in }
+        try await verify(file, with: nil, progress: progress)
     }
 
-    func path(of file: BackupManifest.File) -> String { location + "/" + file.name }
+    /// Marks a damaged layer, so that the next backup does not build on it.
+    func verify(_ file: BackupManifest.File, with key: BackupKey?, progress: Progress) async throws
+    {
+        do {
+            try await scan(file, with: key, progress: progress) { _, _ in }
+        } catch let damage as BackupError where damage.isDamage {
+            guard let first = file.layers?.chain.first else { throw damage }
+            do { try await layerStore.markDamaged(first, of: file.range) } catch {
+                throw BackupError.refused(
+                    location: location,
+                    reason: "\(damage). New backups would build on it, because it cannot be "
+                        + "marked (\(error)): run this command with write access")
+            }
+            throw damage
+        }
+    }
 
-    /// Passes the file to `body` in pieces of whole blocks, with the number of the first block,
-    /// and compares the checksum at the end. Reads one piece ahead.
+    var layerStore: LayerStore { LayerStore(target: parent ?? target, cluster: manifest.cluster) }
+
+    /// Passes the plaintext of each of the range's files in pieces, with the file's number.
     func scan(
-        _ file: BackupManifest.File, progress: Progress,
-        _ body: ([UInt8], _ firstBlock: Int) async throws -> Void
+        _ file: BackupManifest.File, with key: BackupKey?, progress: Progress,
+        _ body: ([UInt8], _ layer: Int) async throws -> Void
     ) async throws {
-        let step = BackupLimits.blocksPerRead * BackupLimits.encryptedBlockBytes
-        var checksum = CRC32C()
-        var piece = try await read(file, at: 0, count: step)
-        for offset in stride(from: 0, to: file.encryptedBytes, by: step) {
-            try Task.checkCancellation()
-            async let next = read(file, at: offset + step, count: step)
-            checksum.update(piece)
-            try await body(piece, offset / BackupLimits.encryptedBlockBytes)
-            let blocks = (offset + step) / BackupLimits.encryptedBlockBytes
-            progress(min(file.bytes, blocks * BackupLimits.blockBytes), file.bytes)
-            piece = try await next
+        let files: [EncryptedFile] =
+            file.layers?.chain.map { layerStore.file($0, of: file.range) } ?? [
+                EncryptedFile(
+                    target: target, name: name(of: file.name), range: file.range,
+                    part: BackupManifest.Part(file, of: manifest.id))
+            ]
+        let total: Double = files.reduce(0) { $0 + Double($1.part.bytes) }
+        var finished: Int = 0
+        for (layer, one) in files.enumerated() {
+            try await one.scan(with: key) { plain, end in
+                try await body(plain, layer)
+                progress(Int(Double(finished + end) / total * Double(file.bytes)), file.bytes)
+            }
+            finished += one.part.bytes
         }
-        guard checksum.value == file.crc32c else {
-            throw BackupError.altered(file: path(of: file), detail: "does not match its checksum")
-        }
-    }
-
-    private func read(
-        _ file: BackupManifest.File, at offset: Int, count: Int
-    ) async throws -> [UInt8] {
-        guard offset < file.encryptedBytes else { return [] }
-        let range = offset..<min(offset + count, file.encryptedBytes)
-        return try await target.readExactly(name(of: file.name), range)
     }
 }

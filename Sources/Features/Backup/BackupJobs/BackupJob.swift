@@ -87,6 +87,7 @@ package struct BackupJob: LeasedJob {
             try await control.checkpoint()
             try await writer.accept(event)
             if case .data(let bytes) = event { control.charge(bytes: bytes.readableBytes) }
+            if case .layer(_, let bytes) = event { control.charge(bytes: bytes) }
         }
         let manifest = try await writer.finish { try await data?.copy($0, for: self) }
         guard (manifest.data == nil) == (data == nil) else {

@@ -9,10 +9,13 @@ package struct BackupSchedule: Sendable {
     let withData: Bool
     /// Bytes per second; `nil`: unlimited.
     let rate: Int?
+    let incremental: IncrementalPlan.Policy?
 
     package init(
-        target: any BackupTarget, interval: Duration, keep: Int, withData: Bool, rate: Int?
+        target: any BackupTarget, interval: Duration, keep: Int, withData: Bool, rate: Int?,
+        incrementalBytes: Int
     ) {
+        incremental = .init(target: target, snapshotBytesMin: incrementalBytes, keep: keep)
         self.withData = withData
         self.rate = rate
         self.target = target

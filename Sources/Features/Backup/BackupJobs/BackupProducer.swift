@@ -17,13 +17,19 @@ import Wire
 package struct BackupProducer: BackupSource {
     package typealias Emit = @Sendable (BackupEvent) async throws -> Void
 
-    /// For one range, at the speed of the target.
-    private static let snapshotTimeout = TimeAmount.hours(12)
+    /// For one range, at the speed of the target: about the longest that the node protocol allows.
+    private static let snapshotTimeout = TimeAmount.hours(40 * 24)
     private static let keepAlive = Duration.seconds(10)
     private static let reasonBytesMax = 1_000
 
     /// An error of the receiver, which another coordinator would not cure.
-    private struct EmitFailure: Error { let cause: any Error }
+    private struct EmitFailure: Error {
+        let cause: any Error
+
+        static func wrapping<Value>(_ body: () async throws -> Value) async throws -> Value {
+            do { return try await body() } catch { throw EmitFailure(cause: error) }
+        }
+    }
 
     private struct CopiedRange {
         let file: BackupManifest.File
@@ -38,6 +44,8 @@ package struct BackupProducer: BackupSource {
     /// Of this binary.
     let version: String
     let sealKeys: [[UInt8]]
+    /// Only where this process writes the backup.
+    var incremental: IncrementalPlan.Policy?
 
     var context: any JobContext { records.context }
 
@@ -91,6 +99,10 @@ package struct BackupProducer: BackupSource {
         let ranges = records.dataRanges
         for range in ranges { try await plainly { try await records.pin(record.id, in: range) } }
         var lists: [BackupData.List] = []
+        var plan: IncrementalPlan?
+        if let incremental {
+            plan = try await IncrementalPlan(incremental, for: manifest, key: key)
+        }
         for range in ranges + [.system] {
             var request = ProtoSnapshotRequest()
             request.range = range.rawValue
@@ -101,7 +113,7 @@ package struct BackupProducer: BackupSource {
                     try await records.change(record.id, .renewLease(true)).backupRenewals
                 }
             }
-            let copied = try await copyFromAnyCoordinator(request, emit)
+            let copied = try await copyFromAnyCoordinator(request, plan, emit)
             manifest.files.append(copied.file)
             if let list = copied.list { lists.append(list) }
             manifest.featureVersion = max(manifest.featureVersion, copied.featureVersion)
@@ -119,9 +131,10 @@ package struct BackupProducer: BackupSource {
         try await emit(.manifest(try ManifestFile.encode(manifest, key: key)))
     }
 
-    /// Asks the range's followers first, then every coordinator.
+    /// Asks the source of the layers that it builds on, the range's followers, and then every
+    /// coordinator.
     private func copyFromAnyCoordinator(
-        _ request: ProtoSnapshotRequest, _ emit: @escaping Emit
+        _ request: ProtoSnapshotRequest, _ plan: IncrementalPlan?, _ emit: @escaping Emit
     ) async throws -> CopiedRange {
         let state = context.follower.state
         let all = state.nodes(of: .coordinator).filter { $0.membership != .left }
@@ -129,15 +142,20 @@ package struct BackupProducer: BackupSource {
             state.liveness[$0.id].map { $0.state == .up && !$0.isBehind } ?? false
         }
         let others = all.filter { !current.contains($0) }
-        let attempts = current.map { ($0, true) } + (current + others).map { ($0, false) }
+        let preferred = current.filter {
+            $0.id.hex == plan?.source(of: RangeID(rawValue: request.range))
+        }
+        let attempts =
+            preferred.map { ($0, false) } + current.map { ($0, true) }
+            + (current + others).map { ($0, false) }
         var reasons: [String: String] = [:]
         for (node, followersOnly) in attempts {
             try Task.checkCancellation()
             var request = request
             request.followersOnly = followersOnly
             do {
-                return try await copy(request, from: node.id) { event in
-                    do { try await emit(event) } catch { throw EmitFailure(cause: error) }
+                return try await copy(request, from: node.id, plan) { event in
+                    try await EmitFailure.wrapping { try await emit(event) }
                 }
             } catch let failure as EmitFailure {
                 throw failure.cause
@@ -154,7 +172,8 @@ package struct BackupProducer: BackupSource {
     }
 
     private func copy(
-        _ request: ProtoSnapshotRequest, from node: NodeID, _ emit: @escaping Emit
+        _ request: ProtoSnapshotRequest, from node: NodeID, _ plan: IncrementalPlan?,
+        _ emit: @escaping Emit
     ) async throws -> CopiedRange {
         let range = RangeID(rawValue: request.range)
         let stream = context.pool.read(
@@ -167,17 +186,50 @@ package struct BackupProducer: BackupSource {
             throw BackupError.source("it does not list chunks: finish the upgrade")
         }
         let bytes = Int(clamping: reply.bytes)
-        var encryptor = SnapshotEncryptor(
-            key: key, range: range, appliedIndex: reply.appliedIndex, bytes: bytes, random: .system)
-        try await emit(.file(range, snapshotBytes: bytes))
-        var left = bytes
+        func copied(_ file: BackupManifest.File, _ list: BackupData.List?) -> CopiedRange {
+            CopiedRange(file: file, list: list, featureVersion: Int(reply.featureVersion))
+        }
+        guard let plan, plan.covers(snapshotBytes: bytes) else {
+            var encryptor = SnapshotEncryptor(
+                key: key, range: range, appliedIndex: reply.appliedIndex, bytes: bytes,
+                random: .system)
+            try await emit(.file(range, snapshotBytes: bytes))
+            let list = try await receive(stream, reply, of: range, emit) {
+                for block in try encryptor.add($0) { try await emit(.data(block)) }
+            }
+            return copied(try encryptor.finish(), list)
+        }
+        try await emit(.layer(range, bytes: 0))
+        let writer = try await EmitFailure.wrapping {
+            try await plan.writer(
+                of: range, appliedIndex: reply.appliedIndex, bytes: bytes, source: node.hex)
+        }
+        do {
+            let list = try await receive(stream, reply, of: range, emit) { piece in
+                try await emit(
+                    .layer(range, bytes: EmitFailure.wrapping { try await writer.add(piece) }))
+            }
+            return copied(try await EmitFailure.wrapping(writer.finish), list)
+        } catch {
+            try await EmitFailure.wrapping(writer.abort)
+            throw error
+        }
+    }
+
+    /// Passes the snapshot to `add`, and emits the list of chunks that follows it.
+    private func receive(
+        _ stream: ClientStream, _ reply: ProtoSnapshotReply, of range: RangeID,
+        _ emit: @escaping Emit,
+        add: (ByteBuffer) async throws -> Void
+    ) async throws -> BackupData.List? {
+        var left = Int(clamping: reply.bytes)
         var surplus: ByteBuffer?
         while left > 0, var piece = try await stream.next(),
             let part = piece.readSlice(length: min(left, piece.readableBytes))
         {
             left -= part.readableBytes
             if piece.readableBytes > 0 { surplus = piece }
-            for block in try encryptor.add(part) { try await emit(.data(block)) }
+            try await add(part)
         }
         func next() async throws -> ByteBuffer? {
             if let piece = surplus.take() { piece } else { try await stream.next() }
@@ -185,11 +237,10 @@ package struct BackupProducer: BackupSource {
         let count = Int(clamping: reply.chunkCount)
         let list = count > 0 ? try await copyList(of: range, count: count, emit, next: next) : nil
         // The call ends once the coordinator has checked the snapshot for damage.
-        if let extra = try await keepingAlive(emit, next) {
-            _ = try encryptor.add(extra)
+        guard try await keepingAlive(emit, next)?.readableBytes ?? 0 == 0, left == 0 else {
+            throw BackupError.source("the snapshot is not as long as announced")
         }
-        return CopiedRange(
-            file: try encryptor.finish(), list: list, featureVersion: Int(reply.featureVersion))
+        return list
     }
 
     private func keepingAlive<Value: Sendable>(

@@ -53,8 +53,11 @@ package struct BackupScheduler: Worker, LeaseCandidate {
         }
         let rotated = context.follower.state.keyRing.rotatedMs
         guard plan.isDue(known, at: now, rotatedMilliseconds: rotated),
-            let producer = try await begin(after: known)
+            var producer = try await begin(after: known)
         else { return nil }
+        if context.follower.state.featureVersion >= FeatureVersion.integrity {
+            producer.incremental = schedule.incremental
+        }
         if schedule.withData, !producer.record.hasData {
             context.logger.warning(
                 "the scheduled backup holds only the catalogue: finish the upgrade",
@@ -119,7 +122,10 @@ package struct BackupScheduler: Worker, LeaseCandidate {
             }
             context.logger.info("scheduled backup pruned", metadata: ["backup": "\(id)"])
         }
-        guard withData.contains(where: { pruned.contains($0.manifest.id) }) else { return }
+        let sharing = stored.map(\.manifest).filter { $0.data != nil || $0.isIncremental }
+        guard newest.isIncremental || sharing.contains(where: { pruned.contains($0.id) }) else {
+            return
+        }
         let freed = try await PackPruner(target).run(cluster: newest.cluster)
         context.logger.info("unused backup data pruned", metadata: ["bytes": "\(freed)"])
     }

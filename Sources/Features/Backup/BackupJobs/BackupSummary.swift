@@ -33,8 +33,15 @@ package struct BackupSummary: Sendable {
                     ? "it has all data" : "last one with all data \(Self.text(dataAge)) ago")
         }
         let copy = running.flatMap { report($0).data }
-        if running != nil {
-            parts.append("one is in progress" + (copy.map { " (\($0.progressText) copied)" } ?? ""))
+        if let running {
+            let progress: String? = copy.map {
+                let left: String = TimeLeft.text(
+                    for: Double($0.newBytes) - Double($0.copiedBytes),
+                    after: Double($0.copiedBytes),
+                    inMilliseconds: Double(now.milliseconds - running.startedMs))
+                return " (\($0.progressText) copied\(left))"
+            }
+            parts.append("one is in progress" + (progress ?? ""))
         }
         if pinned > 0 {
             parts.append("pins hold \(ByteSize.format(Int(clamping: pinned))) of deleted data")

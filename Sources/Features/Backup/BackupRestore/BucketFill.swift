@@ -23,6 +23,9 @@ struct BucketFill {
         }
     }
 
+    /// Content that takes about as long to restore as the rest of a version.
+    private static let bytesPerVersion: UInt64 = 64 << 10
+
     let source: RestoreSource
     let transfer: ChunkTransfer
     let plan: RestorePlan
@@ -35,6 +38,7 @@ struct BucketFill {
     var totals: RestoreReport
     var usesKMS = false
     var progress: any RestoreProgress
+    var timeLeft = TimeLeft()
 
     /// - Parameter stored: How many rows an earlier run has sent.
     /// - Returns: The number of all rows.
@@ -136,9 +140,15 @@ struct BucketFill {
     private mutating func showProgress() {
         let uploads = plan.isWhole ? usage.uploadBytes : 0
         let bytes = usage.objectBytes + usage.noncurrentBytes + uploads
+        let versions: UInt64 = usage.objectCount + usage.noncurrentCount + usage.markerCount
+        // Rows that an earlier run has sent are only counted, which says nothing about the speed.
+        if totals.bytes == totals.resumedBytes { timeLeft = TimeLeft() }
+        let left: String = timeLeft.text(
+            for: bytes - min(bytes, totals.bytes)
+                + (versions - min(versions, UInt64(totals.versions))) * Self.bytesPerVersion)
         progress.show(
             "\(title): \(ByteSize.format(Int(clamping: totals.bytes))) of "
                 + "\(ByteSize.format(Int(clamping: bytes))), \(totals.versions) of "
-                + "\(usage.objectCount + usage.noncurrentCount + usage.markerCount) versions")
+                + "\(versions) versions\(left)")
     }
 }

@@ -44,10 +44,13 @@ package struct RestoreSource: Sendable {
                 "\(workDirectory) has \(ByteSize.format(free)) free, and the snapshot of \(range) "
                     + "needs \(ByteSize.format(file.bytes)); choose another --work-dir")
         }
-        let progress = Mutex(output.init())
+        let progress = Mutex((line: output.init(), timeLeft: TimeLeft()))
         try await reader.extract(file, to: directory + "/snapshot") { done, total in
             progress.withLock {
-                $0.show("reading \(range): \(ByteSize.format(done)) of \(ByteSize.format(total))")
+                let left: String = $0.timeLeft.text(for: total - done)
+                $0.line.show(
+                    "reading \(range): \(ByteSize.format(done)) of \(ByteSize.format(total))\(left)"
+                )
             }
         }
         return try open(directory + "/snapshot")

@@ -34,7 +34,7 @@ enum GatewayAssembly {
             BackupSchedule(
                 target: try $0.target(s3: backup.s3), interval: values[.backup.interval],
                 keep: values[.backup.keep], withData: values[.backup.withData],
-                rate: values[.backup.rate])
+                rate: values[.backup.rate], incrementalBytes: values[.backup.incrementalSize])
         }
         let audit = try AuditAssembly.log(base)
         settings.audit = audit

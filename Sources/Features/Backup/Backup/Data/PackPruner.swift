@@ -1,13 +1,20 @@
 import Core
 
-/// Deletes the packs that no backup in a target needs. It needs no key, no lock and no clock.
+/// Deletes the packs and layers that no backup in a target needs. It needs no key, lock or clock.
 ///
 /// A writer stores its claim and then looks for retired packs. A pruner retires packs and then
 /// looks for claims. So at least one of them sees the other, however long either stalls.
 package struct PackPruner: Sendable {
-    private let target: any BackupTarget
+    /// Receives the packs that are deleted, and all that are to be, of one range.
+    package typealias Progress = @Sendable (RangeID, _ done: Int, _ total: Int) -> Void
 
-    package init(_ target: any BackupTarget) { self.target = target }
+    private let target: any BackupTarget
+    private let progress: Progress
+
+    package init(_ target: any BackupTarget, progress: @escaping Progress = { _, _, _ in }) {
+        self.target = target
+        self.progress = progress
+    }
 
     /// - Parameter cluster: `nil` for every cluster that has packs in the target.
     /// - Returns: The bytes freed.
@@ -17,6 +24,9 @@ package struct PackPruner: Sendable {
         for name in try await target.list(PackStore.root).directories {
             guard let found = ClusterID(hex: name), cluster ?? found == found else { continue }
             for range in try await target.list("\(PackStore.root)/\(found)").directories {
+                if range == LayerStore.folder {
+                    freed += try await LayerStore(target: target, cluster: found).prune()
+                }
                 guard let number = UInt32(range.trimmingPrefix("range-")) else { continue }
                 freed += try await prune(
                     PackStore(target: target, cluster: found, range: RangeID(rawValue: number)))
@@ -49,6 +59,7 @@ package struct PackPruner: Sendable {
         var unneeded = Dictionary(try await store.list { ($0.name, $0) }) { first, _ in first }
         var (known, freed) = (Set<BackupID>(), 0)
         if !unneeded.isEmpty { try await spareNeeded(&unneeded, of: store, known: &known) }
+        let total: Int = unneeded.count
         while !unneeded.isEmpty {
             let batch = Array(unneeded.keys.prefix(BackupLimits.prunedPerRound))
             let unmarked = batch.filter { unneeded[$0]?.kinds.contains(.retired) == false }
@@ -61,6 +72,7 @@ package struct PackPruner: Sendable {
                 try await store.remove($0)
             }
             freed += retired.reduce(0) { $0 + $1.bytes + $1.indexBytes }
+            progress(store.range, total - unneeded.count, total)
         }
         return freed
     }
@@ -73,18 +85,30 @@ package struct PackPruner: Sendable {
         known: inout Set<BackupID>
     ) async throws {
         for entry in try await BackupInventory(of: target, except: known).entries {
-            let inUse = BackupError.dataInUse(backup: entry.name, location: "\(target.location)")
-            switch entry.state {
-            case .unreadable: throw inUse
-            case .incomplete:
-                guard let bytes = entry.claimBytes else { continue }
-                let claim = try await BackupClaim.read(of: entry.name, bytes: bytes, in: target)
-                if claim?.cluster ?? store.cluster == store.cluster { throw inUse }
-            case .complete(let backup):
-                known.insert(backup.manifest.id)
-                guard backup.manifest.cluster == store.cluster else { continue }
-                for pack in try await backup.packs(of: store.range) { candidates[pack.name] = nil }
+            if let backup = entry.backup { known.insert(backup.manifest.id) }
+            guard let backup = try await entry.finished(for: store.cluster, in: target) else {
+                continue
             }
+            for pack in try await backup.packs(of: store.range) { candidates[pack.name] = nil }
+        }
+    }
+}
+
+extension BackupInventory.Entry {
+    /// The backup, if it is a finished one of `cluster`.
+    ///
+    /// - Throws: ``BackupError/dataInUse(backup:location:)`` if it may need any file.
+    func finished(for cluster: ClusterID, in target: any BackupTarget) async throws -> StoredBackup?
+    {
+        let inUse = BackupError.dataInUse(backup: name, location: "\(target.location)")
+        switch state {
+        case .unreadable: throw inUse
+        case .complete(let backup): return backup.manifest.cluster == cluster ? backup : nil
+        case .incomplete:
+            guard let claimBytes else { return nil }
+            let claim = try await BackupClaim.read(of: name, bytes: claimBytes, in: target)
+            if claim?.cluster ?? cluster == cluster { throw inUse }
+            return nil
         }
     }
 }
