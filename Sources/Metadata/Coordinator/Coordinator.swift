@@ -332,6 +332,7 @@ package final class Coordinator: Service {
         }
         if let note = services.slowDiskNote { report.notes.append(note) }
         guard let room = consensus?.room else { return report }
+        services.disk.record(freeBytes: room.freeBytes)
         report.freeBytes = UInt64(room.freeBytes)
         report.isShortOfRoom = room.isShort
         if room.isShort { report.problems.append(room.problem) }
@@ -382,6 +383,8 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     func store(of range: RangeID) -> (any CatalogueStore)?
     /// What its disk has left; `nil` where that is not known.
     var room: HostRoom.Left? { get }
+    /// The bytes of its largest replica, and of the temporary files of snapshots.
+    func fileSizes() async throws -> (largestRange: Int, snapshots: Int)
     /// Says which coordinators have too little room for more objects, and the bytes left there.
     func setCramped(_ freeBytes: [NodeID: UInt64])
     /// The leader and the voters of each group, without asking the event loop.

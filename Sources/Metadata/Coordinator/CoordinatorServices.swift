@@ -11,6 +11,7 @@ struct CoordinatorServices: Sendable {
     let backups: BackupService
     let census: CensusService
     let comparison: CatalogueComparison
+    let disk: CatalogueDiskReport
     let witnesses: Witnesses
     let repairStatus: RepairStatusService
     /// `nil` in simulations.
@@ -47,6 +48,7 @@ struct CoordinatorServices: Sendable {
         census = CensusService(context, intervalMilliseconds: interval)
         witnesses = Witnesses(context: context, checks: ReplicaChecks(context))
         comparison = CatalogueComparison(witnesses, intervalMilliseconds: interval)
+        disk = CatalogueDiskReport(context)
         repairStatus = RepairStatusService(context, nodes: keeper)
         watch = WatchService(
             consensus: consensus, mirror: mirror, nodes: keeper, changed: changed, clocks: clocks,
@@ -119,6 +121,7 @@ struct CoordinatorServices: Sendable {
         if mayRead {
             await census.describe(in: &reply)
             await comparison.describe(in: &reply)
+            await disk.describe(in: &reply)
         }
         guard reply.isSystemLeader else {
             // Without a leader, no heartbeat delivers these.

@@ -95,6 +95,8 @@ package struct FsckProgress: Codable, Sendable, Equatable {
     package var comparisons: [String: Comparison] = [:]
     /// Changes while a comparison advances; `nil` before release 0.3.0.
     package var comparedRows: UInt64?
+    /// By name of the range: how far a running comparison is, in percent. `nil` if there is none.
+    package var comparing: [String: Double]?
     /// By name of the range: the damage of its only replica. `nil` if there is none.
     package var damage: [String: String]?
 

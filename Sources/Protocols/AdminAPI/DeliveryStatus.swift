@@ -69,6 +69,9 @@ package struct QueueStatus: Codable, Sendable, Equatable {
     package var counts = DeliveryCounts()
     package var scan: ScanReason?
     package var scannedVersions: UInt64?
+    /// During a scan: all versions of the bucket, and for how long it has run.
+    package var bucketVersions: UInt64?
+    package var scanMilliseconds: Int64?
     package var lastDropMilliseconds: Int64?
     package var lastResyncMilliseconds: Int64?
     package var isBucketDeleted = false

@@ -136,8 +136,21 @@ package struct MigrationSurveyPage: Codable, Sendable, Equatable {
 package struct MigrationSpaceRequest: Codable, Sendable, Equatable {
     package var account: String?
     package var demand: MigrationDemand
+    /// The source's bucket with the most versions.
+    package var largestBucket: Bucket?
 
-    package init(account: String?, demand: MigrationDemand) {
+    package struct Bucket: Codable, Sendable, Equatable {
+        package var name: String
+        /// With delete markers, and with those that are copied already.
+        package var versions: UInt64
+
+        package init(name: String, versions: UInt64) {
+            (self.name, self.versions) = (name, versions)
+        }
+    }
+
+    package init(account: String?, demand: MigrationDemand, largestBucket: Bucket? = nil) {
+        self.largestBucket = largestBucket
         self.account = account
         self.demand = demand
     }
@@ -163,6 +176,8 @@ package struct MigrationSpace: Codable, Sendable, Equatable {
     package var accountQuota: Budget?
     /// Why it does not fit; empty if it does.
     package var shortages: [String] = []
+    /// Where it fits only just; `nil` if there is nothing to say.
+    package var warnings: [String]?
 
     package init() {}
 }

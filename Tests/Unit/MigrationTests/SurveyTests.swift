@@ -15,6 +15,32 @@ import Testing
         return ClusterCapacity(disks: disks, copies: 3)
     }
 
+    @Test func theCatalogueIsCheckedAgainstItsSupportedSizeAndItsDisk() {
+        func space(objects: UInt64, largest: UInt64, freeGiB: UInt64 = 500) -> MigrationSpace {
+            var (capacity, demand) = (ClusterCapacity(disks: [], copies: 3), MigrationDemand())
+            (capacity.rangeObjects, capacity.coordinatorFreeBytes) = ([0, 0, 0, 0], freeGiB << 30)
+            (demand.objects, demand.metadataBytes) = (objects, objects * 400)
+            return capacity.space(for: demand, largest: .init(name: "logs", versions: largest))
+        }
+        let fitting = space(objects: 200_000_000, largest: 70_000_000)
+        #expect(fitting.shortages.isEmpty && fitting.warnings == nil)
+        #expect(
+            space(objects: 0, largest: 100_000_001).shortages.first?.hasPrefix("Bucket logs has")
+                == true)
+        for near in [
+            space(objects: 90_000_000, largest: 90_000_000),
+            space(objects: 360_000_000, largest: 9),
+        ] {
+            #expect(
+                near.shortages.isEmpty
+                    && near.warnings?.first?.contains("about 90000000 objects") == true)
+        }
+        let tight = space(objects: 50_000_000, largest: 50_000_000, freeGiB: 30)
+        #expect(
+            tight.shortages.isEmpty
+                && tight.warnings?.first?.contains("copy of the largest range") == true)
+    }
+
     @Test func bytesGoWhereAWriteWouldPutThem() {
         let layout = StorageLayout(inlineBytesMax: 8 << 10, profile: ErasureProfile("4+2"))
         #expect(layout.demand(of: .with { $0.size = 8_176 }).inlineBytes == 8_192)

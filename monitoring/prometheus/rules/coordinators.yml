@@ -45,6 +45,36 @@ groups:
           summary: "The p99 of Raft log syncs on {{ $labels.node }} is above 0.5 s."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragelogsyncslow
 
+      - alert: DstorageRangeNearSupportedSize
+        expr: max by (cluster, range) (dst_catalogue_objects) >= 80e6
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.range }} has {{ $value | humanize }} objects, and 100M are supported."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragerangenearsupportedsize
+
+      # The maxima leave out the temporary copies of backups.
+      - alert: DstorageCatalogueDiskWillFill
+        expr: |
+          predict_linear(max_over_time(dst_catalogue_disk_free_bytes[2h])[1d:10m], 14 * 86400)
+            < dst_catalogue_disk_reserved_bytes
+          and dst_catalogue_disk_free_bytes offset 6h
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "At its current rate, the disk of coordinator {{ $labels.node }} is full within 14 days."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguediskwillfill
+
+      - alert: DstorageCatalogueCopyDoesNotFit
+        expr: |
+          max_over_time(dst_catalogue_disk_free_bytes[2h]) - dst_catalogue_disk_reserved_bytes
+            < max without (range) (dst_catalogue_size_bytes)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Coordinator {{ $labels.node }} has no space for a copy of its largest range."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguecopydoesnotfit
+
       - alert: DstorageCatalogueDiskLow
         expr: dst_catalogue_disk_free_bytes < 3 * dst_catalogue_disk_reserved_bytes
         for: 15m

@@ -116,3 +116,55 @@ tests:
             exp_annotations:
               summary: Coordinator c1 has less free space than it reserves for deletions.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguediskfull
+
+  - name: a range nears the supported size
+    interval: 1m
+    input_series:
+      - {series: 'dst_catalogue_objects{cluster="a",node="c1",range="range-1"}', values: '79000000x59 80000000x80'}
+      - {series: 'dst_catalogue_objects{cluster="a",node="c2",range="range-1"}', values: '79000000x140'}
+      - {series: 'dst_catalogue_objects{cluster="a",node="c1",range="range-2"}', values: '79000000x140'}
+    alert_rule_test:
+      - {eval_time: 110m, alertname: DstorageRangeNearSupportedSize, exp_alerts: []}
+      - eval_time: 130m
+        alertname: DstorageRangeNearSupportedSize
+        exp_alerts:
+          - exp_labels: {cluster: a, range: range-1, severity: warning}
+            exp_annotations:
+              summary: range-1 has 80M objects, and 100M are supported.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragerangenearsupportedsize
+
+  - name: one disk loses 14 GB a day, one a tenth of that, and one holds a backup's copy for an hour
+    interval: 1m
+    input_series:
+      - {series: 'dst_catalogue_disk_free_bytes{cluster="a",node="c1"}', values: '100000000000-10000000x480'}
+      - {series: 'dst_catalogue_disk_free_bytes{cluster="a",node="c2"}', values: '100000000000-1000000x480'}
+      - {series: 'dst_catalogue_disk_free_bytes{cluster="a",node="c3"}', values: '100000000000x380 20000000000x60 100000000000x40'}
+      - {series: 'dst_catalogue_disk_reserved_bytes{cluster="a",node="c1"}', values: '1073741824x480'}
+      - {series: 'dst_catalogue_disk_reserved_bytes{cluster="a",node="c2"}', values: '1073741824x480'}
+      - {series: 'dst_catalogue_disk_reserved_bytes{cluster="a",node="c3"}', values: '1073741824x480'}
+    alert_rule_test:
+      - {eval_time: 6h, alertname: DstorageCatalogueDiskWillFill, exp_alerts: []}
+      - eval_time: 8h
+        alertname: DstorageCatalogueDiskWillFill
+        exp_alerts:
+          - exp_labels: {cluster: a, node: c1, severity: warning}
+            exp_annotations:
+              summary: At its current rate, the disk of coordinator c1 is full within 14 days.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguediskwillfill
+
+  - name: the largest range outgrows the free space
+    interval: 1m
+    input_series:
+      - {series: 'dst_catalogue_disk_free_bytes{cluster="a",node="c1"}', values: '30000000000x90'}
+      - {series: 'dst_catalogue_disk_reserved_bytes{cluster="a",node="c1"}', values: '1000000000x90'}
+      - {series: 'dst_catalogue_size_bytes{cluster="a",node="c1",range="range-1"}', values: '28000000000x19 29500000000x70'}
+      - {series: 'dst_catalogue_size_bytes{cluster="a",node="c1",range="range-2"}', values: '20000000000x90'}
+    alert_rule_test:
+      - {eval_time: 75m, alertname: DstorageCatalogueCopyDoesNotFit, exp_alerts: []}
+      - eval_time: 85m
+        alertname: DstorageCatalogueCopyDoesNotFit
+        exp_alerts:
+          - exp_labels: {cluster: a, node: c1, severity: warning}
+            exp_annotations:
+              summary: Coordinator c1 has no space for a copy of its largest range.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguecopydoesnotfit

@@ -38,9 +38,13 @@ struct MigrateDryRun {
         report.refusals = scope.refusals
         for name in scope.buckets { try await survey(name) }
         if !report.buckets.isEmpty || report.refusals.isEmpty {
+            let largest = report.buckets.sorted { $0.key < $1.key }.map {
+                MigrationSpaceRequest.Bucket(name: $0, versions: $1.versions + $1.deleteMarkers)
+            }.max { $0.versions < $1.versions }
             var space = try await client.call(
                 adminAPI.migrationChecks.surveySpace.sending(
-                    MigrationSpaceRequest(account: request.account, demand: demand)))
+                    MigrationSpaceRequest(
+                        account: request.account, demand: demand, largestBucket: largest)))
             space.shortages += quotaShortages
             (report.space, report.fits) = (space, space.shortages.isEmpty)
         }
@@ -55,7 +59,8 @@ struct MigrateDryRun {
         let obstacles =
             report.refusals.map { "`start` would be refused: \($0)" }
             + (report.space?.shortages ?? []).map { "The data does not fit. \($0)" }
-        for line in obstacles { Terminal.complain(line.printable) }
+        let warnings: [String] = (report.space?.warnings ?? []).map { "warning: \($0)" }
+        for line in warnings + obstacles { Terminal.complain(line.printable) }
         if !obstacles.isEmpty { throw ExitCode.failure }
     }
 

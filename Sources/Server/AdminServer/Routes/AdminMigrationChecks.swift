@@ -89,7 +89,8 @@ struct AdminMigrationChecks: AdminHandlers {
     }
 
     private func space(_ request: MigrationSpaceRequest) async throws -> MigrationSpace {
-        let state = try await stateWithSpace()
+        let survey: ClusterSurvey = try await surveyWithSpace()
+        let state: ClusterState = survey.state
         func free(_ node: ClusterState.Node) -> UInt64 { state.liveness[node.id]?.freeBytes ?? 0 }
         // A node that is down counts with its last report: it gets its copies when it returns.
         let disks = state.nodes(of: .storage).filter(\.isMember).map {
@@ -99,6 +100,8 @@ struct AdminMigrationChecks: AdminHandlers {
         }
         var capacity = ClusterCapacity(disks: disks, copies: state.targetReplicationFactor)
         capacity.coordinatorFreeBytes = state.coordinatorFreeBytes
+        capacity.rangeObjects = Array(CatalogueOutlook.objectCounts(survey).values)
+        capacity.largestRangeBytes = survey.replies.map(\.disk.largestRangeBytes).max() ?? 0
         let running = try await migration.current()
         let account = UserName.user(
             ofOwner: request.account ?? (running.isActive ? running.account : ""))
@@ -111,22 +114,22 @@ struct AdminMigrationChecks: AdminHandlers {
             }
             capacity.quotaLeftBytes = quota - min(quota, UInt64(used))
         }
-        return capacity.space(for: request.demand)
+        return capacity.space(for: request.demand, largest: request.largestBucket)
     }
 
     /// A gateway can be ready before the other nodes' heartbeats carry their free space.
-    private func stateWithSpace() async throws(S3Error) -> ClusterState {
+    private func surveyWithSpace() async throws(S3Error) -> ClusterSurvey {
         // After the timeout, a storage node without a report counts as having no space.
         _ = await context.follower.wait(atMost: AdminLimits.spaceReportTimeout) {
             !$0.awaitsSpaceReport
         }
-        let state = try await context.surveyWithLeader().state
-        guard state.coordinatorFreeBytes != nil else {
+        let survey = try await context.surveyWithLeader()
+        guard survey.state.coordinatorFreeBytes != nil else {
             throw S3Error(
                 .serviceUnavailable,
                 "No coordinator has reported its free space. Retry, or see `dstnode status`.")
         }
-        return state
+        return survey
     }
 
     // MARK: Verification

@@ -74,6 +74,10 @@ enum CensusSummary {
             ("\(RangeID(rawValue: $0.range))", $0.damage)
         }
         if !damage.isEmpty { progress.damage = Dictionary(damage) { first, _ in first } }
+        let comparing = survey.replies.flatMap(\.groups).filter(\.hasComparing).map {
+            ("\(RangeID(rawValue: $0.range))", percent(of: $0.comparing, objects: $0.objectCount))
+        }
+        if !comparing.isEmpty { progress.comparing = Dictionary(comparing, uniquingKeysWith: max) }
         let compared = survey.replies.flatMap(\.groups).filter(\.hasComparison)
         progress.comparedRows = survey.replies.reduce(0) { $0 &+ $1.comparedRows }
         for group in compared.sorted(by: { $0.comparison.sequence < $1.comparison.sequence }) {
@@ -85,6 +89,15 @@ enum CensusSummary {
             progress.comparisons["\(RangeID(rawValue: group.range))"] = comparison
         }
         return progress
+    }
+
+    /// An object has about two rows. The integrity check reads them, and the comparison again.
+    private static func percent(of progress: ProtoComparisonProgress, objects: UInt64) -> Double {
+        let rows: Double = max(1, 2 * Double(objects))
+        let checked: Double =
+            progress.hasCheckedRows ? min(1, Double(progress.checkedRows) / rows) : 1
+        guard progress.hasComparedRows else { return 100 * checked }
+        return 50 * (checked + min(1, Double(progress.comparedRows) / rows))
     }
 
     private static func census(

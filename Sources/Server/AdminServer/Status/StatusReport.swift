@@ -85,7 +85,7 @@ package enum StatusReport {
         let ofNodes = survey.details.flatMap { id, detail in
             detail.notes.map { "\(survey.state.nodes[id]?.label ?? "\(id)"): \($0)" }
         }
-        let notes = WriteObstacles.notes(survey) + ofNodes.sorted()
+        let notes = WriteObstacles.notes(survey) + ofNodes.sorted() + CatalogueOutlook.notes(survey)
         return notes.isEmpty ? nil : notes
     }
 

@@ -79,6 +79,8 @@ struct DeliverySurvey {
             queue.counts.scans = 1
             queue.scan = scan.isResync ? .resync : scan.isOverflow ? .overflow : .existing
             queue.scannedVersions = scan.examined
+            queue.bucketVersions = consumer.bucketVersions == 0 ? nil : consumer.bucketVersions
+            queue.scanMilliseconds = age(scan.startedMs)
         }
         queue.lastDropMilliseconds = progress.droppedMs == 0 ? nil : progress.droppedMs
         queue.lastResyncMilliseconds = progress.resyncedMs == 0 ? nil : progress.resyncedMs

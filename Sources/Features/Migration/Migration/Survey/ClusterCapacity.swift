@@ -12,6 +12,9 @@ package struct ClusterCapacity {
     /// The least of any coordinator.
     package var coordinatorFreeBytes: UInt64?
     package var quotaLeftBytes: UInt64?
+    /// The objects in each data range.
+    package var rangeObjects: [UInt64] = []
+    package var largestRangeBytes: UInt64 = 0
 
     /// - Parameter disks: With the space that they can still fill as their capacity.
     package init(disks: [LayoutNode], copies: Int) {
@@ -19,11 +22,14 @@ package struct ClusterCapacity {
         self.copies = copies
     }
 
-    package func space(for demand: MigrationDemand) -> MigrationSpace {
+    package func space(
+        for demand: MigrationDemand, largest: MigrationSpaceRequest.Bucket? = nil
+    ) -> MigrationSpace {
         var space = MigrationSpace()
         space.replicationFactor = copies
         let displaced = addCoordinator(demand, to: &space)
         addStorage(demand, displaced: displaced, to: &space)
+        addRanges(demand, largest: largest, to: &space)
         guard let left = quotaLeftBytes else { return space }
         let quota = MigrationSpace.Budget(neededBytes: demand.bytes, freeBytes: left)
         space.accountQuota = quota
@@ -54,6 +60,42 @@ package struct ClusterCapacity {
                     + "disks, or lower INLINE_LIMIT.")
         }
         return (1 - share) * inline
+    }
+
+    /// A bucket lives in one range, and new buckets go to the emptiest.
+    private func addRanges(
+        _ demand: MigrationDemand, largest: MigrationSpaceRequest.Bucket?,
+        to space: inout MigrationSpace
+    ) {
+        let (versions, new) = (Double(largest?.versions ?? 0), Double(demand.objects))
+        let count = Double(max(1, rangeObjects.count))
+        let mean: Double = (rangeObjects.reduce(0) { $0 + Double($1) } + new) / count
+        let fullest: Double = max(
+            versions, mean, Double(rangeObjects.min() ?? 0) + min(versions, new))
+        let supported: UInt64 = Limits.supportedRangeObjects
+        var warnings: [String] = []
+        if let largest, largest.versions > supported {
+            space.shortages.append(
+                "Bucket \(largest.name) has \(largest.versions) versions, and \(supported) are supported. "
+                    + "Delete some, or spread them over several buckets.")
+        } else if fullest >= 0.8 * Double(supported) {
+            warnings.append(
+                "A range of the catalogue will have about \(UInt64(min(fullest, 0x1p62))) objects, and "
+                    + "\(supported) are supported. A new cluster can have more METADATA_RANGES, but a bucket stays in one."
+            )
+        }
+        if let budget = space.coordinator, budget.neededBytes <= budget.freeBytes {
+            let share: Double = min(1, max(versions / max(1, new), 1 / count))
+            let copy = MigrationSpace.Budget(
+                needed: max(Double(largestRangeBytes), share * Double(budget.neededBytes)),
+                free: Double(budget.freeBytes - budget.neededBytes))
+            if copy.neededBytes > copy.freeBytes {
+                warnings.append(
+                    "A coordinator will have no space for a copy of the largest range, which backups and new "
+                        + "coordinators need: \(copy.text). Enlarge the coordinators' disks.")
+            }
+        }
+        space.warnings = warnings.isEmpty ? nil : warnings
     }
 
     private func addStorage(
