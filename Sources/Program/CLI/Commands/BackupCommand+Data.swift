@@ -25,11 +25,20 @@ extension BackupCommand {
         func run() async throws {
             try await reporting {
                 let target = try BackupLocation(location).target(s3: try access().s3)
-                let freed = try await PackPruner(target).run()
+                let freed = try await BackupCommand.prune(target)
                 if json { return try Terminal.sayJSON(["freedBytes": freed]) }
                 Terminal.say("freed \(ByteSize.format(freed)) in \(target.location)")
             }
         }
+    }
+
+    /// - Returns: The bytes freed.
+    static func prune(_ target: any BackupTarget) async throws -> Int {
+        let progress = BackupProgress("pruning")
+        defer { Terminal.endProgress() }
+        return try await PackPruner(target) {
+            progress.show("packs of \($0)", $1, of: $2) { "\($0)" }
+        }.run()
     }
 
     /// For the column DATA.

@@ -330,7 +330,7 @@ struct BackupCommand: AsyncParsableCommand {
 
         private func prune(_ target: any BackupTarget) async -> Int? {
             do {
-                return try await PackPruner(target).run()
+                return try await BackupCommand.prune(target)
             } catch {
                 Terminal.complain(
                     "warning: unused data stays until the next complete backup or "

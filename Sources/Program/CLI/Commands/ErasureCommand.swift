@@ -34,11 +34,16 @@ struct ErasureCommand: AsyncParsableCommand {
                 try await client.call(adminAPI.erasure.show)
             }
             var (report, respondedAt, printed) = (try await fetch(), ContinuousClock.now, "")
+            var timeLeft = TimeLeft()
             while wait, !report.conversion.isComplete, report.conversion.state != .idle,
                 ContinuousClock.now < end
             {
                 let line = report.conversion.summary
-                if line != printed { Terminal.complain(line.printable) }
+                let left: String = timeLeft.text(for: report.conversion.remainingBytes)
+                if line != printed {
+                    Terminal.complain(
+                        line.printable + (report.conversion.state == .running ? left : ""))
+                }
                 printed = line
                 try await Task.sleep(for: .seconds(1))
                 do {

@@ -16,6 +16,7 @@ struct FsckRun {
     private let client: SignedClient
     private let isTerminal = isatty(STDERR_FILENO) == 1
     private var lastShown = ContinuousClock.now
+    private var timeLeft = (step: "", estimate: TimeLeft())
     private var hasResponded = false
     private var result = FsckResult()
     /// By range: the newest repair that a write had queued when the census found some in flight.
@@ -123,14 +124,31 @@ struct FsckRun {
             }
             if work == 0 || changed.duration(to: .now) >= stall { return progress }
             most = max(most, left)
-            if most > 0 { show("repair", most - left, of: most, "copies") }
+            if left > 0 {
+                show("repair", most - left, of: most, "copies")
+            } else {
+                showComparison(progress, request: number)
+            }
             try await Task.sleep(for: Self.pollPause)
         }
     }
 
+    private mutating func showComparison(_ progress: FsckProgress, request: UInt64) {
+        var (done, all): (Double, UInt64) = (0, 0)
+        for (name, range) in progress.ranges {
+            let isDone: Bool = progress.comparisons[name]?.request ?? 0 >= request
+            done += Double(range.objects) * (isDone ? 1 : (progress.comparing?[name] ?? 0) / 100)
+            all += range.objects
+        }
+        show("catalogue", UInt64(max(0, min(done, Double(all)))), of: all, "objects")
+    }
+
     /// A bar on a terminal; a line every ten seconds elsewhere.
     private mutating func show(_ step: String, _ done: UInt64, of total: UInt64, _ unit: String) {
-        let figures = "\(min(done, total)) of \(total) \(unit)"
+        if timeLeft.step != step { timeLeft = (step, TimeLeft()) }
+        let figures =
+            "\(min(done, total)) of \(total) \(unit)"
+            + timeLeft.estimate.text(for: total - min(done, total))
         if isTerminal {
             Terminal.progress("\(step) \(CensusText.bar(done, of: total)) \(figures)")
         } else if lastShown.duration(to: .now) >= .seconds(10) {

@@ -72,11 +72,11 @@ struct RestoreCommand: AsyncParsableCommand {
         try core.beginRestore(bytes: total)
         defer { Terminal.endProgress() }
         var finished = 0
+        let progress = BackupProgress("restoring")
         for file in reader.manifest.files {
             let path = core.stagedPath(of: RangeID(rawValue: file.range))
             try await reader.extract(file, to: path) { [finished] done, _ in
-                Terminal.progress(
-                    "restoring: \(ByteSize.format(finished + done)) of \(ByteSize.format(total))")
+                progress.show("the catalogue", finished + done, of: total)
             }
             finished += file.bytes
         }

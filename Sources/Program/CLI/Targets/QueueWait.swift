@@ -25,6 +25,7 @@ struct QueueWait {
         var line = ProgressLine()
         var backoff = Backoff(from: .milliseconds(50), to: .seconds(1), factor: 1.25)
         var mayVanish = false
+        var timeLeft = TimeLeft()
         defer { Terminal.endProgress() }
         while true {
             var status = try await client.call(queues.selected(kind.routes.status))
@@ -59,8 +60,13 @@ struct QueueWait {
             let failures = status.targets.compactMap { one in
                 one.failure.map { "; \(one.name): \($0)" }
             }
+            let unscanned: UInt64 = status.queues.reduce(0) {
+                $0 + ($1.bucketVersions ?? 0) - min($1.bucketVersions ?? 0, $1.scannedVersions ?? 0)
+            }
             line.show(
-                TargetText.summary(of: status.total) + failures.joined()
+                TargetText.summary(of: status.total)
+                    + (unscanned > 0 ? ", \(unscanned) versions to scan" : "")
+                    + timeLeft.text(for: status.total.backlog + unscanned) + failures.joined()
                     + (doubt.map { "; \($0)" } ?? ""))
             try await Task.sleep(for: backoff.next())
         }

@@ -53,12 +53,21 @@ enum TargetText {
             + rare.filter { $1 > 0 }.map { ", \($0) \($1)" }.joined()
     }
 
+    static func scanProgress(of queue: QueueStatus) -> String {
+        let done: UInt64 = queue.scannedVersions ?? 0
+        guard let all = queue.bucketVersions, done <= all else { return "\(done) examined" }
+        return "\(done) examined of \(all)"
+            + TimeLeft.text(
+                for: Double(all - done), after: Double(done),
+                inMilliseconds: Double(queue.scanMilliseconds ?? 0))
+    }
+
     static func status(_ status: DeliveryStatus, of kind: DeliveryKind) -> String {
         let own = kind == .notification ? ["GAP"] : ["GAP", "TO SEND", "SCAN"]
         var table = TextTable(["BUCKET", "TARGET", "BACKLOG", "LAG", "DELIVERED", "FAILED"] + own)
         for queue in status.queues {
             let counts = queue.counts
-            let scan = queue.scan.map { "\($0.rawValue), \(queue.scannedVersions ?? 0) examined" }
+            let scan = queue.scan.map { "\($0.rawValue), \(scanProgress(of: queue))" }
             let shared = [
                 queue.bucket + (queue.isBucketDeleted ? " (deleted)" : ""),
                 place(queue.target, queue.destination), "\(counts.backlog)", lag(counts),
