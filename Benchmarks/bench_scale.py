@@ -1,11 +1,13 @@
-"""Measures one bucket as it grows, and the CPU of an idle cluster.
+"""Measures one large bucket, and the CPU of an idle cluster.
 
-    scripts/bench scale --objects 2000000 20000000 --operations
+    scripts/bench scale --objects 3000000 30000000 --operations
+    scripts/bench scale --objects 10000000 100000000 --coordinators 1 --operations restart expire fsck
 
-Ten processes and the client share this machine. The bucket is filled with objects of 64 bytes, and
-needs about 2 kB of disk for each. GET, HEAD and LIST (100 keys) go to keys drawn from all of it, and
-PUT adds objects of 64 bytes beside those. Idle CPU is the sum over all nodes. Prints JSON. Needs wrk
-and Linux.
+All nodes and the client share this machine. Each size gets a new cluster, which a bulk loader fills. One
+object in 50 has a chunk, and the others have 64 bytes. Each replica needs 350 bytes of disk for an
+object, and so does each of the two copies that a replacement or a backup makes. Every measurement starts
+with cold caches. GET, HEAD and LIST (100 keys) go to keys drawn from the whole bucket, and PUT adds objects
+beside those. Idle CPU is the sum over all nodes. Prints JSON. Needs wrk and Linux.
 """
 
 import argparse
@@ -25,13 +27,14 @@ import time
 
 from bench_backup import memory
 from cluster import Cluster, wait_until
-from large_bucket import LargeBucket, key
+from large_bucket import PREFIX, LargeBucket, drop_caches
 from slow_nodes import wait_for_health
 from steady_load import SteadyLoad
 
 BUCKET = "scale"
-SAMPLE = 10_000
-EXPIRED = 100_000
+SAMPLE = 20_000
+CHUNK_PERIOD = 50
+OPERATIONS = ("restart", "replace", "backup", "fsck", "expire")
 # wrk waits for the body that a response to HEAD announces, so HEAD has a client of its own.
 PLAN = """
 local requests, turn = {}, 0
@@ -100,18 +103,22 @@ def head_rate(cluster, targets, connections, seconds):
     return round(count / seconds)
 
 
-def rates(cluster, count, seconds):
-    # Lifecycle removes keys from the start of the bucket.
-    keys = [key(random.randrange(count // 2 if count < 10 * EXPIRED else 5 * EXPIRED, count)) for _ in range(SAMPLE)]
+def random_keys(bucket):
+    return [bucket.key(random.randrange(bucket.count)) for _ in range(SAMPLE)]
+
+
+def rates(bucket, seconds):
+    cluster, keys = bucket.cluster, random_keys(bucket)
     objects = [{"Key": one} for one in keys]
     pages = [{"StartAfter": one, "MaxKeys": 100} for one in keys]
     new = [{"Key": f"{one}-new"} for one in keys]
-    return {
-        "getPerSecond": wrk_rate(cluster, "GET", presigned(cluster, "get_object", objects), 16, seconds),
-        "headPerSecond": head_rate(cluster, presigned(cluster, "head_object", objects), 16, seconds),
-        "listPerSecond": wrk_rate(cluster, "GET", presigned(cluster, "list_objects_v2", pages), 8, seconds),
-        "putPerSecond": wrk_rate(cluster, "PUT", presigned(cluster, "put_object", new), 16, seconds),
-    }
+    for name, method, operation, parameters, connections in (
+        ("get", "GET", "get_object", objects, 16), ("head", "HEAD", "head_object", objects, 16),
+        ("list", "GET", "list_objects_v2", pages, 8), ("put", "PUT", "put_object", new, 16),
+    ):
+        load = (presigned(cluster, operation, parameters), connections, seconds)
+        drop_caches(cluster.directory)
+        yield f"{name}PerSecond", head_rate(cluster, *load) if name == "head" else wrk_rate(cluster, method, *load)
 
 
 def timed(work, *arguments):
@@ -121,7 +128,7 @@ def timed(work, *arguments):
 
 
 def command(cluster, *words):
-    done = cluster.dstnode(*words, seconds=7200)
+    done = cluster.dstnode(*words, seconds=86400)
     assert done.returncode == 0, done.stdout + done.stderr
     print(done.stdout, file=sys.stderr)
 
@@ -132,12 +139,17 @@ def restart(cluster):
     cluster.wait_ready([node.start()], seconds=600)
 
 
-def replace_coordinator(cluster):
-    """Until the new one votes in every range, and the cluster is healthy."""
+def lose_coordinator(cluster):
     old = cluster.of("coordinator")[-1]
     old.kill()
     cluster.nodes.remove(old)
     shutil.rmtree(old.data)
+    os.sync()
+    return old
+
+
+def replace_coordinator(cluster, old):
+    """Until the new one votes in every range, and the cluster is healthy."""
     new = cluster.add("coordinator", f"{old.name}n", ZONE=old.environment["ZONE"])
     cluster.wait_ready([new.start()], seconds=3600)
     wait_until("three voters", lambda: cluster.status()["failuresTolerated"]["coordinators"] == 1, 3600, 1)
@@ -146,69 +158,86 @@ def replace_coordinator(cluster):
     assert any("snapshot sent" in node.log.read_text() for node in cluster.nodes)
 
 
-def expire(cluster, turn):
-    s3, prefix = cluster.s3(), key(turn * EXPIRED)[:-5]
+def expire(cluster, prefix):
+    s3 = cluster.s3()
     rule = {"Status": "Enabled", "Filter": {"Prefix": prefix}, "Expiration": {"Date": datetime.datetime(2020, 1, 1)}}
     s3.put_bucket_lifecycle_configuration(Bucket=BUCKET, LifecycleConfiguration={"Rules": [rule]})
     wait_until("expiry", lambda: not s3.list_objects_v2(Bucket=BUCKET, Prefix=prefix, MaxKeys=1)["KeyCount"], 3600)
     s3.delete_bucket_lifecycle(Bucket=BUCKET)
 
 
-def operations(cluster, turn):
-    yield "restartSeconds", timed(restart, cluster)
-    wait_for_health(cluster)
-    with SteadyLoad(cluster, BUCKET, size=1024, rate=150) as load:
-        yield "replaceSeconds", timed(replace_coordinator, cluster)
-    yield "clientsDuringReplacement", {**load.summary(), "firstError": load.errors[:1]}
-    yield "expiredPerSecond", round(EXPIRED / timed(expire, cluster, turn))
-    yield "backupSeconds", timed(command, cluster, "backup", "create", "--to", str(cluster.directory / "backup"))
-    shutil.rmtree(cluster.directory / "backup")
-    yield "fsckSeconds", timed(command, cluster, "fsck")
-
-
-def measure(bucket, turn, arguments):
+def operation(bucket, name):
     cluster = bucket.cluster
-    yield "objects", bucket.count
-    yield "bytesPerObject", (cluster.node("c1").data / "catalogue" / bucket.file).stat().st_size // bucket.count
-    yield from rates(cluster, bucket.count, arguments.seconds).items()
-    if arguments.operations:
-        yield from operations(cluster, turn)
+    wait_for_health(cluster, seconds=3600)
+    drop_caches(cluster.directory)
+    if name == "restart":
+        yield "restartSeconds", timed(restart, cluster)
+    elif name == "replace":
+        old = lose_coordinator(cluster)
+        with SteadyLoad(cluster, BUCKET, size=1024, rate=150, keys=random_keys(bucket)) as load:
+            yield "replaceSeconds", timed(replace_coordinator, cluster, old)
+        yield "clientsDuringReplacement", {**load.summary(), "firstError": load.errors[:1]}
+    elif name == "backup":
+        yield "backupSeconds", timed(command, cluster, "backup", "create", "--to", str(cluster.directory / "backup"))
+        shutil.rmtree(cluster.directory / "backup")
+    elif name == "fsck":
+        yield "fsckSeconds", timed(command, cluster, "fsck")
+    else:
+        prefix = next(text for text in (PREFIX + "0" * n for n in range(9)) if bucket.count_with(text) < 500_000)
+        yield "expiredPerSecond", round(bucket.count_with(prefix) / timed(expire, cluster, prefix))
+
+
+def measure(cluster, count, arguments):
+    bucket = LargeBucket(cluster, BUCKET, count, period=CHUNK_PERIOD)
+    if "replace" in arguments.operations:
+        bucket.truncate_logs()
+    yield "objects", count
+    yield "fillSeconds", timed(bucket.fill)
+    yield "bytesPerObject", (cluster.node("c1").data / "catalogue" / bucket.file).stat().st_size // count
+    yield from rates(bucket, arguments.seconds)
+    for name in arguments.operations:
+        yield from operation(bucket, name)
     yield "coordinatorPeakMiB", round(max(memory(node.pid, "VmHWM") for node in cluster.of("coordinator")))
+    if arguments.then:
+        subprocess.run(arguments.then, env=cluster.client_environment(), check=True)
+
+
+@contextlib.contextmanager
+def started(**options):
+    cluster = Cluster("bench-scale", **options)
+    try:
+        wait_for_health(cluster.start())
+        yield cluster
+    finally:
+        cluster.close(keep=sys.exc_info()[0] is not None)
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--objects", type=int, nargs="*", default=[100_000, 1_000_000], help="none: idle only")
+    parser.add_argument("--coordinators", type=int, choices=[1, 3], default=3)
     parser.add_argument("--seconds", type=int, default=5, help="of each rate")
     parser.add_argument("--idle-seconds", type=int, default=20, help="to settle, and again to measure")
     parser.add_argument(
-        "--then", nargs=argparse.REMAINDER, metavar="COMMAND", help="run against the full cluster, as a client"
+        "--then", nargs=argparse.REMAINDER, metavar="COMMAND", help="run against each full cluster, as a client"
     )
-    parser.add_argument("--operations", action="store_true", help="also restart, replace, expire, back up and fsck")
+    parser.add_argument("--operations", nargs="*", choices=OPERATIONS, help="also these; without names, all")
     arguments = parser.parse_args()
-    if arguments.operations and (len(arguments.objects) > 5 or min(arguments.objects, default=0) < 10 * EXPIRED):
-        parser.error("--operations takes one to five sizes, of a million objects or more")
-    cluster = Cluster("bench-scale", storage=5, gateways=2)
-    try:
-        cluster.start()
-        wait_until("a healthy cluster", lambda: cluster.status_code() == 0)
+    arguments.operations = OPERATIONS if arguments.operations == [] else arguments.operations or ()
+    if "replace" in arguments.operations and arguments.coordinators == 1:
+        parser.error("a replacement needs three coordinators")
+    with started(storage=5, gateways=2) as cluster:
         time.sleep(arguments.idle_seconds)
         report = {"idlePercentOfCore": idle_percent(cluster, arguments.idle_seconds), "rates": []}
-        bucket = LargeBucket(cluster, BUCKET)
-        if arguments.operations:
-            bucket.truncate_logs()
-        for turn, count in enumerate(sorted(set(arguments.objects))):
-            bucket.grow(count)
-            os.sync()
-            report["rates"].append({})
-            for name, value in measure(bucket, turn, arguments):
+    for count in sorted(set(arguments.objects)):
+        report["rates"].append({})
+        with started(
+            coordinators=arguments.coordinators, storage=1, gateways=1, capacity="auto", REPLICATION_FACTOR=1
+        ) as cluster:
+            for name, value in measure(cluster, count, arguments):
                 report["rates"][-1][name] = value
                 print(name, value, file=sys.stderr)
-        print(json.dumps(report, indent=2), flush=True)
-        if arguments.then:
-            subprocess.run(arguments.then, env=cluster.client_environment(), check=True)
-    finally:
-        cluster.close(keep=sys.exc_info()[0] is not None)
+    print(json.dumps(report, indent=2))
 
 
 if __name__ == "__main__":

@@ -15,14 +15,20 @@ PAGE = 4096
 
 
 @functools.cache
-def checksum_vfs():
-    """Registers the nodes' own VFS with the SQLite of this process."""
+def node_library():
+    """The nodes' own C code for checksums and for SQLite's files."""
     files = [*SOURCES.glob("CSQLite/*.c"), SOURCES / "CCore/checksums.c"]
     includes = [f"-I{SOURCES}/{module}/include" for module in ("CSQLite", "CCore")]
     with tempfile.TemporaryDirectory() as directory:
         library = f"{directory}/vfs.so"
         subprocess.run(["cc", "-O1", "-shared", "-fPIC", *includes, *files, "-o", library, "-lsqlite3"], check=True)
-        register = ctypes.CDLL(library).dst_checksum_vfs
+        return ctypes.CDLL(library)
+
+
+@functools.cache
+def checksum_vfs():
+    """Registers the nodes' own VFS with the SQLite of this process."""
+    register = node_library().dst_checksum_vfs
     register.restype = ctypes.c_char_p
     return register(False).decode()
 

@@ -17,7 +17,8 @@ IN_FLIGHT_MAX = 512
 class SteadyLoad:
     """Runs within `with`. Two of three requests are GETs, whose bytes are compared."""
 
-    def __init__(self, cluster, bucket, size, rate):
+    def __init__(self, cluster, bucket, size, rate, keys=()):
+        """PUTs go beside `keys`, if there are any."""
         s3 = cluster.s3(signature_version="s3v4")
         self.address, self.rate, self.body = cluster.of("gateway")[0].address, rate, os.urandom(size)
         self.paths = {"GET": [], "PUT": []}
@@ -27,6 +28,9 @@ class SteadyLoad:
                 target = {"Bucket": bucket, "Key": f"steady/{method}/{number}"}
                 url = s3.generate_presigned_url(f"{method.lower()}_object", target, ExpiresIn=86400)
                 paths.append(url.removeprefix(cluster.endpoint))
+        targets = ({"Bucket": bucket, "Key": f"{key}-steady"} for key in keys)
+        urls = (s3.generate_presigned_url("put_object", target, ExpiresIn=86400) for target in targets)
+        self.paths["PUT"] = [url.removeprefix(cluster.endpoint) for url in urls] or self.paths["PUT"]
 
     def __enter__(self):
         self.latencies, self.errors, self._idle = {"GET": [], "PUT": []}, [], []
@@ -57,7 +61,8 @@ class SteadyLoad:
                 if self._stop.wait(max(0, due - time.monotonic())):
                     return
                 method = "GET" if number % 3 else "PUT"
-                pool.submit(self._request, method, self.paths[method][number % KEYS], due)
+                paths = self.paths[method]
+                pool.submit(self._request, method, paths[number % len(paths)], due)
 
     def _request(self, method, path, due):
         try:
