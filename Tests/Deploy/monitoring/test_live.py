@@ -151,7 +151,9 @@ class Live(ClusterCase):
             expected.update(re.findall(r"\b(?:dst|process)_\w+(?:\{.*?\})?", rule["query"]))
             if " unless " not in rule["query"]:
                 # With `bool`, a comparison keeps the series that it would filter out.
-                expected.add(re.sub(r" (<|>|==) ", r" \1 bool ", rule["query"]))
+                query = re.sub(r" (<|>|>=|==) ", r" \1 bool ", rule["query"])
+                # This Prometheus has only seconds of history.
+                expected.add(query.replace("[1d:10m]", "[1m:1s]").replace("offset 6h", "offset 1s"))
         self.wait_for_data({query: lambda query=query: self.series(query) for query in wanted})
         self.assertEqual([query for query in absent if self.series(query)], [])
         self.wait_quiet()
