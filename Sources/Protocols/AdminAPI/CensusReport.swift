@@ -67,6 +67,10 @@ package struct FsckProgress: Codable, Sendable, Equatable {
         package var rebuilt: [String] = []
         /// No majority agrees, so nothing is rebuilt.
         package var isUndecided = false
+        /// Names of the coordinators that took no part, or missed some of it.
+        package var unknown: [String]?
+        /// One of those responds, so the replicas are compared again.
+        package var isRepeated: Bool?
 
         package init() {}
     }

@@ -192,6 +192,16 @@ class OnRequest(Replicas):
             self.cluster.dstnode("fsck")
         self.assert_same("system", "join_tokens")
 
+    def test_absent_replica(self):
+        """fsck names a replica that it could not compare"""
+        node = self.follower("range-1")
+        self.assertEqual(node.terminate(), 0)
+        done = self.cluster.dstnode("fsck")
+        self.cluster.wait_ready([node.start()])
+        self.assertEqual(done.returncode, 2)
+        self.assertIn(f"range-1 on {node.name} was not compared", done.stdout)
+        self.assertEqual(self.cluster.dstnode("fsck").returncode, 0)
+
     def test_without_majority(self):
         """when all differ, nothing is rebuilt, and the remedy in the status works"""
         self.wait_healthy()

@@ -17,6 +17,20 @@ struct FsckResultTests {
         #expect(!result.isClean && result.missingCopies == 3 && result.repairedCopies == 3)
     }
 
+    @Test func `a replica or a range that was not compared is a finding`() {
+        func isClean(request: UInt64, unknown: [String]?) -> Bool {
+            var (start, end, last) = (FsckProgress(), FsckProgress(), FsckProgress.Comparison())
+            (start.request, last.request, last.unknown) = (2, request, unknown)
+            end.comparisons["r"] = last
+            var result = FsckResult()
+            result.finish(end, since: start)
+            return result.isClean
+        }
+        #expect(isClean(request: 2, unknown: nil))
+        #expect(!isClean(request: 2, unknown: ["c3"]))
+        #expect(!isClean(request: 1, unknown: nil))
+    }
+
     @Test func `a missing key is a finding, and not data loss`() {
         var page = DeepCheckPage()
         page.missingKey = [DamagedObject(bucket: "b", key: "k\u{1B}", damage: "missingKey")]

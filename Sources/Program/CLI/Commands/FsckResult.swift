@@ -17,7 +17,7 @@ struct FsckResult: Encodable, Equatable {
     var nodes: [String: FsckProgress.Copies] = [:]
     var repairedCopies: UInt64 = 0
     var repairsLeft: UInt64 = 0
-    /// Differences between catalogue replicas.
+    /// Catalogue replicas that differ, or were not compared.
     var catalogue: [String] = []
     var uncomparedRanges = 0
     /// Only of a deep check.
@@ -82,6 +82,9 @@ struct FsckResult: Encodable, Equatable {
             catalogue += (comparison.request < start.request ? [] : comparison.rebuilt).map {
                 "the replica of \(name) on \($0) differed and was rebuilt"
             }
+            catalogue += (comparison.request < start.request ? [] : comparison.unknown ?? []).map {
+                "the replica of \(name) on \($0) was not compared: it is down or behind"
+            }
         }
         let counts = [
             missingCopies, corruptCopies, unknownCopies, unverifiedChunks, unlistedChunks,
@@ -89,7 +92,7 @@ struct FsckResult: Encodable, Equatable {
         ]
         isClean =
             counts.allSatisfy { $0 == 0 } && catalogue.isEmpty && missingKeyCount == 0
-            && damagedObjects.isEmpty
+            && damagedObjects.isEmpty && uncomparedRanges == 0
     }
 
     private static func queued(_ range: FsckProgress.Range, since start: FsckProgress.Range)

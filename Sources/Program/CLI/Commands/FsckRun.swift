@@ -103,6 +103,9 @@ struct FsckRun {
         let stall = result.unknownCopies > 0 ? Self.repairStallWithNodeDown : Self.repairStall
         var (least, most, changed) = (UInt64.max, UInt64(0), ContinuousClock.now)
         var comparedRows: UInt64?
+        func isPending(_ comparison: FsckProgress.Comparison) -> Bool {
+            comparison.request < number || comparison.isRepeated == true
+        }
         while true {
             let progress: FsckProgress = try await request(adminAPI.fsck.show)
             let left = progress.ranges.values.reduce(0) { $0 + $1.repairsLeft }
@@ -113,12 +116,12 @@ struct FsckRun {
             }
             work += UInt64(
                 progress.comparisons.filter { progress.damage?[$0.key] == nil }.values.count {
-                    $0.request < number || !$0.differing.isEmpty && !$0.isUndecided
+                    isPending($0) || !$0.differing.isEmpty && !$0.isUndecided
                 })
             if work < least { (least, changed) = (work, .now) }
             // The comparison of a large range takes minutes.
             if progress.comparedRows != comparedRows,
-                progress.comparisons.values.contains(where: { $0.request < number })
+                progress.comparisons.values.contains(where: isPending)
             {
                 (comparedRows, changed) = (progress.comparedRows, .now)
             }
@@ -136,7 +139,8 @@ struct FsckRun {
     private mutating func showComparison(_ progress: FsckProgress, request: UInt64) {
         var (done, all): (Double, UInt64) = (0, 0)
         for (name, range) in progress.ranges {
-            let isDone: Bool = progress.comparisons[name]?.request ?? 0 >= request
+            let last: FsckProgress.Comparison? = progress.comparisons[name]
+            let isDone: Bool = last?.request ?? 0 >= request && last?.isRepeated != true
             done += Double(range.objects) * (isDone ? 1 : (progress.comparing?[name] ?? 0) / 100)
             all += range.objects
         }

@@ -86,6 +86,11 @@ enum CensusSummary {
             comparison.differing = group.comparison.differing.map(name)
             comparison.rebuilt = group.comparison.rebuilt.map(name)
             comparison.isUndecided = group.comparison.isUndecided
+            let unknown: [Data] = group.comparison.unknown
+            if !unknown.isEmpty {
+                comparison.unknown = unknown.map(name)
+                comparison.isRepeated = survey.replies.contains { unknown.contains($0.node) }
+            }
             progress.comparisons["\(RangeID(rawValue: group.range))"] = comparison
         }
         return progress
