@@ -16,6 +16,8 @@ enum CommandVersions {
         case .putTarget, .deleteTarget, .acquireTarget, .renewTarget:
             FeatureVersion.interoperability
         case .changeRestore: FeatureVersion.interoperability
+        case .changeBackup(let change) where change.change == .pruneFailure(change.pruneFailure):
+            FeatureVersion.integrity
         case .setHold, .releaseHold, .beginTimeline, .beginBackup, .changeBackup,
             .endBackupSchedule, .requestCensus, .setRepairDelay, .putKeyRing,
             .raiseDiskMarks, .digestSpan, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,

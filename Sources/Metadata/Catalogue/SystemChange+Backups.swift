@@ -64,6 +64,9 @@ extension SystemChange {
         case (.releasePin(let state), .complete) where record.pin == .held:
             record.pin = state
             try write(record)
+        case (.pruneFailure(let reason), .complete):
+            record.pruneFailure = reason
+            try write(record)
         case (.delete, .complete), (.delete, .failed): try remove(record)
         case (_, .running): return result(.preconditionFailed, "backup \(record.id) is in progress")
         case (_, .failed):
@@ -156,7 +159,7 @@ extension SystemLimits {
         switch command.change {
         case .renewLease, .delete: return nil
         case .completeBytes(let bytes): return bytes <= Int64.max ? nil : "the size is too large"
-        case .fail(let reason): return backupText(reason)
+        case .fail(let reason), .pruneFailure(let reason): return backupText(reason)
         case .extendPinMs(let expiry): return backupTimes(expiry)
         case .releasePin(let state):
             return state == .expired || state == .lowSpace ? nil : "the pin's state is not valid"

@@ -86,6 +86,17 @@ class IncrementalBackups(LargeRangeCase):
         self.assertNotEqual(fresh[0], chain[0])
         wait_until("the damaged chain is pruned", lambda: not list(self.target.glob(f"data/*/*/*{chain[0]['backup']}*")))
 
+        blocker = self.target / "20200101T000000Z-00000000"
+        blocker.mkdir()
+        (blocker / "manifest").write_text("unreadable")
+        wait_until("status names the blocker", lambda: blocker.name in self.cluster.dstnode("status").stdout, pause=0.5)
+        self.schedule(BACKUP_TARGET="")
+        shutil.rmtree(blocker)
+        for layer in self.target.glob("data/*/catalogue/*.layer"):
+            layer.unlink()
+        listed = json.loads(run(self.cluster, "backup", "list", self.target, "--json").stdout)["backups"]
+        self.assertEqual({backup["state"] for backup in listed} - {"incomplete"}, {"unusable"})
+
 
 @pytest.mark.extended
 class Resumption(LargeRangeCase):

@@ -230,6 +230,16 @@ struct DataTests {
         }
     }
 
+    @Test func `a renamed backup keeps its packs`() async throws {
+        let (fixture, source) = (Fixture(), DataSource(0..<4))
+        try await fixture.copy(source)
+        try FileManager.default.moveItem(
+            atPath: fixture.location.path(of: "\(source.id)"),
+            toPath: fixture.location.path(of: "kept"))
+        #expect(try await PackPruner(fixture.target).run() == 0)
+        #expect(!fixture.packs.isEmpty)
+    }
+
     @Test(arguments: [false, true])
     func `a writer that stalls at any step leaves no partial backup`(isDeleted: Bool) async throws {
         for step in 0... {

@@ -139,6 +139,26 @@ private struct LayeredSource: BackupSource {
         #expect(try await backUp() == [300])
     }
 
+    @Test func `a backup to a directory finds a damaged layer by itself`() async throws {
+        try await backUp()
+        try fixture.edit(layers[0]) { $0[50] ^= 1 }
+        #expect(try await backUp() == [300])
+    }
+
+    @Test func `a renamed backup keeps its layers, and opens through a link`() async throws {
+        try await backUp()
+        let (kept, link) = (fixture.location.path(of: "kept"), fixture.location.path(of: "a/link"))
+        try FileManager.default.moveItem(
+            atPath: fixture.location.path(of: "\(ids[0])"), toPath: kept)
+        #expect(try await PackPruner(fixture.target).run() == 0)
+        try await fixture.target.write("a/manifest", [1])
+        try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: kept)
+        let backup = try await StoredBackup.open(.directory(link), s3: S3TargetSettings())
+        try await backup.verifyChecksum(of: backup.manifest.files[0]) { _, _ in }
+        try await fixture.target.remove("kept/manifest")
+        #expect(try await PackPruner(fixture.target).run() > 300 * 4096)
+    }
+
     @Test func `missing layers, damaged digests and a new key lead to a whole copy`() async throws {
         try await backUp()
         try await fixture.target.remove(layers[0])

@@ -94,6 +94,15 @@ struct BackupSummaryTests {
         #expect(problem([record(0, .failed), record(1)], at: minute(60)) == "")
     }
 
+    @Test func `pruning that fails twice in a row is a problem`() {
+        var (first, second) = (record(0), record(1))
+        second.pruneFailure = "in use"
+        #expect(problem([first, second], at: minute(60)) == "")
+        first.pruneFailure = "in use"
+        #expect(problem([first, second], at: minute(60)).contains("growing: in use"))
+        #expect(problem([first, second, record(2)], at: minute(120)) == "")
+    }
+
     @Test func `the summary gives the age and what the oldest pin holds`() {
         let summary = BackupSummary(
             records: [record(0), record(1)], pinnedBytes: ["a": 2048, "b": 5])

@@ -52,6 +52,22 @@ package struct BackupInventory: Sendable {
         }
     }
 
+    /// The backups whose directories were given other names, so that they are no entries.
+    static func renamed(in target: any BackupTarget) async throws -> [StoredBackup] {
+        var backups: [StoredBackup] = []
+        for name in try await target.list("").directories
+        where BackupID(name) == nil && name != PackStore.root {
+            do {
+                let found: State = try await state(of: name, target.list(name), in: target)
+                if case .complete(let backup) = found { backups.append(backup) }
+            } catch BackupError.refused {
+                // Someone else's directory, such as lost+found.
+                continue
+            }
+        }
+        return backups
+    }
+
     private static func state(
         of directory: String, _ listing: TargetListing, in target: any BackupTarget
     ) async throws -> State {
@@ -64,7 +80,7 @@ package struct BackupInventory: Sendable {
         let bytes = try await target.read(name, 0..<size)
         do throws(BackupError) {
             let file = try ManifestFile(bytes, path: path)
-            guard directory.isEmpty || directory == "\(file.manifest.id)" else {
+            guard BackupID(directory) == nil || directory == "\(file.manifest.id)" else {
                 throw .altered(file: path, detail: "belongs to backup \(file.manifest.id)")
             }
             return .complete(

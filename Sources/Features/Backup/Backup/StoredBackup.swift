@@ -1,4 +1,5 @@
 import Core
+import Foundation
 
 /// A backup in a target, with a manifest whose checksum matches.
 package struct StoredBackup: Sendable {
@@ -29,14 +30,27 @@ package struct StoredBackup: Sendable {
                 "no backup \(id) found at \(location); `dstnode backup list \(location)` shows them"
             )
         }
-        var backup = try inventory.newest()
-        if backup.directory.isEmpty { backup.parent = try location.parent.target(s3: settings) }
+        return try await inventory.newest().opened(s3: settings)
+    }
+
+    /// Finds its shared files, and throws unless it is usable and has all of its layers.
+    package func opened(s3 settings: S3TargetSettings) async throws -> StoredBackup {
+        var backup: StoredBackup = self
+        if directory.isEmpty {
+            var own: BackupLocation = target.location
+            if case .directory(let path) = own,
+                !FileManager.default.fileExists(atPath: own.parent.path(of: PackStore.root))
+            {
+                own = .directory(URL(fileURLWithPath: path).resolvingSymlinksInPath().path)
+            }
+            backup.parent = try own.parent.target(s3: settings)
+        }
         try backup.checkUsable()
-        try await backup.layerStore.require(backup.manifest.files)
+        try await backup.layerStore.require(manifest.files)
         return backup
     }
 
-    package func checkUsable() throws(BackupError) {
+    private func checkUsable() throws(BackupError) {
         guard manifest.featureVersion <= FeatureVersion.current else {
             throw .newerFeatureVersion(found: manifest.featureVersion, writtenBy: manifest.version)
         }

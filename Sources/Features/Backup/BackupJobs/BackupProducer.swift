@@ -103,6 +103,11 @@ package struct BackupProducer: BackupSource {
         if let incremental {
             plan = try await IncrementalPlan(incremental, for: manifest, key: key)
         }
+        for error in (plan?.damage ?? [:]).values {
+            context.logger.error(
+                "cannot read the layers of the last backup; writing a full copy",
+                metadata: ["error": "\(error)"])
+        }
         for range in ranges + [.system] {
             var request = ProtoSnapshotRequest()
             request.range = range.rawValue

@@ -81,7 +81,7 @@ package struct BackupScheduler: Worker, LeaseCandidate {
                 "scheduled backup complete",
                 metadata: metadata(of: job.source.id, ["bytes": "\(manifest.bytes)"]))
             do { try await prune(after: manifest) } catch {
-                warn("cannot prune old backups", error)
+                await recordPruneFailure(error, after: manifest.id)
             }
         }
         await backups.refresh()
@@ -128,6 +128,17 @@ package struct BackupScheduler: Worker, LeaseCandidate {
         }
         let freed = try await PackPruner(target).run(cluster: newest.cluster)
         context.logger.info("unused backup data pruned", metadata: ["bytes": "\(freed)"])
+    }
+
+    private func recordPruneFailure(_ failure: any Error, after id: BackupID) async {
+        warn("cannot prune old backups", failure)
+        guard !Task.isCancelled, context.follower.state.featureVersion >= FeatureVersion.integrity
+        else { return }
+        do {
+            try await records.change("\(id)", .pruneFailure(BackupProducer.shortened("\(failure)")))
+        } catch {
+            warn("cannot record that pruning failed", error)
+        }
     }
 
     private func warn(_ message: Logger.Message, _ error: any Error) {

@@ -49,6 +49,7 @@ package struct BackupSummary: Sendable {
         let released = records.count { $0.pin == .lowSpace }
         if released > 0 { parts.append("pins released for space: \(released)") }
         var problems = scheduleProblem(at: now).map { [$0] } ?? []
+        if let pruneProblem { problems.append(pruneProblem) }
         if let newest = withData.last, let text = report(newest).data?.omission(in: newest.id) {
             problems.append(text)
         }
@@ -64,6 +65,16 @@ package struct BackupSummary: Sendable {
         status.dataAgeSeconds = dataAge.map { $0 / 1000 }
         status.remainingBytes = copy.map { $0.newBytes - min($0.newBytes, $0.copiedBytes) }
         return status
+    }
+
+    /// A single failure may only mean that another backup was running.
+    private var pruneProblem: String? {
+        let recent: ArraySlice<ProtoBackupRecord> =
+            records.filter { $0.intervalMs > 0 && $0.state == .complete }.suffix(2)
+        guard let newest = recent.last, recent.allSatisfy({ !$0.pruneFailure.isEmpty }) else {
+            return nil
+        }
+        return "old backups cannot be pruned, so the target keeps growing: \(newest.pruneFailure)"
     }
 
     private func scheduleProblem(at now: WallTime) -> String? {

@@ -45,10 +45,10 @@ extension BackupCommand {
             var dataBytes: Int?
             var omittedChunks: Int?
 
-            init(_ entry: BackupInventory.Entry) {
+            init(_ entry: BackupInventory.Entry, s3: S3TargetSettings) async {
                 id = entry.name
                 state = "complete"
-                do throws(BackupError) {
+                do {
                     switch entry.state {
                     case .incomplete: state = "incomplete"
                     case .unreadable(let error): throw error
@@ -60,7 +60,7 @@ extension BackupCommand {
                         if let data = manifest.data {
                             (dataBytes, omittedChunks) = (data.bytes, backup.omittedCount)
                         }
-                        try backup.checkUsable()
+                        _ = try await backup.opened(s3: s3)
                     }
                 } catch {
                     (state, problem) = ("unusable", "\(error)")
@@ -74,8 +74,11 @@ extension BackupCommand {
         }
 
         private func list(at location: BackupLocation) async throws {
-            let target = try location.target(s3: try access().s3)
-            let backups = try await BackupInventory(of: target).entries.map(Stored.init)
+            let s3: S3TargetSettings = try access().s3
+            var backups: [Stored] = []
+            for entry in try await BackupInventory(of: try location.target(s3: s3)).entries {
+                backups.append(await Stored(entry, s3: s3))
+            }
             if options.json { return try Terminal.sayJSON(["backups": backups]) }
             guard !backups.isEmpty else { return Terminal.say("no backups at \(location)") }
             var table = TextTable(["ID", "CREATED", "STATE", "KIND", "SIZE", "DATA", "CLUSTER"])

@@ -1327,52 +1327,94 @@ package nonisolated struct ProtoBeginTimeline: @unchecked Sendable {
 
 /// The leaders of the data ranges remove every garbage pin that has no record in PIN_STATE_HELD.
 /// Since feature version 3, like its commands.
-package nonisolated struct ProtoBackupRecord: Sendable {
+package nonisolated struct ProtoBackupRecord: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var id: String = String()
+  package var id: String {
+    get {_storage._id}
+    set {_uniqueStorage()._id = newValue}
+  }
 
-  package var target: String = String()
+  package var target: String {
+    get {_storage._target}
+    set {_uniqueStorage()._target = newValue}
+  }
 
-  package var isScheduled: Bool = false
+  package var isScheduled: Bool {
+    get {_storage._isScheduled}
+    set {_uniqueStorage()._isScheduled = newValue}
+  }
 
   /// of the schedule; 0: manual, or the schedule has ended
-  package var intervalMs: Int64 = 0
+  package var intervalMs: Int64 {
+    get {_storage._intervalMs}
+    set {_uniqueStorage()._intervalMs = newValue}
+  }
 
-  package var startedMs: Int64 = 0
+  package var startedMs: Int64 {
+    get {_storage._startedMs}
+    set {_uniqueStorage()._startedMs = newValue}
+  }
 
-  package var finishedMs: Int64 = 0
+  package var finishedMs: Int64 {
+    get {_storage._finishedMs}
+    set {_uniqueStorage()._finishedMs = newValue}
+  }
 
-  package var state: ProtoBackupState = .running
+  package var state: ProtoBackupState {
+    get {_storage._state}
+    set {_uniqueStorage()._state = newValue}
+  }
 
-  package var failure: String = String()
+  package var failure: String {
+    get {_storage._failure}
+    set {_uniqueStorage()._failure = newValue}
+  }
 
-  package var bytes: UInt64 = 0
+  package var bytes: UInt64 {
+    get {_storage._bytes}
+    set {_uniqueStorage()._bytes = newValue}
+  }
 
   /// of the lease
-  package var renewals: UInt64 = 0
+  package var renewals: UInt64 {
+    get {_storage._renewals}
+    set {_uniqueStorage()._renewals = newValue}
+  }
 
-  package var pin: ProtoPinState = .held
+  package var pin: ProtoPinState {
+    get {_storage._pin}
+    set {_uniqueStorage()._pin = newValue}
+  }
 
-  package var pinExpiresMs: Int64 = 0
+  package var pinExpiresMs: Int64 {
+    get {_storage._pinExpiresMs}
+    set {_uniqueStorage()._pinExpiresMs = newValue}
+  }
 
   /// absent: it holds only the catalogue. Since feature version 4.
   package var data: ProtoBackupData {
-    get {_data ?? ProtoBackupData()}
-    set {_data = newValue}
+    get {_storage._data ?? ProtoBackupData()}
+    set {_uniqueStorage()._data = newValue}
   }
   /// Returns true if `data` has been explicitly set.
-  package var hasData: Bool {self._data != nil}
+  package var hasData: Bool {_storage._data != nil}
   /// Clears the value of `data`. Subsequent reads from it will return its default value.
-  package mutating func clearData() {self._data = nil}
+  package mutating func clearData() {_uniqueStorage()._data = nil}
+
+  /// why the pruning after it failed. Since feature version 5.
+  package var pruneFailure: String {
+    get {_storage._pruneFailure}
+    set {_uniqueStorage()._pruneFailure = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _data: ProtoBackupData? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// The chunks of a complete backup, as its writer last reported. Sizes are of the plaintext.
@@ -1398,31 +1440,28 @@ package nonisolated struct ProtoBackupData: Sendable {
 
 /// PRECONDITION_FAILED while another backup runs. A scheduled one also fails unless `previous` is
 /// the newest scheduled record, so that gateways that find it due together start only one.
-package nonisolated struct ProtoBeginBackup: @unchecked Sendable {
+package nonisolated struct ProtoBeginBackup: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// id, target, is_scheduled, interval_ms, started_ms, pin_expires_ms
   package var record: ProtoBackupRecord {
-    get {_storage._record ?? ProtoBackupRecord()}
-    set {_uniqueStorage()._record = newValue}
+    get {_record ?? ProtoBackupRecord()}
+    set {_record = newValue}
   }
   /// Returns true if `record` has been explicitly set.
-  package var hasRecord: Bool {_storage._record != nil}
+  package var hasRecord: Bool {self._record != nil}
   /// Clears the value of `record`. Subsequent reads from it will return its default value.
-  package mutating func clearRecord() {_uniqueStorage()._record = nil}
+  package mutating func clearRecord() {self._record = nil}
 
-  package var previous: String {
-    get {_storage._previous}
-    set {_uniqueStorage()._previous = newValue}
-  }
+  package var previous: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _record: ProtoBackupRecord? = nil
 }
 
 /// PRECONDITION_FAILED if the record is missing or in no state for the change.
@@ -1484,6 +1523,15 @@ package nonisolated struct ProtoChangeBackup: Sendable {
     set {change = .delete(newValue)}
   }
 
+  /// of a complete backup. Since feature version 5.
+  package var pruneFailure: String {
+    get {
+      if case .pruneFailure(let v)? = change {return v}
+      return String()
+    }
+    set {change = .pruneFailure(newValue)}
+  }
+
   /// with renew_lease, for a record that has data
   package var data: ProtoBackupData {
     get {_data ?? ProtoBackupData()}
@@ -1504,6 +1552,8 @@ package nonisolated struct ProtoChangeBackup: Sendable {
     case extendPinMs(Int64)
     case releasePin(ProtoPinState)
     case delete(Bool)
+    /// of a complete backup. Since feature version 5.
+    case pruneFailure(String)
 
   }
 
@@ -5087,93 +5137,160 @@ nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BackupRecord"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0\u{1}data\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0\u{1}data\0\u{3}prune_failure\0")
+
+  fileprivate class _StorageClass {
+    var _id: String = String()
+    var _target: String = String()
+    var _isScheduled: Bool = false
+    var _intervalMs: Int64 = 0
+    var _startedMs: Int64 = 0
+    var _finishedMs: Int64 = 0
+    var _state: ProtoBackupState = .running
+    var _failure: String = String()
+    var _bytes: UInt64 = 0
+    var _renewals: UInt64 = 0
+    var _pin: ProtoPinState = .held
+    var _pinExpiresMs: Int64 = 0
+    var _data: ProtoBackupData? = nil
+    var _pruneFailure: String = String()
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _id = source._id
+      _target = source._target
+      _isScheduled = source._isScheduled
+      _intervalMs = source._intervalMs
+      _startedMs = source._startedMs
+      _finishedMs = source._finishedMs
+      _state = source._state
+      _failure = source._failure
+      _bytes = source._bytes
+      _renewals = source._renewals
+      _pin = source._pin
+      _pinExpiresMs = source._pinExpiresMs
+      _data = source._data
+      _pruneFailure = source._pruneFailure
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.target) }()
-      case 3: try { try decoder.decodeSingularBoolField(value: &self.isScheduled) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self.intervalMs) }()
-      case 5: try { try decoder.decodeSingularInt64Field(value: &self.startedMs) }()
-      case 6: try { try decoder.decodeSingularInt64Field(value: &self.finishedMs) }()
-      case 7: try { try decoder.decodeSingularEnumField(value: &self.state) }()
-      case 8: try { try decoder.decodeSingularStringField(value: &self.failure) }()
-      case 9: try { try decoder.decodeSingularUInt64Field(value: &self.bytes) }()
-      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.renewals) }()
-      case 11: try { try decoder.decodeSingularEnumField(value: &self.pin) }()
-      case 12: try { try decoder.decodeSingularInt64Field(value: &self.pinExpiresMs) }()
-      case 13: try { try decoder.decodeSingularMessageField(value: &self._data) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._id) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._target) }()
+        case 3: try { try decoder.decodeSingularBoolField(value: &_storage._isScheduled) }()
+        case 4: try { try decoder.decodeSingularInt64Field(value: &_storage._intervalMs) }()
+        case 5: try { try decoder.decodeSingularInt64Field(value: &_storage._startedMs) }()
+        case 6: try { try decoder.decodeSingularInt64Field(value: &_storage._finishedMs) }()
+        case 7: try { try decoder.decodeSingularEnumField(value: &_storage._state) }()
+        case 8: try { try decoder.decodeSingularStringField(value: &_storage._failure) }()
+        case 9: try { try decoder.decodeSingularUInt64Field(value: &_storage._bytes) }()
+        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._renewals) }()
+        case 11: try { try decoder.decodeSingularEnumField(value: &_storage._pin) }()
+        case 12: try { try decoder.decodeSingularInt64Field(value: &_storage._pinExpiresMs) }()
+        case 13: try { try decoder.decodeSingularMessageField(value: &_storage._data) }()
+        case 14: try { try decoder.decodeSingularStringField(value: &_storage._pruneFailure) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.id.isEmpty {
-      try visitor.visitSingularStringField(value: self.id, fieldNumber: 1)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._id.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._id, fieldNumber: 1)
+      }
+      if !_storage._target.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._target, fieldNumber: 2)
+      }
+      if _storage._isScheduled != false {
+        try visitor.visitSingularBoolField(value: _storage._isScheduled, fieldNumber: 3)
+      }
+      if _storage._intervalMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._intervalMs, fieldNumber: 4)
+      }
+      if _storage._startedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._startedMs, fieldNumber: 5)
+      }
+      if _storage._finishedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._finishedMs, fieldNumber: 6)
+      }
+      if _storage._state != .running {
+        try visitor.visitSingularEnumField(value: _storage._state, fieldNumber: 7)
+      }
+      if !_storage._failure.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._failure, fieldNumber: 8)
+      }
+      if _storage._bytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._bytes, fieldNumber: 9)
+      }
+      if _storage._renewals != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._renewals, fieldNumber: 10)
+      }
+      if _storage._pin != .held {
+        try visitor.visitSingularEnumField(value: _storage._pin, fieldNumber: 11)
+      }
+      if _storage._pinExpiresMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._pinExpiresMs, fieldNumber: 12)
+      }
+      try { if let v = _storage._data {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      } }()
+      if !_storage._pruneFailure.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._pruneFailure, fieldNumber: 14)
+      }
     }
-    if !self.target.isEmpty {
-      try visitor.visitSingularStringField(value: self.target, fieldNumber: 2)
-    }
-    if self.isScheduled != false {
-      try visitor.visitSingularBoolField(value: self.isScheduled, fieldNumber: 3)
-    }
-    if self.intervalMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.intervalMs, fieldNumber: 4)
-    }
-    if self.startedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.startedMs, fieldNumber: 5)
-    }
-    if self.finishedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.finishedMs, fieldNumber: 6)
-    }
-    if self.state != .running {
-      try visitor.visitSingularEnumField(value: self.state, fieldNumber: 7)
-    }
-    if !self.failure.isEmpty {
-      try visitor.visitSingularStringField(value: self.failure, fieldNumber: 8)
-    }
-    if self.bytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.bytes, fieldNumber: 9)
-    }
-    if self.renewals != 0 {
-      try visitor.visitSingularUInt64Field(value: self.renewals, fieldNumber: 10)
-    }
-    if self.pin != .held {
-      try visitor.visitSingularEnumField(value: self.pin, fieldNumber: 11)
-    }
-    if self.pinExpiresMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.pinExpiresMs, fieldNumber: 12)
-    }
-    try { if let v = self._data {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoBackupRecord, rhs: ProtoBackupRecord) -> Bool {
-    if lhs.id != rhs.id {return false}
-    if lhs.target != rhs.target {return false}
-    if lhs.isScheduled != rhs.isScheduled {return false}
-    if lhs.intervalMs != rhs.intervalMs {return false}
-    if lhs.startedMs != rhs.startedMs {return false}
-    if lhs.finishedMs != rhs.finishedMs {return false}
-    if lhs.state != rhs.state {return false}
-    if lhs.failure != rhs.failure {return false}
-    if lhs.bytes != rhs.bytes {return false}
-    if lhs.renewals != rhs.renewals {return false}
-    if lhs.pin != rhs.pin {return false}
-    if lhs.pinExpiresMs != rhs.pinExpiresMs {return false}
-    if lhs._data != rhs._data {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._id != rhs_storage._id {return false}
+        if _storage._target != rhs_storage._target {return false}
+        if _storage._isScheduled != rhs_storage._isScheduled {return false}
+        if _storage._intervalMs != rhs_storage._intervalMs {return false}
+        if _storage._startedMs != rhs_storage._startedMs {return false}
+        if _storage._finishedMs != rhs_storage._finishedMs {return false}
+        if _storage._state != rhs_storage._state {return false}
+        if _storage._failure != rhs_storage._failure {return false}
+        if _storage._bytes != rhs_storage._bytes {return false}
+        if _storage._renewals != rhs_storage._renewals {return false}
+        if _storage._pin != rhs_storage._pin {return false}
+        if _storage._pinExpiresMs != rhs_storage._pinExpiresMs {return false}
+        if _storage._data != rhs_storage._data {return false}
+        if _storage._pruneFailure != rhs_storage._pruneFailure {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5228,74 +5345,36 @@ nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static let protoMessageName: String = _protobuf_package + ".BeginBackup"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}record\0\u{1}previous\0")
 
-  fileprivate class _StorageClass {
-    var _record: ProtoBackupRecord? = nil
-    var _previous: String = String()
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _record = source._record
-      _previous = source._previous
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._record) }()
-        case 2: try { try decoder.decodeSingularStringField(value: &_storage._previous) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._record) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.previous) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._record {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      } }()
-      if !_storage._previous.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._previous, fieldNumber: 2)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._record {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if !self.previous.isEmpty {
+      try visitor.visitSingularStringField(value: self.previous, fieldNumber: 2)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoBeginBackup, rhs: ProtoBeginBackup) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._record != rhs_storage._record {return false}
-        if _storage._previous != rhs_storage._previous {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs._record != rhs._record {return false}
+    if lhs.previous != rhs.previous {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5303,7 +5382,7 @@ nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeBackup"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0\u{1}data\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0\u{1}data\0\u{3}prune_failure\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5361,6 +5440,14 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
         }
       }()
       case 8: try { try decoder.decodeSingularMessageField(value: &self._data) }()
+      case 9: try {
+        var v: String?
+        try decoder.decodeSingularStringField(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .pruneFailure(v)
+        }
+      }()
       default: break
       }
     }
@@ -5399,10 +5486,13 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
       guard case .delete(let v)? = self.change else { preconditionFailure() }
       try visitor.visitSingularBoolField(value: v, fieldNumber: 7)
     }()
-    case nil: break
+    default: break
     }
     try { if let v = self._data {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    } }()
+    try { if case .pruneFailure(let v)? = self.change {
+      try visitor.visitSingularStringField(value: v, fieldNumber: 9)
     } }()
     try unknownFields.traverse(visitor: &visitor)
   }

@@ -59,6 +59,10 @@ package struct PackPruner: Sendable {
         var unneeded = Dictionary(try await store.list { ($0.name, $0) }) { first, _ in first }
         var (known, freed) = (Set<BackupID>(), 0)
         if !unneeded.isEmpty { try await spareNeeded(&unneeded, of: store, known: &known) }
+        for backup in unneeded.isEmpty ? [] : try await BackupInventory.renamed(in: target)
+        where backup.manifest.cluster == store.cluster {
+            for pack in try await backup.packs(of: store.range) { unneeded[pack.name] = nil }
+        }
         let total: Int = unneeded.count
         while !unneeded.isEmpty {
             let batch = Array(unneeded.keys.prefix(BackupLimits.prunedPerRound))

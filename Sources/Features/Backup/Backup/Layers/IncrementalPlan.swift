@@ -21,6 +21,8 @@ package struct IncrementalPlan: Sendable {
     private let manifest: BackupManifest
     private let key: BackupKey
     private let previous: BackupManifest?
+    /// Why the layers of the last backup cannot be read, by range.
+    package private(set) var damage: [UInt32: BackupError] = [:]
 
     /// - Parameter manifest: Of the new backup, without its files.
     package init(_ policy: Policy, for manifest: BackupManifest, key: BackupKey) async throws {
@@ -32,6 +34,15 @@ package struct IncrementalPlan: Sendable {
         // One that another key has signed is not built on.
         previous =
             (try? newest?.signature.check(with: [key], file: "")) == nil ? nil : newest?.manifest
+        // An object store guards its bytes with checksums, and may charge for reading them.
+        guard let newest, case .directory = policy.target.location else { return }
+        for file in newest.manifest.files where base(of: RangeID(rawValue: file.range)) != nil {
+            do {
+                try await newest.verifyChecksum(of: file) { _, _ in }
+            } catch let error as BackupError {
+                damage[file.range] = error
+            }
+        }
     }
 
     /// The coordinator whose snapshot differs least from the last one.
@@ -43,7 +54,8 @@ package struct IncrementalPlan: Sendable {
 
     /// A restore reads the whole chain, so it ends once its changes amount to a snapshot.
     private func base(of range: RangeID) -> BackupManifest.File? {
-        guard let file = previous?.files.first(where: { $0.range == range.rawValue }),
+        guard damage[range.rawValue] == nil,
+            let file = previous?.files.first(where: { $0.range == range.rawValue }),
             let chain = file.layers?.chain, chain.count < policy.layersMax,
             chain.dropFirst().reduce(0, { $0 + $1.bytes }) < file.bytes
         else { return nil }

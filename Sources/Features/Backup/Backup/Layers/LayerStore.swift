@@ -60,12 +60,13 @@ struct LayerStore: Sendable {
         }
         guard !unneeded.isEmpty else { return 0 }
         let inventory = try await BackupInventory(of: target)
+        var backups: [StoredBackup?] = try await BackupInventory.renamed(in: target)
         for entry in inventory.entries {
-            guard let backup = try await entry.finished(for: cluster, in: target) else { continue }
-            for file in backup.manifest.files {
-                for stem in (file.layers?.chain ?? []).map({ Self.stem($0.backup, file.range) }) {
-                    (unneeded[stem + Self.suffix], unneeded[stem + Self.damagedSuffix]) = (nil, nil)
-                }
+            backups.append(try await entry.finished(for: cluster, in: target))
+        }
+        for file in backups.flatMap({ $0?.manifest.files ?? [] }) {
+            for stem in (file.layers?.chain ?? []).map({ Self.stem($0.backup, file.range) }) {
+                (unneeded[stem + Self.suffix], unneeded[stem + Self.damagedSuffix]) = (nil, nil)
             }
         }
         guard !unneeded.isEmpty else { return 0 }
