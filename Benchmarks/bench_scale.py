@@ -1,13 +1,13 @@
 """Measures one large bucket, and the CPU of an idle cluster.
 
-    scripts/bench scale --objects 3000000 30000000 --operations
+    scripts/bench scale --objects 2500000 25000000 --operations
     scripts/bench scale --objects 10000000 100000000 --coordinators 1 --operations restart expire fsck
 
 All nodes and the client share this machine. Each size gets a new cluster, which a bulk loader fills. One
 object in 50 has a chunk, and the others have 64 bytes. Each replica needs 350 bytes of disk for an
 object, and so does each of the two copies that a replacement or a backup makes. Every measurement starts
 with cold caches. GET, HEAD and LIST (100 keys) go to keys drawn from the whole bucket, and PUT adds objects
-beside those. Idle CPU is the sum over all nodes. Prints JSON. Needs wrk and Linux.
+beside those. Idle CPU is the sum over all nodes. Prints JSON. Needs Linux.
 """
 
 import argparse
