@@ -213,7 +213,8 @@ class Outages(VaultCase):
         """a single node generates no ENCRYPTION_KEY, not even when it loses its Vault settings"""
         self.assertEqual(self.restart_with(self.gateway, KMS_VAULT_RING_KEY="").process.wait(60), 78)
         self.cluster.wait_ready([self.restart_with(self.gateway, KMS_VAULT_RING_KEY=KEY)])
-        self.assertEqual([path.name for path in (self.gateway.data / "secrets").iterdir()], ["cluster-secret"])
+        names = sorted(path.name for path in (self.gateway.data / "secrets").iterdir())
+        self.assertEqual(names, ["cluster-secret", "cluster-secret.copy"])
 
     def test_new_cluster_does_not_fall_back(self):
         """with both settings and a missing transit key, a new cluster waits"""
