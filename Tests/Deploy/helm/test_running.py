@@ -13,7 +13,7 @@ from engine import CommandFailed
 from image import image
 from node_agent import node_agent
 from release import CHART, NAME, ReleaseCase
-from traffic import BUCKET, Traffic
+from traffic import BUCKET, Traffic, content
 
 
 class RunningCase(ReleaseCase):
@@ -147,7 +147,8 @@ class Scaling(RunningCase):
         traffic.client.put_object(Bucket=BUCKET, Key="large", Body=body)
         self.upgrade("--wait", replicas=4, erasureCoding="2+2")
         report = json.loads(self.pod(0).execute("dstnode", "erasure", "status", "--wait", "--json").stdout)
-        self.assertEqual((report["profile"], report["conversion"]["convertedChunks"]), ("2+2", 1))
+        coded = 1 + sum(len(content(key)) >= 128 << 10 for key in traffic.keys)
+        self.assertEqual((report["profile"], report["conversion"]["convertedChunks"]), ("2+2", coded))
         with traffic.running():
             self.upgrade("--wait", settings={"SCRUB_INTERVAL": "14d"})
         self.assert_hook_refuses("4 fragments need 4 pods", lambda: self.upgrade(replicas=3, erasureCoding="off"))
