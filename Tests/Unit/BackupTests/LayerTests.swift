@@ -159,6 +159,19 @@ private struct LayeredSource: BackupSource {
         #expect(try await PackPruner(fixture.target).run() > 300 * 4096)
     }
 
+    @Test func `nothing is pruned while a renamed backup has a damaged manifest`() async throws {
+        try await backUp()
+        try FileManager.default.moveItem(
+            atPath: fixture.location.path(of: "\(ids[0])"),
+            toPath: fixture.location.path(of: "kept"))
+        try fixture.edit("kept/manifest") { $0[40] ^= 1 }
+        #expect(await cause { _ = try await PackPruner(fixture.target).run() } == "refused")
+        try fixture.edit("kept/manifest") { $0[40] ^= 1 }
+        let kept = BackupLocation.directory(fixture.location.path(of: "kept"))
+        let backup = try await StoredBackup.open(kept, s3: S3TargetSettings())
+        try await backup.verifyChecksum(of: backup.manifest.files[0]) { _, _ in }
+    }
+
     @Test func `missing layers, damaged digests and a new key lead to a whole copy`() async throws {
         try await backUp()
         try await fixture.target.remove(layers[0])

@@ -53,16 +53,27 @@ package struct BackupInventory: Sendable {
     }
 
     /// The backups whose directories were given other names, so that they are no entries.
+    ///
+    /// - Throws: Also if a directory may hold one that cannot be read.
     static func renamed(in target: any BackupTarget) async throws -> [StoredBackup] {
         var backups: [StoredBackup] = []
         for name in try await target.list("").directories
-        where BackupID(name) == nil && name != PackStore.root {
+        where BackupID(name) == nil && ![PackStore.root, "lost+found"].contains(name) {
             do {
-                let found: State = try await state(of: name, target.list(name), in: target)
-                if case .complete(let backup) = found { backups.append(backup) }
-            } catch BackupError.refused {
-                // Someone else's directory, such as lost+found.
-                continue
+                let listing: TargetListing = try await target.list(name)
+                switch try await state(of: name, listing, in: target) {
+                case .complete(let backup): backups.append(backup)
+                // Without a claim, it is another program's file, or a backup that shares nothing.
+                case .unreadable(let error) where listing.files[BackupClaim.name] != nil:
+                    throw error
+                case .unreadable, .incomplete: continue
+                }
+            } catch let error as BackupError {
+                if case .unreachable = error { throw error }
+                throw BackupError.refused(
+                    location: target.location.path(of: name),
+                    reason: "it may be a renamed backup that needs data in the target (\(error)); "
+                        + "to prune, make it readable or move it out of the target")
             }
         }
         return backups
