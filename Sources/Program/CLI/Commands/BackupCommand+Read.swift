@@ -45,7 +45,7 @@ extension BackupCommand {
             var dataBytes: Int?
             var omittedChunks: Int?
 
-            init(_ entry: BackupInventory.Entry, s3: S3TargetSettings) async {
+            init(_ entry: BackupInventory.Entry, s3: S3TargetSettings) async throws {
                 id = entry.name
                 state = "complete"
                 do {
@@ -62,8 +62,11 @@ extension BackupCommand {
                         }
                         _ = try await backup.opened(s3: s3)
                     }
-                } catch {
-                    (state, problem) = ("unusable", "\(error)")
+                } catch let error as BackupError {
+                    switch error {
+                    case .unreachable, .refused: throw error
+                    default: (state, problem) = ("unusable", "\(error)")
+                    }
                 }
             }
         }
@@ -77,7 +80,7 @@ extension BackupCommand {
             let s3: S3TargetSettings = try access().s3
             var backups: [Stored] = []
             for entry in try await BackupInventory(of: try location.target(s3: s3)).entries {
-                backups.append(await Stored(entry, s3: s3))
+                backups.append(try await Stored(entry, s3: s3))
             }
             if options.json { return try Terminal.sayJSON(["backups": backups]) }
             guard !backups.isEmpty else { return Terminal.say("no backups at \(location)") }
