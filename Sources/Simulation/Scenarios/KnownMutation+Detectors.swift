@@ -51,6 +51,8 @@ import Core
             .strayByOldMap: "a stray stays where its partition has begun to move back",
             .emptyNotCompared: "a partition with no local chunk is compared too",
             .badCopyGoesFirst: "a copy that is here and bad does not count",
+            .corruptAsksFirstHolder: "the first replica node asks the others for a good copy",
+            .loneClockFence: "one clock that is ahead does not move the fence",
         ]
     }
 #endif

@@ -74,7 +74,6 @@ import Core
 
         /// Detection takes many runs, or long ones.
         private static let slow: KeyValuePairs<String, [Mutation]> = [
-            "ahead": [.loneClockFence],
             "ambush-groups": [.lostProposalRefused],
             "ambush-lone": [.brokenLinkIsBadCopy, .cancelledKeepsSlot],
             "ambush-rot": [.writingIsKnown],
@@ -147,7 +146,7 @@ import Core
             "relief": [.votersShrink],
             "retention": [.retentionByOneClock],
             "retire": [.drainingNotASource, .halfDrainedRemoved, .returnEndsDrain],
-            "rot": [.readUnverified, .corruptAsksFirstHolder],
+            "rot": [.readUnverified],
             "snapshots": [.snapshotOmitsBodies, .checkpointWithoutCopy, .installForgetsLedger],
             "stale": [.skipEpochCheck, .repairForgetsMoved, .listByOldMap],
             "standstill": [.youngestWriteCounts],

@@ -18,6 +18,12 @@ import Testing
         #expect(due(Self.now - 100 * Self.day, first) == nil)
     }
 
+    @Test func `one clock that is ahead does not move the fence`() {
+        let ahead = Self.now + Self.day
+        #expect(SweepFence.time(leader: ahead, storageNode: Self.now) == Self.now)
+        #expect(SweepFence.time(leader: Self.now, storageNode: ahead) == Self.now)
+    }
+
     @Test func `no clock makes it trap or wrap around`() {
         for now in [Int64.min + Self.day, -1, 0, Self.day, Int64.max] {
             let fence = SweepFence.due(now: now, ageMilliseconds: Self.day, fence: 0)

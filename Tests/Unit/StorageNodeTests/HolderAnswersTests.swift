@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import Messages
 import NIOPosix
+import Synchronization
 import Testing
 import Wire
 
@@ -70,6 +71,30 @@ import Wire
             #expect(reply.status == .staleEpoch)
             #expect(reply.unreachable == [away.data])
         }
+    }
+
+    @Test func `the first replica node asks the others for a good copy`() async throws {
+        var map = ClusterState()
+        let place = ProtoPartitionNodes.with { $0.nodes = [me.data, holder.data] }
+        _ = map.apply(ProtoChanges.with { $0.partitions = [place] })
+        gate.take(map)
+        let isAsked = Atomic(false)
+        var routes = WireRoutes()
+        routes.on(.chunkRead) { call in
+            isAsked.store(true, ordering: .relaxed)
+            call.reply(ProtoReadChunkReply.with { $0.status = .notFound })
+        }
+        try await withHolder(routes) { store, pool in
+            let clocks = SystemClocks()
+            let puller = ChunkPuller(
+                store: store, gate: gate, pool: pool, clocks: clocks, logger: logger)
+            let corrupt = CorruptChunks(
+                me: me, store: store, gate: gate, puller: puller,
+                census: CensusRequests(clocks: clocks), clocks: clocks, logger: logger)
+            #expect(await corrupt.replace(ChunkID(high: 0, low: 1)) == .irreparable)
+        }
+        let wasAsked = isAsked.load(ordering: .relaxed)
+        #expect(wasAsked)
     }
 
     // MARK: Strays

@@ -54,10 +54,8 @@ struct SweepService: Sendable {
         guard case .done(let bytes) = outcome else { return Self.refusal(outcome) }
         let found = try Self.unnamed(bytes)
         let fence = SweepFence.due(
-            now: Mutation.isOn(.loneClockFence)
-                ? clocks.wall.milliseconds : min(request.timeMs, clocks.wall.milliseconds),
-            ageMilliseconds: ageMilliseconds,
-            fence: found.fenceS)
+            now: SweepFence.time(leader: clocks.wall.milliseconds, storageNode: request.timeMs),
+            ageMilliseconds: ageMilliseconds, fence: found.fenceS)
         guard let raised = fence, await raise(range, to: raised) else { return Self.reply(found) }
         let second = await consensus.query(range, query, deadline: deadline)
         guard case .done(let bytes) = second else { return Self.refusal(second) }
@@ -94,9 +92,13 @@ struct SweepService: Sendable {
 
 /// When a range's fence moves, and where to. Pure.
 enum SweepFence {
+    /// The earlier of both clocks, so that one that runs ahead cannot move the fence.
+    static func time(leader: Int64, storageNode: Int64) -> Int64 {
+        Mutation.isOn(.loneClockFence) ? leader : min(leader, storageNode)
+    }
+
     /// - Parameters:
-    ///   - now: Milliseconds since 1970 by the clock that is furthest behind of those asked: one
-    ///     that runs ahead alone moves nothing.
+    ///   - now: Milliseconds since 1970.
     ///   - fence: As it is, in seconds.
     /// - Returns: The new fence in seconds; `nil` where it is not worth a command yet.
     static func due(now: Int64, ageMilliseconds: Int64, fence: UInt32) -> UInt32? {
