@@ -121,6 +121,7 @@ packaging_suite() { root_suite packaging Deploy/packaging 1 "$@"; }
 compose_setup() {
     [ "$(id -u)" = 0 ] || die "the compose tests cut containers off the network: run this as root"
     install_packages openssl iptables util-linux
+    install_sources
     prepare Deploy/compose 'import engine; engine.prepare()'
 }
 compose_suite() { suite compose Deploy/compose 1 "$@"; }

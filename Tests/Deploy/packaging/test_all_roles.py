@@ -90,7 +90,7 @@ class SeveralDisks(ClusterCase):
         self.cluster.wait_healthy()
         self.cluster.aws("s3 mb s3://mine")
         self.cluster.put("object")
-        self.assertEqual(len(machine.run("ls /mnt/disk*/*/node.json").split()), 4)
+        self.assertEqual(len(machine.run("ls /mnt/disk*/storage-*/node.json").split()), 4)
 
         machine.run("systemctl stop dstnode; umount /mnt/disk4; chown dstnode /mnt/disk4; systemctl start dstnode")
         machine.wait_ready()

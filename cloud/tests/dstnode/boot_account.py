@@ -23,7 +23,7 @@ for part in ("System/support", "Deploy/packaging", "Deploy/cloud"):
 
 from cloud_cluster import ZONES, FakeCloud, instance
 from machines import PACKAGES, Lan, base_root, call
-from package import package
+from package import OLD, package
 
 METADATA = "169.254.169.254"
 # As images of clouds have it; the rest of it is what dstnode-install would fetch from Debian.
@@ -75,7 +75,7 @@ class PackageServer:
         )
         # What is made quickly; seven machines unpack it.
         os.environ.update(DPKG_DEB_COMPRESSOR_TYPE="gzip", DPKG_DEB_COMPRESSOR_LEVEL="1")
-        file = package()
+        file = package(OLD)
         self.url = f"https://10.0.0.1/{file.name}"
         self.sha256 = sha256(file.read_bytes()).hexdigest()
         (self.directory / file.name).symlink_to(file)
