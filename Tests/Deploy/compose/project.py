@@ -294,10 +294,21 @@ def remove_project(name):
 
     # On a busy machine the engine may take one for dead before it is.
     wait_until(f"the containers of {name} are gone", containers_gone, 120, 1)
-    for kind in ("volume", "network"):
-        found = docker(kind, "ls", "-q", "--filter", label).split()
-        if found:
-            docker(kind, "rm", *found)
+    if volumes := docker("volume", "ls", "-q", "--filter", label).split():
+        docker("volume", "rm", *volumes)
+    for network in docker("network", "ls", "-q", "--filter", label).split():
+        remove_network(network)
+
+
+def remove_network(network):
+    """The engine can miscount a network's endpoints, and then keeps it although it is empty (moby/moby#42119)."""
+    try:
+        docker("network", "rm", network)
+    except CommandFailed as error:
+        containers = docker("network", "inspect", "--format", "{{len .Containers}}", network)
+        if "has active endpoints" not in str(error) or containers != "0":
+            raise
+        print(f"the empty network {network} stays until Docker is restarted", flush=True)
 
 
 def remove_abandoned():
