@@ -211,6 +211,8 @@ actor NodeKeeper {
                 isRefused = Mutation.isOn(.refusedStaysRegistering)
                 return refusal
             }
+            // The upgrade controller polls, and would miss a short rollback.
+            if let known, node.rules < known.rules { await recordUpgradeReady(since: 0) }
         }
         if let known, known.membership == .lost, !Mutation.isOn(.lostNodeStaysLost) {
             // Its label may have passed to a replacement meanwhile.
