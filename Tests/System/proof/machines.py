@@ -157,6 +157,11 @@ class ProofCluster(Cluster):
                     found.setdefault((told[1], int(told[2])), set()).add(node.name)
         return found
 
+    def catalogue_damage(self):
+        """The first damage that each coordinator has found in its own catalogue."""
+        logs = (node.log.read_text(errors="replace") for node in self.of("coordinator"))
+        return [found[0] for log in logs if (found := re.search("catalogue replica is damaged.*", log))]
+
     def leader_of_the_busiest(self):
         """Who was last to lead the range that most was written to."""
         latest, busiest = {}, ("", -1)

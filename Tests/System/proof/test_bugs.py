@@ -58,8 +58,8 @@ class Bugs(unittest.TestCase):
 
     @on_request
     def test_apply_twice(self):
-        """a command whose answer was lost is applied again: its writer is refused for its own"""
-        self.assertRegex(self.notices("apply-twice"), "key-|once-|miss their copy")
+        """a command whose answer was lost is applied again: a writer or the integrity check finds out"""
+        self.assertRegex(self.notices("apply-twice"), "key-|once-|miss their copy|the table of references")
 
     @on_request
     def test_unknown_is_unavailable(self):
@@ -68,8 +68,8 @@ class Bugs(unittest.TestCase):
 
     @on_request
     def test_overwrite_leaks_chunks(self):
-        """an overwritten object's chunks are never removed: catalogue and disks don't agree"""
-        self.assertIn("no object's", self.notices("overwrite-leaks-chunks"))
+        """an overwritten object's chunks are never removed: the audit or the integrity check finds them"""
+        self.assertRegex(self.notices("overwrite-leaks-chunks"), r"no object's|records \d+ chunk references")
 
     @on_request
     def test_tombstone_unsynced(self):

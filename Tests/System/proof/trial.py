@@ -71,7 +71,11 @@ class Trial:
             self.tell("failed", "".join(traceback.format_exception(error))[-4000:])
             self.keep()
             print(f"seed {self.seed} failed: {error}", flush=True)
+        damage = self.cluster.catalogue_damage() if isinstance(error, AssertionError) else []
         self.cluster.close(keep=failed)
+        if damage:
+            # It is the likely cause of whatever has failed.
+            raise AssertionError("\n".join([f"{error}", *damage])) from error
 
     def tell(self, what, words):
         line = f"{time.monotonic() - self.began:7.2f} {what}: {words}"
