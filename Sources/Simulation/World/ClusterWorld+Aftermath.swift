@@ -144,7 +144,11 @@ extension ClusterWorld {
         }
         try time.perform {
             for node in wanted { try node.crash(losesPower: node.role != .gateway) }
-            for node in wanted { try node.start() }
+            for node in wanted {
+                do { try node.start() } catch {
+                    throw Broken(text: "\(node.name) does not start after a power cut: \(error)")
+                }
+            }
         }
         if runUntilReady(atMost: Patience.ready) == nil {
             throw Broken(text: "liveness: not ready after a power cut: \(complaints())")
