@@ -191,9 +191,8 @@ struct RangeResult {
             message.version = Data()
             for index in message.outcomes.indices { message.outcomes[index].version = Data() }
         }
-        guard message.failure == .none || Mutation.isOn(.repeatedRefusalIsDone) else {
-            return RangeResult(message)
-        }
+        if Mutation.isOn(.repeatedRefusalIsDone) { message.failure = .none }
+        guard message.failure == .none else { return RangeResult(message) }
         var head: ProtoObjectHead
         let tags: ProtoTagSet
         switch command.kind {
