@@ -53,6 +53,8 @@ import Core
             .badCopyGoesFirst: "a copy that is here and bad does not count",
             .corruptAsksFirstHolder: "the first replica node asks the others for a good copy",
             .loneClockFence: "one clock that is ahead does not move the fence",
+            .youngestWriteCounts: "new writes do not keep a leader whose disk hangs in office",
+            .returnEndsDrain: "a node changes its address but not its place in the cluster",
         ]
     }
 #endif

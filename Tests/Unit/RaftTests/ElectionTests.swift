@@ -237,6 +237,17 @@ extension RaftMessage {
         #expect(group.commands(1) == ["a", "b"])
     }
 
+    @Test func `new writes do not keep a leader whose disk hangs in office`() throws {
+        var group = Group(voters: 3)
+        group.elect(1)
+        group.members[0].isHeld = true
+        for number in 0..<12 where group[1].isLeader {
+            try group.propose(1, "write \(number)")
+            group.run(milliseconds: 1_000)
+        }
+        #expect(!group[1].isLeader)
+    }
+
     /// Nothing is committed then, for the second follower can't catch up.
     @Test(arguments: [false, true])
     func `a leader whose stuck disk has what a follower needs lets others lead`(
