@@ -96,6 +96,10 @@ class IncrementalBackups(LargeRangeCase):
             layer.unlink()
         listed = json.loads(run(self.cluster, "backup", "list", self.target, "--json").stdout)["backups"]
         self.assertEqual({backup["state"] for backup in listed} - {"incomplete"}, {"unusable"})
+        (layers,) = self.target.glob("data/*/catalogue")
+        shutil.rmtree(layers)
+        layers.symlink_to(layers)
+        self.assertIn("cannot use", run(self.cluster, "backup", "list", self.target, code=1).stderr)
 
 
 @pytest.mark.extended
