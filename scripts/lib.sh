@@ -64,6 +64,23 @@ package_version() {
     echo "$version"
 }
 
+# apt_get ARGUMENT...: as root. Waits while another apt holds a lock, as on a VM that has just booted. The option
+# DPkg::Lock::Timeout would not cover the locks of the package lists and of the download directory.
+apt_get() {
+    local errors is_waiting='' deadline=$((SECONDS + ${APT_WAIT_SECONDS:-900}))
+    until errors=$(as_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get -qq "$@" 2>&1 >/dev/null); do
+        case $errors in
+        *'Could not get lock'* | *'locked by another process'*) ;;
+        *) die "apt-get $* failed: $errors" ;;
+        esac
+        [ "$SECONDS" -lt "$deadline" ] ||
+            die "another apt is still running; try again later, or raise APT_WAIT_SECONDS: $errors"
+        [ -n "$is_waiting" ] || say "waiting for another apt to finish"
+        is_waiting=1
+        sleep 1
+    done
+}
+
 # install PACKAGE...: what is missing of them.
 install_packages() {
     local missing=() package
@@ -77,10 +94,8 @@ install_packages() {
     done
     [ ${#missing[@]} = 0 ] && return 0
     say "installing ${missing[*]}"
-    # One after the other, where several scripts find something missing.
-    as_root env DEBIAN_FRONTEND=noninteractive flock /run/lock/dstorage-packages bash -c \
-        'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@" >/dev/null' \
-        install "${missing[@]}"
+    apt_get update
+    apt_get install -y --no-install-recommends "${missing[@]}"
 }
 
 # install_conda_packages PREFIX PACKAGE...: from conda-forge. Returns 1 without micromamba, so that the
@@ -104,7 +119,7 @@ install_conda_packages() {
 # installation would start a service.
 unpack_package() {
     local prefix=$ROOT/.build/$1 libraries unpacked
-    apt-cache show "$1" >/dev/null 2>&1 || as_root flock /run/lock/dstorage-packages apt-get update -qq
+    apt-cache show "$1" >/dev/null 2>&1 || apt_get update
     read -ra libraries < <(apt-cache depends "$1" | sed -n 's/^ *Depends: \(lib.*\)/\1/p' | xargs)
     install_packages "${libraries[@]}"
     [ ! -d "$prefix" ] || return 0
