@@ -4,14 +4,16 @@
 Creates release-VERSION.tar.xz (the data directories and a backup), release-VERSION.json (the
 cluster's throw-away secrets and what it holds) and release-VERSION-metrics.txt beside this script.
 release-VERSION-all.tar.xz and .json hold one node with NODE_TYPE=all and five disks.
-Needs release 0.3.0 or later, boto3, GNU tar and xz.
+The fixtures -disks, -layers and -takeover hold one format each: see format_writers.py.
+Needs release 0.4.0 or later, boto3, cc, GNU tar and xz, and MinIO and mc as MINIO_SERVER and MINIO_CLIENT.
 Tests/System/cluster/test_release_fixture.py opens every fixture with the current binary.
 
 Run it once per release, and never replace the fixture of an earlier one.
 
 Stored data is encrypted and does not compress, and every part but the last has at least 5 MiB.
 So the completed multipart object has one part, and the open upload holds only its last part: the
-test adds the first. For the same reason, DST_TEST_CODED_BYTES_MIN lets a small chunk be erasure-coded.
+test adds the first. For the same reason, DST_TEST_CODED_BYTES_MIN gives a small chunk the stripes
+of a large one, except in the fixture -disks.
 """
 
 import json
@@ -21,29 +23,30 @@ import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "System" / part) for part in ("support", "cluster", "faults")]
 
+import cluster as cluster_module
 import features_v3
+import format_writers
 import stored_v4
+import stored_v5
 from all_in_one import AllInOneCluster
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, wait_until
 from content import KIB, content
 from event_receivers import Webhook
 from exposition import Scrape
-from fragments import coded_chunks, inspect
+from format_writers import BUCKET, STRIPE_DISKS, Record, identity, stop, wait_for_checksums
 from key_rotation import rotate_encryption_key
 from stalling_source import StallingSource
 from targets import subscribe
 from test_metrics import documented
 
 ARCHIVE_BYTES_MAX = 1_900_000
-SECRETS = ("CLUSTER_SECRET", "ENCRYPTION_KEY", "ROOT_ACCESS_KEY", "ROOT_SECRET_KEY")
-BUCKET, OTHER_BUCKET, DELETED_BUCKET = "fixture", "fixture-other", "fixture-deleted"
+OTHER_BUCKET, DELETED_BUCKET = "fixture-other", "fixture-deleted"
 ATTRIBUTES: dict[str, Any] = {
     "ContentType": "text/x-fixture",
     "CacheControl": "max-age=60",
@@ -55,8 +58,6 @@ TOKEN_LIFETIME = "3660d"
 DISKS = [f"disk{number}" for number in range(1, 6)]
 MIGRATED_VERSIONS = 10
 
-Record = dict[str, Any]
-
 
 class Writer:
     """Fills a cluster and keeps the manifest of what it holds."""
@@ -66,8 +67,6 @@ class Writer:
         self.s3 = cluster.s3()
         self.objects: list[Record] = []
         self.deleted: list[str] = []
-        for node in cluster.nodes:
-            node.command = [binary, "start"]
 
     def dstnode(self, *arguments: str, **variables: str) -> str:
         environment = {**self.cluster.client_environment(), **variables}
@@ -87,11 +86,6 @@ class Writer:
     def is_settled(self) -> bool:
         partitions = json.loads(self.dstnode("status", "--json"))["partitions"]
         return not partitions["moving"] and not partitions["underReplicated"]
-
-    def stop(self) -> None:
-        for node in reversed(self.cluster.nodes):
-            if node.terminate() != 0:
-                sys.exit(f"{node.name} did not stop cleanly: {node.tail()}")
 
     def record(self, bucket: str, key: str, size: int) -> None:
         head = self.s3.head_object(Bucket=bucket, Key=key, ChecksumMode="ENABLED")
@@ -196,39 +190,21 @@ class Writer:
             flags = ["--from", source.url, "--account", "importer"]
             self.dstnode("migrate", "start", *flags, **source.credentials)
             status = wait_until("the first versions are copied", copied, pause=0.5)
-            self.stop()
+            stop(self.cluster)
         return {"id": status["id"], "host": host, "copied": MIGRATED_VERSIONS, "key": (key["id"], key["secret"])}
-
-    def fragment_directories(self) -> list[str]:
-        """The directory that holds each fragment of the one coded chunk, by slot."""
-        base, first = self.cluster.directory, self.cluster.nodes[0]
-        disks = json.loads(self.dstnode("disk", "list", "--json"))["nodes"]
-        names = {disk["label"]: Path(disk.get("disk", disk["label"])).name for disk in disks}
-        roles = {
-            "coordinator": [SimpleNamespace(name=first.name, data=next(first.data.rglob("catalogue")).parent)],
-            "storage": [
-                SimpleNamespace(name=label, data=next((base / name).rglob("chunks")).parent)
-                for label, name in names.items()
-            ],
-        }
-        audit = inspect(SimpleNamespace(of=roles.get))
-        (chunk,) = coded_chunks(audit)
-        return [names[label] for label in audit.slots(chunk)]
 
     def finish(self) -> Record:
         """Takes the backup and stops the cluster. Returns what all manifests have."""
-        credentials, backup = self.write_credentials(), self.run_jobs()
-        report, fragments = json.loads(self.dstnode("status", "--json")), self.fragment_directories()
+        wait_for_checksums(self.cluster)
+        credentials, backup, names = self.write_credentials(), self.run_jobs(), identity(self.cluster)
         migration = self.stop_during_migration()
-        settings = self.cluster.nodes[0].environment
+        (fragments,) = stored_v5.stored_fragments(self.cluster.directory)
         return {
-            "secrets": {name: settings[name] for name in SECRETS if name in settings},
-            "cluster": report["cluster"],
-            "nodes": {node["label"]: node["id"] for node in report["nodes"]},
+            **names,
             "buckets": [BUCKET, OTHER_BUCKET],
             "objects": self.objects,
             "deleted": self.deleted,
-            "fragments": fragments,
+            "fragments": [directory for directory, _ in fragments],
             "backup": backup,
             "migration": migration,
             **credentials,
@@ -238,7 +214,7 @@ class Writer:
         """Returns the manifest. The node generates its own secrets, and is stopped afterwards."""
         paths = ",".join(str(self.cluster.directory / disk) for disk in DISKS)
         self.cluster.nodes[0].environment.update(DATA_PATHS=paths, REQUIRE_MOUNTS="false", CAPACITY_GB="1GiB")
-        self.cluster.start()
+        format_writers.start(self.cluster)
         wait_until("three copies", self.is_settled, 180, 1)
         self.write_objects()
         self.put_and_delete("deleted/queued", 12 * KIB)
@@ -264,7 +240,7 @@ class Writer:
         # Collected at once: it leaves tombstones on the storage nodes.
         self.put_and_delete("deleted/collected", 12 * KIB)
         wait_for_chunks(self.cluster, live)
-        self.stop()
+        stop(self.cluster)
         for node in self.cluster.nodes:
             node.environment["GARBAGE_GRACE"] = "7d"
         self.cluster.start()
@@ -308,6 +284,8 @@ def main(binary: str) -> None:
     name = "release-" + subprocess.check_output([binary, "--version"], text=True).strip()
     if (HERE / f"{name}.tar.xz").exists():
         sys.exit(f"{name}.tar.xz exists; the fixtures of a release are written once")
+    # Nodes and commands of the test helpers run this binary.
+    cluster_module.DSTNODE = binary
     settings = {"DST_TEST_CODED_BYTES_MIN": 1, **features_v3.SETTINGS}
     # Each range adds a file to the backup, which does not compress.
     with closing(AllInOneCluster("fixture", **settings, METADATA_RANGES=1)) as node:
@@ -315,6 +293,12 @@ def main(binary: str) -> None:
     shape = {"storage": 3, "gateways": 1, "capacity": "1GiB"}
     with closing(Cluster("fixture", **shape, **settings, METADATA_RANGES=2, GARBAGE_GRACE="1s")) as cluster:
         files |= pack(name, cluster, Writer(binary, cluster).write_cluster())
+    with closing(stored_v5.node_with_disks("fixture", STRIPE_DISKS, METADATA_RANGES=1)) as node:
+        files |= pack(f"{name}-disks", node, format_writers.write_disks(node))
+    with closing(AllInOneCluster("fixture", METADATA_RANGES=1)) as node:
+        files |= pack(f"{name}-layers", node, format_writers.write_layers(node))
+    with closing(stored_v5.node_on_volume("fixture", "root-test", secrets.token_hex(20), METADATA_RANGES="1")) as node:
+        files |= pack(f"{name}-takeover", node, format_writers.write_takeover(node))
     with closing(Cluster("metrics", **shape, https=True)) as cluster:
         files[f"{name}-metrics.txt"] = ("\n".join(Writer(binary, cluster).metrics()) + "\n").encode()
     for file, data in files.items():

@@ -9,7 +9,7 @@ import sys
 import tempfile
 import time
 import unittest
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
@@ -17,9 +17,11 @@ from botocore import UNSIGNED
 from botocore.exceptions import ClientError
 
 import features_v3
+import minio_sample
 import stored_v4
+import stored_v5
 from all_in_one import AllInOneCluster
-from bucket_record import version_listing
+from bucket_record import differences, record, version_listing
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, clock_ahead, free_ports, http_get, s3_client, wait_until
 from content import MIB, content
@@ -28,8 +30,9 @@ from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, live_chunks, set_profile, wait_for_none
 from half_upload import HalfUpload
 from key_rotation import rotate_encryption_key
-from sqlite_files import has_checksums
+from sqlite_files import connect, has_checksums
 from stalling_source import StallingSource
+from targets import run
 from test_recovery import offline
 
 HERE = Path(__file__).resolve().parent
@@ -41,6 +44,8 @@ class FixtureCase(unittest.TestCase):
     """Each test has its own copy of the fixture of `release`, whose logs stay if it fails."""
 
     release = None
+    # The files get the time of the extraction.
+    tar_flags = ("--touch",)
 
     def run(self, result=None):
         before = len(result.failures) + len(result.errors)
@@ -68,7 +73,7 @@ class FixtureCase(unittest.TestCase):
         )
         cluster.access_key = self.manifest["secrets"]["ROOT_ACCESS_KEY"]
         cluster.secret_key = self.manifest["secrets"]["ROOT_SECRET_KEY"]
-        subprocess.run(["tar", "-xmJf", archive, "-C", cluster.directory], check=True)
+        subprocess.run(["tar", *self.tar_flags, "-xJf", archive, "-C", cluster.directory], check=True)
         return cluster
 
     def start_healthy(self):
@@ -110,7 +115,7 @@ class FixtureCase(unittest.TestCase):
 
     def finalize(self):
         wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
-        files = [*self.cluster.directory.glob("**/catalogue/*.sqlite"), *self.cluster.directory.glob("**/index.sqlite")]
+        files = stored_v5.database_files(self.cluster.directory)
         wait_until("page checksums in every file", lambda: files and all(map(has_checksums, files)), 120)
 
     def check_finalized(self):
@@ -337,7 +342,7 @@ class Release020(FixtureCase):
 
 
 class Version4Tests:
-    """The tests that both fixtures of a release share, from 0.3.0 on."""
+    """The tests that the two general fixtures of a release share, from 0.3.0 on."""
 
     feature_version = 4
 
@@ -412,7 +417,7 @@ class Version4Tests:
         self.assertGreater(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
         self.check_features()
         self.stored().deliver_events("late")
-        self.stored().replicate()
+        self.stored().replicate(needs_review=self.feature_version < 5)
         self.finish_migration(source)
         self.assertEqual([one["id"] for one in self.admin("backup", "list")["backups"]], [self.manifest["backup"]])
         self.check_degraded_reads()
@@ -431,9 +436,7 @@ class Version4Tests:
         self.complete_upload()
 
 
-class Release030(Version4Tests, FixtureCase):
-    release = "0.3.0"
-
+class ClusterTests(Version4Tests):
     def encryption_key(self):
         return self.manifest["secrets"]["ENCRYPTION_KEY"]
 
@@ -444,7 +447,7 @@ class Release030(Version4Tests, FixtureCase):
         yield
 
     def test_maintenance(self):
-        """an index rebuild, garbage collection, the sweep and a key rotation lose nothing of 0.3.0"""
+        """an index rebuild, garbage collection, the sweep and a key rotation lose nothing of the release"""
         source = self.start_source()
         source.allow(source.VERSIONS)
         self.check_unfinalized(self.feature_version)
@@ -457,9 +460,7 @@ class Release030(Version4Tests, FixtureCase):
             self.cluster.start()
 
 
-class Release030SingleNode(Version4Tests, FixtureCase):
-    release = "0.3.0-all"
-
+class SingleNodeTests(Version4Tests):
     def make_cluster(self, **settings):
         cluster = AllInOneCluster("release", REQUIRE_MOUNTS="false", CAPACITY_GB="1GiB", **settings)
         paths = [str(cluster.directory / disk) for disk in self.manifest["disks"]]
@@ -469,11 +470,14 @@ class Release030SingleNode(Version4Tests, FixtureCase):
     def encryption_key(self):
         return self.cluster.secrets()["ENCRYPTION_KEY"]
 
+    def disks_to_lose(self):
+        return self.manifest["fragments"][:2]
+
     @contextmanager
     def without_data_fragments(self):
         """The profile is 3+2."""
         (node,) = self.cluster.nodes
-        lost = [self.cluster.directory / disk for disk in self.manifest["fragments"][:2]]
+        lost = [self.cluster.directory / disk for disk in self.disks_to_lose()]
         node.terminate()
         for disk in lost:
             disk.rename(disk.with_suffix(".lost"))
@@ -485,7 +489,278 @@ class Release030SingleNode(Version4Tests, FixtureCase):
             disk.with_suffix(".lost").rename(disk)
 
 
+class Release030(ClusterTests, FixtureCase):
+    release = "0.3.0"
+
+
+class Release030SingleNode(SingleNodeTests, FixtureCase):
+    release = "0.3.0-all"
+
+
+class Version5Tests:
+    """The tests of every fixture from 0.4.0 on."""
+
+    feature_version = 5
+    # Catalogue files and chunk indexes.
+    database_count = None
+
+    @pytest.mark.quick
+    def test_page_checksums(self):
+        """every catalogue file and chunk index has page checksums, which the current code accepts"""
+        files = stored_v5.database_files(self.cluster.directory)
+        self.assertEqual(len(files), self.database_count)
+        for file in files:
+            self.assertTrue(has_checksums(file), file)
+            with connect(file, "ro") as database:
+                self.assertEqual(database.execute("PRAGMA integrity_check").fetchall(), [("ok",)], file)
+
+    def finalize_from_release(self):
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+        self.finalize()
+        self.assertGreater(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+
+
+class Release040(Version5Tests, ClusterTests, FixtureCase):
+    release, database_count = "0.4.0", 3 * 3 + 3
+
+
+class Release040SingleNode(Version5Tests, SingleNodeTests, FixtureCase):
+    release, database_count = "0.4.0-all", 3 * 2 + 5
+
+    def disks_to_lose(self):
+        """Those without a catalogue replica, data fragments first."""
+        replicas = stored_v5.replica_places(self.cluster.directory)
+        return [disk for disk in self.manifest["fragments"] if disk not in replicas][:2]
+
+    def test_everything_reads_back(self):
+        """everything works before and after finalization"""
+        # Overridden to drop the marker: the quick tests read the same data from the cluster's fixture.
+        super().test_everything_reads_back()
+
+
+class Release040Disks(Version5Tests, FixtureCase):
+    """Catalogue replicas on three of four disks, and both stripe layouts without DST_TEST_CODED_BYTES_MIN."""
+
+    release, database_count = "0.4.0-disks", 3 * 2 + 4
+
+    def make_cluster(self, **settings):
+        return stored_v5.node_with_disks("release", self.manifest["disks"], **settings)
+
+    def check_contents(self):
+        self.assertEqual(differences(self.manifest["objects"], record(self.cluster.s3(), BUCKET)), [])
+
+    def check_without(self, disk):
+        """The node starts, reads and writes without a disk."""
+        (node,), s3, lost = self.cluster.nodes, self.cluster.s3(), self.cluster.directory / disk
+        node.kill()
+        shutil.rmtree(lost)
+        self.cluster.start(seconds=120)
+        self.assertEqual(Scrape(node).value("dst_disk_up", disk=str(lost)), 0)
+        self.check_contents()
+        s3.put_object(Bucket=BUCKET, Key="new", Body=b"new")
+        self.assertEqual(s3.get_object(Bucket=BUCKET, Key="new")["Body"].read(), b"new")
+        s3.delete_object(Bucket=BUCKET, Key="new")
+
+    @pytest.mark.quick
+    def test_stored_formats(self):
+        """three disks have a replica and the secrets, and only the small chunk's last stripe is split"""
+        directory, block = self.cluster.directory, 64 * 1024 + 16
+        places = stored_v5.replica_places(directory)
+        self.assertEqual(len(set(places) & set(self.manifest["disks"])), 3)
+        self.assertEqual(len({(directory / disk / "secrets/encryption-key").read_text() for disk in places}), 1)
+        small, large = ([size for _, size in chunk] for chunk in stored_v5.stored_fragments(directory))
+        # After one stripe, 1,026 bytes and a tag are left.
+        self.assertEqual(small, [block + 348, block + 348, block + 346, block + 348])
+        self.assertEqual(large, [6 * block, 5 * block, 5 * block, 6 * block])
+
+    @pytest.mark.quick
+    def test_everything_reads_back(self):
+        """both layouts are read before and after finalization, and decoded without a replica's disk"""
+        directory = self.cluster.directory
+        small, large = ({disk for disk, _ in chunk[:3]} for chunk in stored_v5.stored_fragments(directory))
+        # At most two of the three replicas share a disk with a parity fragment.
+        lost = max(small & large & set(stored_v5.replica_places(directory)))
+        self.start_healthy()
+        self.check_contents()
+        self.finalize_from_release()
+        self.check_contents()
+        self.check_without(lost)
+        self.assertGreater(Scrape(self.cluster.nodes[0]).value("dst_erasure_reconstructed_blocks_total"), 0)
+
+    @pytest.mark.quick
+    def test_without_the_first_disk(self):
+        """before finalization, the release's copies of the catalogue and the secrets replace the originals"""
+        self.check_without(next(self.cluster.directory.glob("*/coordinator")).parent.name)
+        self.assertEqual(self.cluster.status()["cluster"], self.manifest["cluster"])
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+
+
+class Release040Layers(Version5Tests, FixtureCase):
+    """Three scheduled backups with data, of which each adds a layer to every range."""
+
+    release, database_count = "0.4.0-layers", 2 + 1
+
+    def make_cluster(self, **settings):
+        cluster = AllInOneCluster("release", **settings)
+        self.target = cluster.directory / "backups"
+        return cluster
+
+    def succeed(self, node, *command, **settings):
+        done = offline(node, *command, **settings)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def verify(self, backup):
+        key = self.cluster.secrets()["ENCRYPTION_KEY"]
+        report = self.succeed(self.cluster.nodes[0], "backup", "verify", self.target, "--id", backup, ENCRYPTION_KEY=key)
+        self.assertIn("every block", report)
+
+    def check_restore(self, backup, expected):
+        """Into a new cluster with other secrets."""
+        key = self.cluster.secrets()["ENCRYPTION_KEY"]
+        with closing(AllInOneCluster("restored", METADATA_RANGES=1)) as restored:
+            settings = {**restored.start().client_environment(), "ENCRYPTION_KEY": key}
+            self.succeed(restored.nodes[0], "backup", "restore", self.target, "--id", backup, **settings)
+            self.assertEqual(differences(expected, record(restored.s3(), BUCKET)), [])
+
+    @pytest.mark.quick
+    def test_backups(self):
+        """every backup of the chain is verified, and the last is restored with its data"""
+        ids = [backup["id"] for backup in self.manifest["backups"]]
+        chains = [stored_v5.layer_chains(manifest) for manifest in stored_v5.backup_manifests(self.target)]
+        self.assertEqual(chains, [[ids[:length]] * 2 for length in (1, 2, 3)])
+        for name in ("system", "range-1"):
+            base, *layers = (next(self.target.glob(f"data/*/catalogue/{name}-{one}.layer")).stat().st_size for one in ids)
+            self.assertTrue(all(0 < size < base for size in layers), (base, layers))
+        for backup in ids:
+            self.verify(backup)
+        self.check_restore(ids[-1], self.manifest["backups"][-1]["objects"])
+
+    def test_earlier_backups(self):
+        """the base and the first layer are restored without the changes that followed"""
+        for backup in self.manifest["backups"][:-1]:
+            self.check_restore(backup["id"], backup["objects"])
+
+    def test_catalogue_restore(self):
+        """the catalogue is restored from its layers, at the release's feature version"""
+        (node,) = self.cluster.nodes
+        shutil.rmtree(node.data / "coordinator")
+        self.succeed(node, "restore", "--from", self.target, "--yes")
+        self.cluster.start(seconds=120)
+        self.assertEqual(self.admin("hold", "status")["hold"]["cause"], "restore")
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+        self.assertEqual(differences(self.manifest["backups"][-1]["objects"], record(self.cluster.s3(), BUCKET)), [])
+
+    def test_chain_continues(self):
+        """scheduled backups add to the release's layers, before and after finalization"""
+        ids = [backup["id"] for backup in self.manifest["backups"]]
+        # It is not healthy, because its next scheduled backup is overdue.
+        self.cluster.start(seconds=120)
+        self.assertEqual(differences(self.manifest["backups"][-1]["objects"], record(self.cluster.s3(), BUCKET)), [])
+        before = stored_v5.scheduled_backup(self.cluster, self.target)
+        self.assertEqual(stored_v5.layer_chains(before), [[*ids, before["id"]]] * 2)
+        self.cluster.start(seconds=120)
+        self.finalize_from_release()
+        self.cluster.s3().put_object(Bucket=BUCKET, Key="finalized", Body=content("finalized", 9000))
+        expected = record(self.cluster.s3(), BUCKET)
+        after = stored_v5.scheduled_backup(self.cluster, self.target)
+        self.assertIn(ids, [chain[: len(ids)] for chain in stored_v5.layer_chains(after)])
+        self.verify(after["id"])
+        self.check_restore(after["id"], expected)
+
+
+class Release040Takeover(Version5Tests, FixtureCase):
+    """A paused take-over, with the volume that MinIO wrote."""
+
+    release, database_count = "0.4.0-takeover", 2 + 1
+    # Later times on the volume would mean that MinIO has run again.
+    tar_flags = ("--warning=no-timestamp",)
+
+    def make_cluster(self, **settings):
+        cluster = stored_v5.node_on_volume("release", settings["ROOT_ACCESS_KEY"], settings["ROOT_SECRET_KEY"])
+        self.volume = cluster.directory / "volume"
+        return cluster
+
+    def check_contents(self):
+        found = features_v3.plain({bucket: record(self.cluster.s3(), bucket) for bucket in self.manifest["buckets"]})
+        for bucket, expected in self.manifest["buckets"].items():
+            self.assertEqual(differences(expected, found[bucket]), [])
+        reader = s3_client(self.cluster.endpoint, *minio_sample.USER)
+        self.assertEqual(reader.get_object(Bucket="early", Key="locked")["Body"].read(), b"locked")
+        self.assertRaisesRegex(ClientError, "AccessDenied", reader.put_object, Bucket="late", Key="new")
+        s3_client(self.cluster.endpoint, *minio_sample.SERVICE_ACCOUNT).head_object(Bucket="late", Key="parts")
+
+    def migrate(self, *arguments, code=0):
+        return json.loads(run(self.cluster, "migrate", *arguments, "--json", code=code).stdout)
+
+    def minio_keys(self, bucket):
+        directory = self.volume / bucket
+        return {str(path.parent.relative_to(directory)) for path in directory.rglob("xl.meta")}
+
+    def start_paused(self):
+        self.cluster.start(seconds=120)
+        self.assertEqual(self.cluster.status()["cluster"], self.manifest["cluster"])
+        status = self.migrate("status")
+        self.assertEqual((status["id"], status["state"], status["isPaused"]), (self.manifest["migration"], "running", True))
+        self.assertNotIn("MinIO has run on this volume again", self.cluster.nodes[0].log.read_text())
+        self.check_contents()
+
+    def finish(self):
+        self.migrate("resume", "--rate", "unlimited")
+        status = self.migrate("status", "--wait")
+        self.assertEqual((status["id"], status["state"], status["failures"]), (self.manifest["migration"], "finished", 0))
+
+    @pytest.mark.quick
+    def test_stored_formats(self):
+        """MinIO's files are all there, and the catalogue has only some of their keys"""
+        layout = json.loads((self.volume / ".minio.sys/format.json").read_text())
+        state = json.loads((self.volume / ".dstorage/.takeover").read_text().partition("\n")[2])
+        self.assertEqual((layout["format"], state["source"]), ("xl-single", f"minio-volume://{layout['id']}"))
+        self.assertEqual((state["isFinished"], state["needsStart"]), (False, False))
+        keys = self.minio_keys("late")
+        self.assertEqual(keys, {entry["Key"] for entry in self.manifest["buckets"]["late"]} | {"later/deleted"})
+        stored = set(stored_v5.stored_keys(self.volume))
+        self.assertLessEqual({"history", "locked", "file/1", "file/2", "later/replaced"}, stored)
+        self.assertLessEqual({"later/grüße + 東京", "parts"}, keys - stored)
+
+    @pytest.mark.quick
+    def test_finishes_after_finalization(self):
+        """copied and uncopied objects and MinIO's users work; the take-over finishes, is verified and reclaimed"""
+        self.start_paused()
+        self.finalize_from_release()
+        self.check_contents()
+        self.finish()
+        # After the finish, a client's deletion is a difference, and a reclaim keeps the key on a copied volume.
+        verified = self.migrate("verify", "--deep", code=2)
+        self.assertEqual([(one["key"], one["kind"]) for one in verified["differences"]], [("later/deleted", "missing")])
+        reclaimed = self.migrate("reclaim", "--yes", "--accept-failures", code=2)
+        self.assertEqual([one["key"] for one in reclaimed["kept"]], ["later/deleted"])
+        self.assertEqual((self.minio_keys("early"), self.minio_keys("late")), (set(), {"later/deleted"}))
+        self.restart()
+        self.check_contents()
+
+    @pytest.mark.quick
+    def test_reclaims_in_steps_before_finalization(self):
+        """a reclaim deletes just what the release has copied or recorded as changed, and a second one the rest"""
+        self.start_paused()
+        # The failures of the release's first pass are still listed.
+        self.assertIn("Nothing was deleted", self.migrate("reclaim", "--yes", code=1)["error"])
+        self.assertEqual(self.migrate("reclaim", "--yes", "--accept-failures")["keptCount"], 0)
+        uncopied = {entry["Key"] for entry in self.manifest["buckets"]["late"]} - set(self.manifest["copied"])
+        self.assertEqual((self.minio_keys("early"), self.minio_keys("late")), (set(), uncopied))
+        self.check_contents()
+        self.finish()
+        self.assertTrue(self.migrate("reclaim", "--yes")["isComplete"])
+        self.assertEqual([path.name for path in self.volume.iterdir()], [".dstorage"])
+        self.restart()
+        self.check_contents()
+        self.finalize_from_release()
+        self.check_contents()
+
+
 class EveryRelease(unittest.TestCase):
+    seconds_max = 1800
+
     @pytest.mark.quick
     def test_each_fixture_has_tests(self):
         own = [case for case in FixtureCase.__subclasses__() if case.__module__ == __name__]

@@ -210,12 +210,13 @@ class Check:
         for request in hook.requests:
             self.test.assertTrue(is_signed(request, self.stored["signing_secrets"][target]))
 
-    def replicate(self):
-        """Only once, and with this release."""
+    def replicate(self, needs_review):
+        """Only once, and with this release. Rules need a review if release 0.3.0 stored them."""
         for kind in ("notification", "replication"):
-            self.test.assertEqual({queue["needsReview"] for queue in delivery_status(self.cluster, kind, QUEUED)["queues"]}, {True})
+            queues = delivery_status(self.cluster, kind, QUEUED)["queues"]
+            self.test.assertEqual({queue.get("needsReview", False) for queue in queues}, {needs_review})
             note = f"review the {kind} rules of bucket {QUEUED}"
-            wait_until(note, lambda note=note: note in run(self.cluster, "status", code=None).stdout)
+            wait_until(note, lambda note=note: (note in run(self.cluster, "status", code=None).stdout) == needs_review)
         with closing(replica_store()) as store:
             remote = store.start().s3()
             versioned(remote, QUEUED)

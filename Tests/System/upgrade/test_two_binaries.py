@@ -19,23 +19,26 @@ from botocore.exceptions import BotoCoreError, ClientError
 import features_v3
 import features_v4
 import stored_v4
+import stored_v5
 from cluster import DSTNODE, Cluster, http_get, wait_until
-from content import MIB
+from content import KIB, MIB, content
 from event_receivers import Webhook
 from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, is_coded
 from key_rotation import rotate_encryption_key
 from minio_rights import send
 from raw_s3 import RawS3
+from takeover_case import contents
 from targets import add_target, subscribe
 from writers import Writers, verify
 
 NEW = DSTNODE
 OLD = os.environ["DSTNODE_PREVIOUS"]
 OLD_RELEASE = subprocess.check_output([OLD, "--version"], text=True).strip()
-OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4}[OLD_RELEASE], 5
+OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5}[OLD_RELEASE], 6
 FROM_FIRST_RELEASE = OLD_RELEASE == "0.1.0"
-HAS_VERSION_4 = OLD_FEATURES >= 4
+HAS_VERSION_4, HAS_VERSION_5 = OLD_FEATURES >= 4, OLD_FEATURES >= 5
+CONVERTS_SMALL_CHUNKS = HAS_VERSION_4 and not HAS_VERSION_5
 RANGES = {"system", "range-1"}
 FINALIZE_AFTER = 3600
 OLD_OBJECT, OLD_BODY = {"Bucket": "versions", "Key": "old"}, bytes(range(256)) * 100
@@ -142,6 +145,34 @@ class RollingUpgrade(UpgradeCase):
         """Through both gateways, once the cluster has feature version 3."""
         for check in self.checks:
             check.run()
+        if HAS_VERSION_5:
+            self.check_version_5()
+
+    def check_version_5(self):
+        """Each gateway adds a small coded chunk with a storage class, and reads those of all earlier mixtures."""
+        for gateway in (0, 1):
+            key = f"small-{len(self.small_chunks)}"
+            self.small_chunks[key] = content(key, 200 * KIB)
+            self.cluster.s3(gateway).put_object(
+                Bucket="small", Key=key, Body=self.small_chunks[key], StorageClass="STANDARD_IA"
+            )
+            self.check_minio_admin(has_version_5=True, gateway=gateway)
+
+        def are_coded():
+            objects = inspect(self.cluster).objects()
+            return all(list(map(is_coded, objects.get(key, ()))) == [True] for key in self.small_chunks)
+
+        wait_until("the small chunks are coded", are_coded, 120, 0.5)
+        for s3 in map(self.cluster.s3, (0, 1)):
+            for key, body in self.small_chunks.items():
+                got = s3.get_object(Bucket="small", Key=key)
+                self.assertTrue((got["StorageClass"], got["Body"].read()) == ("STANDARD_IA", body), key)
+
+    def write_version_5(self):
+        self.small_chunks = {}
+        self.cluster.s3().create_bucket(Bucket="small")
+        self.succeed("erasure", "set", "2+1", "--bucket", "small")
+        self.check_version_5()
 
     def check_event_format(self, has_version_5):
         """Of a rule that a new gateway has put."""
@@ -181,9 +212,9 @@ class RollingUpgrade(UpgradeCase):
         for gateway in (0, 1):
             self.assertTrue(self.cluster.s3(gateway).get_object(**where)["Body"].read() == body)
 
-    def check_minio_admin(self, has_version_5):
+    def check_minio_admin(self, has_version_5, gateway=-1):
         key, path = (self.cluster.access_key, self.cluster.secret_key), "/minio/admin/v3/update-group-members"
-        status, text = send(self.cluster.endpoints[-1], key, "PUT", path, body=b'{"group":"of-mc"}')
+        status, text = send(self.cluster.endpoints[gateway], key, "PUT", path, body=b'{"group":"of-mc"}')
         self.assertEqual((status == 200, b"feature version 5" in text), (has_version_5, not has_version_5), text)
 
     def check_unfinalized(self):
@@ -194,12 +225,13 @@ class RollingUpgrade(UpgradeCase):
         self.check_features()
         if HAS_VERSION_4:
             features_v4.assert_accepted(self, self.cluster)
-            self.check_event_format(has_version_5=False)
-            self.check_storage_class(has_version_5=False)
-            self.check_minio_admin(has_version_5=False)
-            self.check_small_chunk(has_version_5=False)
+            self.check_event_format(HAS_VERSION_5)
+            self.check_storage_class(HAS_VERSION_5)
+            self.check_minio_admin(HAS_VERSION_5)
         else:
             features_v4.assert_refused(self, self.cluster)
+        if CONVERTS_SMALL_CHUNKS:
+            self.check_small_chunk(has_version_5=False)
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
             self.succeed(*command, gateway=-1)
         # After a rollback, the previous release may have to read this backup.
@@ -219,6 +251,8 @@ class RollingUpgrade(UpgradeCase):
         if not FROM_FIRST_RELEASE:
             self.write_features(OLD)
         queues = self.write_version_4() if HAS_VERSION_4 else None
+        if HAS_VERSION_5:
+            self.write_version_5()
         with self.load("forward") as writers:
             self.roll([cluster.node("g2")], NEW, writers)
             self.check_old_leader()
@@ -249,12 +283,12 @@ class RollingUpgrade(UpgradeCase):
             self.check_features()
             if queues:
                 queues.deliver_events("late")
-                queues.replicate()
+                queues.replicate(needs_review=not HAS_VERSION_5)
             features_v4.assert_accepted(self, cluster)
             self.check_event_format(has_version_5=True)
             self.check_storage_class(has_version_5=True)
             self.check_minio_admin(has_version_5=True)
-            if HAS_VERSION_4:
+            if CONVERTS_SMALL_CHUNKS:
                 self.check_small_chunk(has_version_5=True)
             self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
@@ -438,7 +472,7 @@ class AutomaticFinalization(UpgradeCase):
 
 class JoinWithAllRoles(UpgradeCase):
     def test_waits_for_version_4(self):
-        """roles that share a port join 0.3.0 at once, and an earlier release only after the upgrade"""
+        """roles that share a port join 0.3.0 and later at once, and an earlier release only after the upgrade"""
         cluster = self.cluster = Cluster("join-all", 1, 1, 1, REPLICATION_FACTOR=1, METADATA_RANGES=1)
         self.addCleanup(cluster.close)
         old = list(cluster.nodes)
@@ -456,3 +490,32 @@ class JoinWithAllRoles(UpgradeCase):
             self.restart(node, NEW)
         wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
         cluster.wait_ready([joining])
+
+
+@unittest.skipUnless(HAS_VERSION_5, "needs a release with catalogue replicas on one machine")
+class OneMachine(UpgradeCase):
+    def test_forward_and_back(self):
+        """both binaries run the same three catalogue replicas, and add to one chain of layered backups"""
+        disks = ["disk1", "disk2", "disk3"]
+        cluster = self.cluster = stored_v5.node_with_disks("one-machine", disks, METADATA_RANGES=1)
+        self.addCleanup(cluster.close)
+        (node,), target, objects = cluster.nodes, cluster.directory / "backups", {}
+        backups = []
+        for number, binary in enumerate((OLD, NEW, OLD)):
+            node.command = [binary, "start"]
+            cluster.start(seconds=120)
+            wait_until("three replicas", lambda: cluster.status()["mayFail"]["catalogue"]["disks"] == 1, 120, 0.3)
+            self.assertEqual(stored_v5.replica_places(cluster.directory), disks)
+            s3, key = cluster.s3(), f"key-{number}"
+            s3.create_bucket(Bucket="machine")
+            objects[key] = content(key, 20 * KIB)
+            s3.put_object(Bucket="machine", Key=key, Body=objects[key])
+            self.assertEqual(contents(s3, "machine"), objects)
+            backups.append(stored_v5.scheduled_backup(cluster, target))
+        # The chain of the data range can end early, because its layers are nearly as large as the range.
+        ids = {backup["id"] for backup in backups}
+        self.assertTrue(any(ids <= set(chain) for chain in stored_v5.layer_chains(backups[-1])), backups[-1])
+        environment = {**cluster.client_environment(), "ENCRYPTION_KEY_FILE": cluster.directory / "disk1/secrets/encryption-key"}
+        for binary in (OLD, NEW):
+            report = subprocess.check_output([binary, "backup", "verify", target], env=environment, text=True, timeout=120)
+            self.assertIn("every block", report)
