@@ -1,4 +1,4 @@
-# Runs everything once a week, without a cache. See docs/internals/testing.md.
+# Runs everything once a week; the job `other` builds without a cache. See docs/internals/testing.md.
 name: scheduled
 
 on:
@@ -10,14 +10,24 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  suites:
+    uses: ./.github/workflows/test.yml
+    with:
+      with-long-tests: true
+
+  other:
     strategy:
       fail-fast: false
       matrix:
         command:
-          - scripts/test all
+          - scripts/test mutations
+          - scripts/test proof --full
+          - scripts/test upgrade --all
+          - DST_APPLY_TESTS=1 scripts/test templates Provider
+          - scripts/test image
           - scripts/test --sanitize
+          - scripts/fuzz --seconds 120
           - scripts/up --debug --detach; scripts/down; swift build; swift test
-    uses: ./.github/workflows/test.yml
+    uses: ./.github/workflows/job.yml
     with:
       command: ${{ matrix.command }}

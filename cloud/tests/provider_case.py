@@ -8,12 +8,14 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 CLOUD = Path(__file__).resolve().parent.parent
 
-applies = unittest.skipUnless(
-    os.environ.get("DST_APPLY_TESTS") == "1",
-    "the providers' fixed pauses take minutes; set DST_APPLY_TESTS=1",
-)
+
+def applies(test):
+    reason = "the providers' fixed pauses take minutes; set DST_APPLY_TESTS=1"
+    return pytest.mark.long(unittest.skipUnless(os.environ.get("DST_APPLY_TESTS") == "1", reason)(test))
 
 
 class ProviderCase(unittest.TestCase):

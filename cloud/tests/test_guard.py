@@ -6,6 +6,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 GUARD = Path(__file__).resolve().parent.parent / "common/guard"
 CONFIGURATION = """
 variable "protect" { default = true }
@@ -61,6 +63,7 @@ class GuardTests(unittest.TestCase):
         self.assertIn(words, done.stderr)
         self.assertEqual(self.state(), before)
 
+    @pytest.mark.core("uninstall")
     def test_destroy_needs_an_apply_that_allows_it(self):
         self.refused("Refusing to delete", "destroy", "-auto-approve")
         self.refused("Refusing to delete", "destroy", "-auto-approve", "-var=protect=false")

@@ -8,6 +8,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 SCRIPT = Path(__file__).resolve().parent.parent / "common" / "prepare-disk"
 # The smallest that mkfs.xfs takes is 300 MiB.
 DISK_BYTES = 400 << 20
@@ -61,6 +63,7 @@ class PrepareDiskTests(unittest.TestCase):
         self.assertEqual(Path(device).read_bytes()[: 4 << 20], before)
         self.assertFalse(os.path.ismount(self.mount_point))
 
+    @pytest.mark.core("format")
     def test_a_new_disk_and_every_boot_after(self):
         device = self.disk()
         done = self.prepare("/dev/not-this-one", device)
@@ -92,6 +95,7 @@ class PrepareDiskTests(unittest.TestCase):
         large = int(capacity.read_text().removeprefix("CAPACITY_GB=").removesuffix("MiB\n"))
         self.assertGreater(large, 1.8 * small)
 
+    @pytest.mark.core("format")
     def test_foreign_file_systems_are_not_touched(self):
         device = self.disk()
         for command in (["mkfs.ext4", "-q"], ["mkfs.xfs", "-q", "-f", "-L", "other"], ["mkswap", "-f"]):

@@ -38,7 +38,7 @@ def rendered(cloud, role, **more):
 
 
 class UserDataTests(unittest.TestCase):
-    @pytest.mark.ci
+    @pytest.mark.core("templates")
     def test_every_role_on_every_cloud(self):
         for cloud in REFERENCES:
             for role in SECRETS:

@@ -49,6 +49,8 @@ fail_on_warnings() {
 # previous_build [RELEASE]: records the binary's path for upgrade_suite.
 previous_build() { step "build-${1:-previous}" compile_previous "$@"; }
 
+has_previous_binary() { [ -n "${DSTNODE_PREVIOUS:-}" ] || scripts/build-previous --cached >/dev/null; }
+
 compile_previous() {
     local record=$LOGS/${1:-previous}.path code=0
     if [ $# = 0 ] && [ -n "${DSTNODE_PREVIOUS:-}" ]; then

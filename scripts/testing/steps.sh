@@ -6,6 +6,7 @@ LOGS=$ROOT/.build/test-logs
 mkdir -p "$LOGS"
 # Steps run in several processes, so their results are collected in a file.
 RESULTS=$(mktemp)
+SUMMARY=''
 
 # step NAME COMMAND...: output goes to a log file, and to the terminal too if VERBOSE is set.
 step() {
@@ -48,16 +49,20 @@ together() {
 
 failed_steps() { awk '$4 == "FAILED" { print $1 }' "$RESULTS"; }
 
+# add_to_report TEXT
+add_to_report() { SUMMARY+=$1; }
+
 stop_if_failed() { [ -z "$(failed_steps)" ] || exit 1; }
 
 # Failures come last, since often only the end of the output is shown.
 report() {
     local name
     if [ -s "$RESULTS" ]; then
-        printf '\n%-28s %8s %8s  %s\n' step 'start/s' 'time/s' result
-        sort -n -k 2 "$RESULTS" | awk '{ printf "%-28s %8d %8d  %s\n", $1, $2, $3, $4 }'
-        printf '%-28s %8s %8d  (steps overlap)\n' total '' $((SECONDS - STARTED))
+        printf '\n%-64s %8s %8s  %s\n' step 'start/s' 'time/s' result
+        sort -n -k 2 "$RESULTS" | awk '{ printf "%-64s %8d %8d  %s\n", $1, $2, $3, $4 }'
+        printf '%-64s %8s %8d  (steps overlap)\n' total '' $((SECONDS - STARTED))
     fi
+    [ -z "$SUMMARY" ] || echo "$SUMMARY"
     for name in $(failed_steps); do
         printf '\n%s failed at commit %s; all output is in %s\n' "$name" "$DST_COMMIT" "$LOGS/$name.log"
         sed -nE '/^(Traceback|Timeout \()/,/^$/{p;d;}; /✘|error:|^(FAIL|SUBFAIL|ERROR|E  )|[Ff]atal|^SUMMARY: /p' \

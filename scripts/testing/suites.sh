@@ -1,34 +1,67 @@
-# The suites of scripts/test that drive real processes. NAME_setup installs what NAME_suite needs, and
-# NAME_suite takes a group of MARKERS to run; without one, it runs all.
+# The suites of scripts/test that drive real processes. NAME_setup installs what `suite NAME` needs.
 # shellcheck shell=bash
 
 export DST_TEST_LOGS=$LOGS AWS_EC2_METADATA_DISABLED=true CHECKPOINT_DISABLE=1
 # Most tests wait more than they compute.
 JOBS=$(($(nproc) < 4 ? 2 * $(nproc) : 8))
-# A command to run the suite with; `root_suite` sets it.
-LAUNCHER=()
+CONSOLE_TOOLS=$ROOT/.build/console-tests
 
-IN_CI='(quick or ci or not extended)'
-# The tests of each group, by the markers of pytest.ini.
-declare -A MARKERS=(
-    [all]='' [quick]=quick [cpu]=cpu [timed]='not cpu' [ci]="$IN_CI and not cpu"
-    [more]="$IN_CI and not cpu and not quick" [extended]="not $IN_CI"
-)
-
-# suite NAME DIRECTORY JOBS [GROUP]: an empty DIRECTORY means the testpaths of pytest.ini.
-suite() {
-    local workers=${TEST_JOBS:-$3}
-    [ "$workers" != 1 ] || workers=0
-    step "$1${4:+-$4}" "${LAUNCHER[@]}" "$PYTHON" -m pytest -v ${2:+"Tests/$2"} -n "$workers" --durations 0 \
-        --durations-min 2 -m "${MARKERS[${4:-all}]}" -k "$FILTER"
+# suite_directory NAME: prints nothing for the integration suite, which is the testpaths of pytest.ini.
+suite_directory() {
+    case $1 in
+    integration) ;;
+    console | proof) echo "Tests/System/$1" ;;
+    templates) echo cloud/tests ;;
+    *) echo "Tests/Deploy/$1" ;;
+    esac
 }
 
-# For suites that create network namespaces.
-root_suite() {
-    local LAUNCHER=(as_root env "PATH=$PATH:/usr/sbin:/sbin" "DSTNODE=$DSTNODE" "DST_TEST_LOGS=$LOGS"
-        "CI=${CI:-}" "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$MUTATION_BUILD/dstnode}"
-        AWS_EC2_METADATA_DISABLED=true 'PYTEST_ADDOPTS=-p no:cacheprovider')
-    suite "$@"
+# suite_jobs NAME: how many of its test classes may run at once.
+suite_jobs() {
+    case $1 in
+    integration | cloud) echo "${TEST_JOBS:-$JOBS}" ;;
+    *) echo "${TEST_JOBS:-1}" ;;
+    esac
+}
+
+# is_installed NAME: prints a notice if the suite's set-up had to leave out its tools, which fails where CI=true.
+is_installed() {
+    case $1 in
+    console) command -v chromium >/dev/null || { echo "SKIPPED console tests: install chromium" && return 1; } ;;
+    helm) [ -n "${KUBERNETES_PREFIX:-}" ] || { echo "SKIPPED Helm tests: install micromamba" && return 1; } ;;
+    esac
+}
+
+# suite_pytest NAME ARGUMENT...: pytest with the suite's tools and rights.
+suite_pytest() {
+    local command=("$PYTHON" -m pytest)
+    is_installed "$1" || return 0
+    case $1 in
+    # These create network namespaces.
+    proof | cloud | packaging)
+        command=(as_root env "PATH=$PATH:/usr/sbin:/sbin" "DSTNODE=$DSTNODE" "DST_TEST_LOGS=$LOGS" "CI=${CI:-}"
+            "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$MUTATION_BUILD/dstnode}"
+            AWS_EC2_METADATA_DISABLED=true 'PYTEST_ADDOPTS=-p no:cacheprovider' "${command[@]}")
+        ;;
+    console) command[0]=$CONSOLE_TOOLS/bin/python3 ;;
+    templates) command=(env ${FULL_PROOF:+DST_APPLY_TESTS=1} cloud/tests/check --pytest) ;;
+    esac
+    "${command[@]}" --durations 0 --durations-min 2 "${@:2}"
+}
+
+# suite NAME [TIER...]: the tests that FILTER selects, by default of every tier.
+suite() {
+    local name=$1${2:+-$2} tiers=("${@:2}") directory workers
+    [ $# -gt 1 ] || tiers=("${TIERS[@]}")
+    tiers=("${tiers[@]/#/--tier=}")
+    directory=$(suite_directory "$1")
+    workers=$(suite_jobs "$1")
+    [ "$workers" != 1 ] || workers=0
+    if [ "$1" = templates ]; then
+        step "$name" cloud/tests/check "$FILTER" "${tiers[@]}"
+    else
+        step "$name" suite_pytest "$1" -v ${directory:+"$directory"} -n "$workers" "${tiers[@]}" -k "$FILTER"
+    fi
 }
 
 # On Ubuntu it is a snap.
@@ -61,7 +94,6 @@ integration_setup() {
     install_chromium
     install_vault
 }
-integration_suite() { suite integration '' "$JOBS" "$@"; }
 
 # For the integration tests. Without micromamba they skip.
 terraform_setup() {
@@ -72,19 +104,16 @@ terraform_setup() {
 }
 
 proof_setup() { install_packages gcc libc6-dev iproute2 iptables; }
-proof_suite() { root_suite proof System/proof 1 "$@"; }
 
 # upgrade_suite [RELEASE]: after previous_build, which leaves no path where it skips.
 upgrade_suite() {
     local binary
     binary=$(<"$LOGS/${1:-previous}.path")
-    [ -z "$binary" ] || DSTNODE_PREVIOUS=$binary suite "upgrade${1:+-$1}" System/upgrade 2
+    [ -z "$binary" ] || DSTNODE_PREVIOUS=$binary step "upgrade${1:+-$1}" \
+        suite_pytest upgrade -v Tests/System/upgrade -n "${TEST_JOBS:-2}" -k "$FILTER"
 }
 
 monitoring_setup() { install_packages prometheus prometheus-alertmanager; }
-monitoring_suite() { suite monitoring Deploy/monitoring 1 "$@"; }
-
-CONSOLE_TOOLS=$ROOT/.build/console-tests
 
 console_setup() {
     install_sources
@@ -97,26 +126,15 @@ console_setup() {
     fi
 }
 
-console_suite() {
-    if command -v chromium >/dev/null; then
-        PYTHON=$CONSOLE_TOOLS/bin/python3 suite console System/console 1 "$@"
-    else
-        say "SKIPPED console tests: install chromium"
-    fi
-}
-
 cloud_setup() { install_packages dnsmasq-base iproute2 valgrind binutils; }
-cloud_suite() { root_suite cloud Deploy/cloud "$JOBS" "$@"; }
 
 templates_setup() { cloud/tests/check --install; }
-templates_suite() { step "templates${1:+-$1}" cloud/tests/check "$FILTER" -m "${MARKERS[${1:-all}]}"; }
 
 packaging_setup() {
     install_packages systemd-container debootstrap debian-archive-keyring lintian debhelper dpkg-dev \
         iproute2 openssl mandoc zsh fish
     prepare Deploy/packaging 'import machines; machines.base_root()'
 }
-packaging_suite() { root_suite packaging Deploy/packaging 1 "$@"; }
 
 compose_setup() {
     [ "$(id -u)" = 0 ] || die "the compose tests cut containers off the network: run this as root"
@@ -124,7 +142,6 @@ compose_setup() {
     install_sources
     prepare Deploy/compose 'import engine; engine.prepare()'
 }
-compose_suite() { suite compose Deploy/compose 1 "$@"; }
 
 helm_setup() {
     local prefix=$ROOT/.build/kubernetes
@@ -136,16 +153,7 @@ helm_setup() {
     export KUBERNETES_PREFIX=$prefix
 }
 
-helm_suite() {
-    if [ -n "${KUBERNETES_PREFIX:-}" ]; then
-        suite helm Deploy/helm 1 "$@"
-    else
-        say "SKIPPED Helm tests: install micromamba"
-    fi
-}
-
 release_setup() {
     install_packages binutils
-    prepare Deploy/release 'import images; images.build_image()'
+    prepare Deploy/release 'import engine; engine.prepare()'
 }
-release_suite() { suite release Deploy/release 1 "$@"; }

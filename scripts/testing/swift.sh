@@ -36,19 +36,29 @@ simulation_tests() {
         "${SWIFT_TESTS[@]}" --no-parallel --filter "$SIMULATIONS"
 }
 
-core_seeds() {
+consensus_seeds() {
     step raft-seeds "${SIMULATE[@]}" raft --seeds "${DST_CORE_SEEDS:-10000}"
     step formation-seeds "${SIMULATE[@]}" formation --seeds "${DST_CORE_SEEDS:-10000}"
-    step wire-seeds "${SIMULATE[@]}" wire --seeds "${DST_WIRE_SEEDS:-300}"
 }
 
-# scenarios quick|ci: one run of each that Tests/scenarios.txt lists for the tier.
-scenarios() { step "scenarios-$1" run_scenarios "$1"; }
+wire_seeds() { step wire-seeds "${SIMULATE[@]}" wire --seeds "${DST_WIRE_SEEDS:-300}"; }
 
-run_scenarios() {
-    awk -v tier="$1" '$1 == tier { for (i = 2; i <= NF; i++) print $i }' Tests/scenarios.txt |
-        xargs -P "$(nproc)" -n 1 "${SIMULATE[@]}" cluster --seed 1 --scenario
+# Prints `TIER NAME` for each scenario of the binary.
+scenario_tiers() {
+    "$DSTNODE" simulate --list | awk '
+        NR == FNR { if (!/^#/) for (i = 2; i <= NF; i++) tier[$i] = $1; next }
+        { sub(/:.*/, ""); print ($0 in tier ? tier[$0] : "extended"), $0 }' Tests/scenarios.txt -
 }
+
+# scenarios TIER...
+scenarios() {
+    local names
+    names=$(scenario_tiers | awk -v wanted=" $* " 'index(wanted, " " $1 " ") { print $2 }')
+    step "scenarios-$1" run_scenarios "$names"
+}
+
+# run_scenarios NAMES: one run of each.
+run_scenarios() { xargs -P "$(nproc)" -n 1 "${SIMULATE[@]}" cluster --seed 1 --scenario <<<"$1"; }
 
 # The seed chooses the scenario, so these run each at least once.
 cluster_seeds() {

@@ -33,45 +33,64 @@ quick_tier() {
     stop_if_failed
     together 'unit_tests; fuzz_tests' 'scenarios quick'
 
-    together socket_tests "JOBS=$((JOBS - 1)) integration_suite quick; proof_suite quick"
+    together socket_tests "JOBS=$((JOBS - 1)) suite integration quick; suite proof quick"
 }
 
-# at_idle_priority COMMANDS: a line of shell that gets only the CPU time that other steps leave.
-at_idle_priority() (
-    local self=$BASHPID
-    chrt --idle --pid 0 "$self" || renice -n 19 -p "$self"
-    eval "$1"
-)
-
-# ci_tier ci|more: with or without the steps of the quick tier. The tests that wait for real time often leave
-# a core idle, which goes to the steps that have no timeouts.
-ci_tier() {
-    local group=$1 previous simulations deployments
-    beside_release_build \
-        'lint; set_up proof integration terraform cloud monitoring compose helm release console packaging templates'
-    together test_build 'release_suite cpu; integration_suite cpu; cloud_suite cpu'
+# prepare_all_suites [COMMANDS [COMMANDS]]: builds and installs everything that the core and the queue need. The two
+# lines of shell run beside the release build and beside the build of the tests.
+prepare_all_suites() {
+    beside_release_build "${1:-:}; set_up terraform ${SUITES[*]}"
+    together test_build "list_jobs; ${2:-:}"
     stop_if_failed
-    if [ "$group" = ci ]; then
-        together 'unit_tests; fuzz_tests; scenarios quick' simulation_tests
-    else
-        simulation_tests
-    fi
+}
 
-    at_idle_priority previous_build &
-    previous=$!
-    at_idle_priority 'core_seeds; scenarios ci' &
-    simulations=$!
-    together "[ $group = more ] || socket_tests" "proof_suite $group"
-    # Fewer clusters at once use less CPU time in all.
-    together "JOBS=$((JOBS - 1)) integration_suite $group" 'templates_suite ci; packaging_suite ci; console_suite ci'
-    # The kernel may give all Docker containers together the CPU share of one node of the suites below.
-    together 'compose_suite ci' 'helm_suite ci'
-    together 'JOBS=2 cloud_suite ci; monitoring_suite ci' &
-    deployments=$!
-    wait "$previous"
-    upgrade_suite
-    wait "$deployments"
-    wait "$simulations"
+# The quick tier, lint, and the tests with the marker `core`. Sets FIRST_JOB to the queue's first job that is left.
+core_tier() {
+    local upgrade=:
+    FIRST_JOB=1
+    prepare_all_suites lint 'suite release core'
+    if has_previous_binary; then upgrade='previous_build; TEST_JOBS=1 upgrade_suite' FIRST_JOB=3; fi
+    together unit_tests 'scenarios core quick; fuzz_tests; consensus_seeds'
+
+    together socket_tests 'suite proof core quick; suite templates core; suite packaging core; suite console core'
+    together "JOBS=$((JOBS - 1)) suite integration core quick" \
+        "JOBS=1 suite cloud core; suite monitoring core; $upgrade"
+    together 'suite compose core' 'suite helm core'
+}
+
+# queue_jobs START FIRST LAST: a range of the queue. LAST may be `$`.
+queue_jobs() { numbered_queue "$1" | sed -n "$2,$3p"; }
+
+# The core, and then the queue until TEST_MINUTES after the start of this script.
+ci_tier() {
+    local start=${DST_COMMIT:0:8} selected
+    core_tier
+    selected=$(queue_jobs "$start" "$FIRST_JOB" '$')
+    DEADLINE=$(($(date +%s) - (SECONDS - STARTED) + 60 * TEST_MINUTES)) run_queue <<<"$selected"
+    add_to_report "$(summarize_queue "$start")"
+}
+
+# whole_queue TIER...: after core_tier, the jobs of these tiers, without a deadline.
+whole_queue() {
+    local selected
+    selected=$(queue_jobs all "$FIRST_JOB" '$' | awk -v wanted=" $* " 'index(wanted, " " $2 " ")')
+    run_queue <<<"$selected"
+}
+
+# repeat_queue START [FIRST-LAST]: without a range, lists the jobs.
+repeat_queue() {
+    local selected
+    prepare_all_suites
+    if [ $# = 1 ]; then
+        numbered_queue "$1"
+        return
+    fi
+    selected=$(queue_jobs "$1" "${2%-*}" "${2#*-}")
+    [ "$(grep -c . <<<"$selected")" = $((${2#*-} - ${2%-*} + 1)) ] ||
+        die "the queue has no jobs $2: 'scripts/test queue $1' lists them"
+    # Job 2 needs the binary of job 1.
+    [ "${2%-*}" != 2 ] || previous_build
+    run_queue <<<"$selected"
 }
 
 mutation_tier() {
@@ -81,16 +100,21 @@ mutation_tier() {
     together mutation_tests known_mutations
 }
 
-# After ci_tier, which has built and installed the rest.
-extended_tier() {
-    mutation_tier
-    together cluster_seeds 'previous_build 0.1.0; previous_build 0.2.0'
-    release_suite extended
+# From each release before the previous one.
+earlier_upgrades() {
+    local release
+    for release in 0.1.0 0.2.0 0.3.0; do
+        previous_build "$release"
+        upgrade_suite "$release"
+    done
+}
 
-    together 'JOBS=2 integration_suite extended' 'upgrade_suite 0.1.0; upgrade_suite 0.2.0'
-    together 'JOBS=2 cloud_suite extended' 'console_suite extended'
-    together 'compose_suite extended' 'packaging_suite extended'
-    together 'helm_suite extended' 'monitoring_suite extended'
-    DST_APPLY_TESTS=1 templates_suite extended
-    FULL_PROOF=1 proof_suite
+# After core_tier, which has built and installed the rest.
+long_tier() {
+    local selected
+    mutation_tier
+    cluster_seeds
+    earlier_upgrades
+    selected=$(ordered all long | awk '{ print NR, $0 }')
+    FULL_PROOF=1 run_queue <<<"$selected"
 }

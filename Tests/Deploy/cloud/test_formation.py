@@ -50,6 +50,7 @@ class Formation(DiscoveryCase):
         got = self.cluster.s3(1).get_object(Bucket="formed", Key="k")["Body"].read()
         self.assertEqual(got, body)
 
+    @pytest.mark.core("instance-groups")
     def test_aws(self):
         """ten nodes form through AWS's list: pages, empty ones, strangers"""
         self.form("aws")

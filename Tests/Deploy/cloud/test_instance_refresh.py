@@ -120,6 +120,7 @@ class ErasureCodedRefresh(RefreshCase):
 
 
 class InstanceRefresh(RefreshCase):
+    @pytest.mark.core("instance-groups")
     def test_a_good_refresh(self):
         """every node is replaced, new one first, with no failed request and full fault tolerance"""
         cluster = self.cluster

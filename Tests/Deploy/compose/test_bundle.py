@@ -7,6 +7,8 @@ import unittest
 from contextlib import suppress
 from pathlib import Path
 
+import pytest
+
 from cluster import wait_until
 from engine import compose_commands, docker, inspect, run
 from project import Project, project_containers
@@ -62,6 +64,7 @@ class Bundle(unittest.TestCase):
                     self.assertIn("gateway-3", done.stdout)
                     self.assertEqual(done.stderr, "")
 
+    @pytest.mark.core("compose", "uninstall")
     def test_up_and_down(self):
         """compose/up brings up a cluster that works, compose/down removes it and keeps the data"""
         cluster = self.project("bundle", ["compose.yaml"])

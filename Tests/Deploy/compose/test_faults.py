@@ -222,7 +222,7 @@ class Faults(ComposeCase):
 
     # Disks
 
-    @pytest.mark.ci
+    @pytest.mark.core("lost-disk", "compose")
     def test_storage_volume_lost(self):
         """a storage node comes back without its disk: a new one by its name, filled again"""
         large = self.put_large()

@@ -63,6 +63,7 @@ class ContainerCase(unittest.TestCase):
         self.client(port).put_object(Bucket="files", Key="key", Body=b"x" * 100_000)
 
 
+@pytest.mark.core("image")
 class OneContainer(ContainerCase):
     def test_minio_service_then_plain_run(self):
         """any user, a read-only root and a new volume, whose data the next container serves"""
@@ -84,6 +85,7 @@ class MinIODefaults(ContainerCase):
     image = staticmethod(minio_image)
     service = (*MINIO_KEY, "-e", "MINIO_DEFAULT_BUCKETS=files")
 
+    @pytest.mark.core("image")
     def test_entry_point_on_a_mount_of_root(self):
         script = f"""minio server srv/objects &
             until mc alias set s http://localhost:9000 {USER} {PASSWORD}; do sleep 1; done

@@ -84,6 +84,7 @@ class RunningCase(ReleaseCase):
         return self.plane.request("POST", f"{self.api}/pods/{NAME}-{ordinal}/eviction", eviction)
 
 
+@pytest.mark.core("helm")
 class RollingUpdate(RunningCase):
     def test_under_load(self):
         """three pods in three zones are replaced one at a time without a failed request"""

@@ -7,6 +7,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from shipped import ALERTMANAGER, DASHBOARDS, MONITORING, PROMETHEUS, ROOT, RULES, alerts, queries, tool
 
 TESTS = sorted((PROMETHEUS / "tests").glob("*.yml"))
@@ -18,6 +20,7 @@ class Rules(unittest.TestCase):
         output = tool("promtool", "check", "rules", "--lint-fatal", *RULES)
         self.assertEqual(sum(map(int, re.findall(r"(\d+) rules found", output))), len(alerts()))
 
+    @pytest.mark.core("monitoring")
     def test_unit_tests(self):
         """promtool test rules passes"""
         self.assertEqual(tool("promtool", "test", "rules", *TESTS).count("SUCCESS"), len(RULES))

@@ -7,6 +7,8 @@ import secrets
 import time
 from contextlib import ExitStack
 
+import pytest
+
 import servers
 from certificates import Authority
 from cluster import Cluster, wait_until
@@ -141,6 +143,7 @@ class Live(ClusterCase):
             selector, label = re.fullmatch(r"label_values\((.+), (\w+)\)", variable["query"]).groups()
             self.assertEqual({row[label] for row in self.series(selector)}, {"dstorage"})
 
+    @pytest.mark.core("monitoring")
     def test_rules(self):
         """every rule reads series that exist and whose labels match, and none fires on a healthy cluster"""
         rules = [rule for group in servers.api(self.prometheus, "rules")["groups"] for rule in group["rules"]]

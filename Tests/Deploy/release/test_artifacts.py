@@ -25,6 +25,7 @@ class Artifacts(unittest.TestCase):
         self.addCleanup(scratch.cleanup)
         self.output = Path(scratch.name) / "files"
 
+    @pytest.mark.core("release")
     def test_each_file_serves(self):
         """the tarball, the package and both images each serve an object on a new machine"""
         remove_new_tags(self)

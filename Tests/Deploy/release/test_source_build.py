@@ -14,7 +14,7 @@ from images import build_image, remove_new_tags
 from ports import free_ports
 from project import PREFIX, project_containers, remove_project
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.long
 
 BUILD_SECONDS_MAX = 5400
 ROUND_TRIP = """

@@ -79,7 +79,7 @@ class DisksCase(OwnClusterCase):
         self.assertIn(text, node.tail(1))
 
 
-@pytest.mark.ci
+@pytest.mark.core("one-machine")
 class Unmounted(DisksCase):
     def test_a_disk_disappears_and_returns(self):
         self.use(AllInOneCluster("disks"), "n1")
@@ -234,6 +234,7 @@ class OneMachine(DisksCase):
         self.cluster.start()
         self.read()
 
+    @pytest.mark.core("disk-remove")
     def test_a_drain_moves_the_catalogue_and_the_secrets(self):
         del self.node.environment["DATA_PATH"]
         self.equip(*FOUR)
@@ -267,6 +268,7 @@ class OneMachine(DisksCase):
         self.wait_healthy()
         self.read()
 
+    @pytest.mark.core("recover")
     def test_a_recovery_returns_to_one_replica(self):
         self.equip(*FOUR)
         self.start()

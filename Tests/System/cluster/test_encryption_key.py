@@ -4,6 +4,7 @@ import json
 import secrets
 import unittest
 
+import pytest
 from botocore.exceptions import ClientError
 
 from cluster import Cluster, http_get, wait_until
@@ -76,6 +77,7 @@ class EncryptionKeyTests(ClusterCase):
         self.assertEqual(self.cluster.s3(1).get_object(Bucket=bucket, Key="before")["Body"].read(), b"before")
         type(self).key = new
 
+    @pytest.mark.core("adopt")
     def test_an_operator_can_adopt_another_key(self):
         bucket, new = self.bucket(), secrets.token_hex(32)
         self.assert_readable_by_both(bucket, "earlier", writer=0)

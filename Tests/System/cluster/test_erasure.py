@@ -27,7 +27,7 @@ from test_recovery import offline
 pytestmark = pytest.mark.extended
 
 
-@pytest.mark.ci
+@pytest.mark.core("erasure")
 class TwoAndTwo(ErasureCase):
     def test_four_of_five_nodes_are_destroyed(self):
         """two nodes are destroyed and rebuilt, then two others: everything reads at each step"""

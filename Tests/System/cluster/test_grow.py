@@ -232,6 +232,7 @@ class SurvivorOfTwo(GrowthCase):
         self.healthy_status()
 
 
+@pytest.mark.core("lower-factor")
 class Lowered(GrowthCase):
     @classmethod
     def make_cluster(cls):

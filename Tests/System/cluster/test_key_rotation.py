@@ -8,6 +8,7 @@ import threading
 import unittest
 from contextlib import contextmanager
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster import Cluster, wait_until
@@ -119,6 +120,7 @@ class UnderLoad(Rotations):
         self.assert_readable({**objects, **load.written})
 
 
+@pytest.mark.core("keys")
 class AfterRestore(Rotations):
     @classmethod
     def make_cluster(cls):

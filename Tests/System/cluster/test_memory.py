@@ -5,6 +5,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
+
 from cluster import Cluster, wait_until
 from cluster_case import ClusterCase
 from content import MIB, content
@@ -28,6 +30,7 @@ class Crowd(ClusterCase):
     def make_cluster(cls):
         return Cluster("crowd", storage=3, gateways=1)
 
+    @pytest.mark.core("bounds")
     def test_more_uploads_than_memory(self):
         """of too many uploads at once some are told to slow down; the others are served"""
         limits = "ObjectStore/ObjectStoreLimits"

@@ -2,6 +2,8 @@
 
 import unittest
 
+import pytest
+
 from cluster import Cluster, free_ports, wait_until
 from cluster_case import ClusterCase
 from writers import Writers, verify
@@ -45,6 +47,7 @@ class Nodes(NodeCase):
         wait_until("s3 has its share", lambda: self.report("s3")["partitions"] > 2000)
         self.assertEqual(self.report("s3")["membership"], "member")
 
+    @pytest.mark.core("node-remove")
     def test_a_drained_node_holds_nothing_and_is_removed_for_good(self):
         """a storage node is drained under load, stopped, removed, and not let in again"""
         bucket = self.bucket()
@@ -105,6 +108,7 @@ class TooFew(NodeCase):
             self.assertNotEqual(answer.returncode, 0, name)
             self.assertIn(reason, answer.stderr)
 
+    @pytest.mark.core("node-remove")
     def test_who_holds_copies_is_not_removed(self):
         """a stopped node that is still a replica node is removed by force only"""
         node = self.cluster.node("s3")

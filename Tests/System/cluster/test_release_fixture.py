@@ -229,6 +229,7 @@ class FixtureCase(unittest.TestCase):
         self.assertEqual({name: got[name] for name in upload["headers"]}, upload["headers"])
 
 
+@pytest.mark.core("releases")
 @pytest.mark.quick
 class Release010(FirstReleaseChecks, FixtureCase):
     release = "0.1.0"
@@ -293,6 +294,7 @@ class Release020(FixtureCase):
         backups = self.admin("backup", "list")["backups"]
         self.assertEqual([backup["id"] for backup in backups], [self.manifest["backup"]])
 
+    @pytest.mark.core("conversion")
     def test_erasure_coding(self):
         """chunks of 0.2.0 convert to 3+2 after finalization, and read back without two of its nodes"""
         cluster = self.cluster
@@ -538,6 +540,7 @@ class Release040SingleNode(Version5Tests, SingleNodeTests, FixtureCase):
         super().test_everything_reads_back()
 
 
+@pytest.mark.core("releases", "one-machine")
 class Release040Disks(Version5Tests, FixtureCase):
     """Catalogue replicas on three of four disks, and both stripe layouts without DST_TEST_CODED_BYTES_MIN."""
 
@@ -669,6 +672,7 @@ class Release040Layers(Version5Tests, FixtureCase):
         self.check_restore(after["id"], expected)
 
 
+@pytest.mark.core("releases")
 class Release040Takeover(Version5Tests, FixtureCase):
     """A paused take-over, with the volume that MinIO wrote."""
 
@@ -769,7 +773,7 @@ class EveryRelease(unittest.TestCase):
             [path.name for path in FIXTURES.glob("release-*.json")],
         )
 
-    @pytest.mark.extended
+    @pytest.mark.long
     def test_twenty_years_later(self):
         """the same tests once every certificate, token, pin and tombstone has expired"""
         with tempfile.TemporaryDirectory() as directory:

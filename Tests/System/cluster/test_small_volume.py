@@ -111,6 +111,7 @@ class VolumeCase(unittest.TestCase):
 
 
 class SmallVolume(VolumeCase):
+    @pytest.mark.core("single-node")
     def test_large_objects(self):
         """objects take most of a 1 GB ext4 volume, and leave the catalogue its reserve"""
         self.mount_ext4()

@@ -4,6 +4,7 @@ import re
 import time
 import unittest
 
+import pytest
 from botocore.exceptions import ClientError
 
 from cluster import Cluster, http_get, wait_until
@@ -49,6 +50,7 @@ class Sweep(ClusterCase):
         wait_until("nothing comes or goes", is_steady, 180, 0.5)
         return seen[0]
 
+    @pytest.mark.core("garbage")
     def test_a_gateway_dies_in_mid_put(self):
         """what a killed gateway had written and not named goes; all that was acknowledged stays"""
         bucket = self.bucket()
@@ -74,6 +76,7 @@ class Sweep(ClusterCase):
         verify(self, self.cluster, writers, gateway=1)
         wait_until("as much is in use as before", lambda: self.used() == before, 60, 1)
 
+    @pytest.mark.core("garbage")
     def test_a_put_slower_than_the_sweep(self):
         """a PUT whose chunks were swept meanwhile is refused, never half there"""
         bucket = self.bucket()
@@ -119,6 +122,7 @@ class Sweep(ClusterCase):
         self.assertEqual(got == body, True)
 
 
+@pytest.mark.core("rollback")
 class Brake(ClusterCase):
     # More than one batch of the sweep.
     KEYS = [f"k{number}" for number in range(1020)]

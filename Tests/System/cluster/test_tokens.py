@@ -5,6 +5,8 @@ import secrets
 import subprocess
 import unittest
 
+import pytest
+
 from cluster import (
     DSTNODE,
     Cluster,
@@ -119,6 +121,7 @@ class Tokens(JoiningCase):
         )
         self.refused(self.joining("storage", "s9", token), "was revoked")
 
+    @pytest.mark.core("access")
     def test_a_token_of_another_cluster_is_refused(self):
         """a token of another cluster is refused by the node before it says anything"""
         parts = self.token("storage").split(".")

@@ -45,7 +45,7 @@ class Overview(ConsoleCase):
         print("first load:", sum(sizes.values()), "bytes")
         self.assertLess(sum(sizes.values()), FIRST_LOAD_BYTES_MAX, sizes)
 
-    @pytest.mark.ci
+    @pytest.mark.core("console")
     def test_a_healthy_cluster_shows_its_nodes_and_traffic(self):
         bucket = self.bucket()
         self.sign_in()

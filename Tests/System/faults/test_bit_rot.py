@@ -133,7 +133,7 @@ class Few(Trials):
         self.never_lies((0, 2, 4))
 
 
-@pytest.mark.extended
+@pytest.mark.long
 class Many(Trials):
     def test_three_machines(self):
         self.heals(three_machines(), range(TRIALS))

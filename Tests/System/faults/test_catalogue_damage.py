@@ -22,6 +22,7 @@ def range_file(node):
 
 
 class ThreeMachines(RotCase):
+    @pytest.mark.core("catalogue-damage")
     def test_a_leader_that_forgets_references_deletes_nothing(self):
         """The pages have valid checksums, so only a second replica can tell."""
         self.start(AllInOneCluster("witness", 3, METADATA_RANGES=1, SWEEP_AGE="4s"))
@@ -57,6 +58,7 @@ class OneMachine(RotCase):
         path = range_file(self.node)
         zero_page(path, leaf_pages(path, table)[0])
 
+    @pytest.mark.core("catalogue-damage")
     def test_a_zeroed_page_is_rebuilt_from_owner_records(self):
         self.write(40, sizes=[20_000])
         self.empty_log()

@@ -3,6 +3,8 @@
 import os
 import shutil
 
+import pytest
+
 from cluster import wait_until
 from disk_case import DiskCase, body, metric, segments
 
@@ -23,6 +25,7 @@ class DamageCase(DiskCase):
 
 
 class RunningNodes(DamageCase):
+    @pytest.mark.core("corruption")
     def test_segments_that_are_unlinked_or_cut_under_writes(self):
         unlinked, cut, _ = self.storage
         segments(unlinked)[0].unlink()

@@ -48,6 +48,7 @@ class Faults(ClusterCase):
             got.append(piece)
         self.assertEqual(b"".join(got) == body, True)
 
+    @pytest.mark.core("consensus")
     @pytest.mark.quick
     def test_the_leading_coordinator_dies(self):
         """the leading coordinator is killed under load: another takes over"""
@@ -105,6 +106,7 @@ class Faults(ClusterCase):
         got = self.cluster.s3().get_object(Bucket=bucket, Key="begun")["Body"].read()
         self.assertEqual(got == body, True)
 
+    @pytest.mark.core("durability")
     def test_everything_dies_at_once(self):
         """all ten processes are killed during writes, twice: what was acknowledged is there"""
         bucket = self.bucket()
@@ -155,6 +157,7 @@ class Faults(ClusterCase):
         leader.start()
         wait_until("it is up again", lambda: state(leader.name) == "up", 30)
 
+    @pytest.mark.core("consistency")
     def test_a_paused_leader_does_not_lie(self):
         """a leader that was stopped for a while does not serve old data afterwards"""
         bucket = self.bucket()
@@ -218,6 +221,7 @@ class Formation(unittest.TestCase):
             node.environment["SEED_NODES"] += ",no-such-host.invalid:9000"
         cluster.start()
 
+    @pytest.mark.core("consensus")
     def test_a_foreign_cluster_is_refused(self):
         """a node with another secret is not let in, and the cluster goes on"""
         cluster = self.cluster("foreign", storage=3, gateways=1)

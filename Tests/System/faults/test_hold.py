@@ -7,6 +7,7 @@ import subprocess
 import time
 import unittest
 
+import pytest
 from botocore.exceptions import ClientError
 
 from chunk_counts import chunk_counts, wait_for_chunks
@@ -86,6 +87,7 @@ class HoldCase(unittest.TestCase):
 
 
 class Hold(HoldCase):
+    @pytest.mark.core("hold")
     def test_operator(self):
         """a hold stops garbage collection and survives restarts; its release resumes it"""
         self.assertEqual(self.hold(), {})
@@ -137,6 +139,7 @@ class Hold(HoldCase):
         self.assertIn("not salvaged", self.dstnode("hold", "release"))
         self.wait_status(0, "all is well")
 
+    @pytest.mark.core("hold", "rollback")
     def test_survivor_absent(self):
         """two restored coordinators are refused without the third, until the rollback is accepted"""
         survivor, *restored = self.coordinators

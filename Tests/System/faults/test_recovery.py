@@ -12,6 +12,7 @@ import time
 import unittest
 from pathlib import Path
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster import DSTNODE, Cluster, plain_environment, s3_client, wait_until
@@ -153,6 +154,7 @@ class Disasters(Checks, unittest.TestCase):
             for thread in threads:
                 thread.join()
 
+    @pytest.mark.core("recover")
     def test_restore(self):
         """after the loss of all coordinators, a restore brings back every object of the backup"""
         coordinators = self.start()

@@ -4,6 +4,8 @@ import json
 import time
 from typing import ClassVar
 
+import pytest
+
 from cluster import wait_until
 from disk_case import DiskCase, chunk_offsets, corrupt, metric
 
@@ -11,6 +13,7 @@ from disk_case import DiskCase, chunk_offsets, corrupt, metric
 class Requested(DiskCase):
     settings: ClassVar = {"SCRUB_INTERVAL": "off"}
 
+    @pytest.mark.core("corruption")
     def test_a_corrupt_copy_is_replaced(self):
         corrupt(self.storage[1], min(chunk_offsets(self.storage[1])))
         requested = time.time()

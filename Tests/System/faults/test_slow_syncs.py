@@ -51,6 +51,7 @@ class ThreeCoordinators(SlowCase):
         settings = {"REPLICATION_FACTOR": 1, "METADATA_RANGES": 1}
         return with_slow_disks(Cluster("slow-syncs", storage=1, gateways=1, **settings))
 
+    @pytest.mark.core("slow-disks")
     def test_failover(self):
         leader = self.cluster.leader()
         others = [node for node in self.cluster.of("coordinator") if node is not leader]

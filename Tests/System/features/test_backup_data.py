@@ -1,6 +1,7 @@
 """Complete backups: `dstnode backup create --with-data` and BACKUP_WITH_DATA, with real processes."""
 
 import json
+import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -39,6 +40,7 @@ class CompleteBackupTests(DataCase):
     def make_cluster(cls):
         return small_cluster("backup-data", METADATA_RANGES=2, SSE_C_ALLOW_HTTP="true")
 
+    @pytest.mark.core("prune")
     def test_backups_share_their_data_and_report_what_they_lack(self):
         target, bucket, s3 = self.directory(), self.bucket(), self.cluster.s3()
         self.assertEqual(self.copied(target), 0)
@@ -85,11 +87,29 @@ class CompleteBackupTests(DataCase):
         self.assertIn("omits chunks", self.problems())
         self.cluster.s3().delete_object(Bucket=bucket, Key="lost")
 
+    @pytest.mark.core("prune")
+    def test_prune_deletes_only_the_packs_that_no_backup_needs(self):
+        target, bucket = self.directory(), self.bucket()
+        self.put(bucket, "kept")
+        older = self.create(target, "--with-data")["id"]
+        kept = packs(target)
+        self.put(bucket, "freed")
+        newer = self.create(target, "--with-data")["id"]
+        both = packs(target)
+        self.assertGreater(both, kept)
+        self.backup("prune", target)
+        self.assertEqual(packs(target), both)
+        shutil.rmtree(target / newer)
+        self.backup("prune", target)
+        self.assertEqual(packs(target), kept)
+        self.verify(target / older)
+
     def test_a_bad_rate_is_refused(self):
         for rate in ("fast", "1KiB"):
             self.assertIn("--rate must be", self.backup("create", "--to", self.directory(), "--rate", rate, code=64))
 
 
+@pytest.mark.core("prune")
 class ScheduledDataTests(DataCase):
     @classmethod
     def make_cluster(cls):

@@ -221,7 +221,7 @@ class WholeCluster(RestoreCase):
         self.assertTrue(report(new, "fsck", "--deep")["isClean"])
         return " ".join(result["notes"])
 
-    @pytest.mark.ci
+    @pytest.mark.core("backup")
     def test_onto_one_node(self):
         self.assertIn("3+2 does not fit", self.restore_onto(self.single()))
 
@@ -342,7 +342,7 @@ class Interruptions(RestoreCase):
         for call in (s3.list_objects_v2, s3.delete_bucket):
             self.assertRaisesRegex(ClientError, "being restored", call, Bucket=bucket)
 
-    @pytest.mark.ci
+    @pytest.mark.core("cancel-restore")
     def test_damage_stops_it_until_it_is_cancelled_repaired_or_accepted(self):
         cluster = self.back_up_two_batches(MIB)
         s3, copy = cluster.s3(attempts=1), ("--bucket", "data", "--as", "copy")

@@ -58,6 +58,7 @@ def by_key(pairs):
     return grouped
 
 
+@pytest.mark.core("delivery")
 class Faults(EventCase):
     @classmethod
     def make_cluster(cls):

@@ -59,7 +59,7 @@ class SafetyCase(MigrationCase):
 
 
 class HiddenKeys(SafetyCase):
-    @pytest.mark.ci
+    @pytest.mark.core("migrate")
     def test_what_clients_have_read_survives(self):
         bucket = self.source_bucket(versioned=True)
         hidden = ["w/sales/1", "w/sales/2", "w/direct", "w/sales/n/deep/1", "w/sales/n/deep/2", "a/m/x/1"]

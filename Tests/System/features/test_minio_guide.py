@@ -7,6 +7,8 @@ import subprocess
 import unittest
 from pathlib import Path
 
+import pytest
+
 import minio_sample as sample
 from bucket_record import object_listing, record
 from cluster import DSTNODE, http_get, s3_client
@@ -79,6 +81,7 @@ class CopyFirst(GuideCase):
         self.assertEqual(http_get(self.cluster.nodes[0].address, "/photos/added"), (200, "new"))
 
 
+@pytest.mark.core("migrate-rollback")
 class SwitchFirst(GuideCase):
     def test_a_rollback_keeps_what_clients_changed(self):
         self.follow(*SWITCH_FIRST[:-1])

@@ -56,25 +56,25 @@ class Few(ModelCase):
 
 
 # Four classes, because pytest runs each class in one process.
-@pytest.mark.extended
+@pytest.mark.long
 @with_seeds(SEEDS[0::4])
 class Many1(ModelCase):
     pass
 
 
-@pytest.mark.extended
+@pytest.mark.long
 @with_seeds(SEEDS[1::4])
 class Many2(ModelCase):
     pass
 
 
-@pytest.mark.extended
+@pytest.mark.long
 @with_seeds(SEEDS[2::4])
 class Many3(ModelCase):
     pass
 
 
-@pytest.mark.extended
+@pytest.mark.long
 @with_seeds(SEEDS[3::4])
 class Many4(ModelCase):
     pass

@@ -304,6 +304,7 @@ class Stores(ReplicationCase):
         self.assertEqual(keys(self.remote, self.name), ["held"])
         run(east, "replication", "verify", self.name)
 
+    @pytest.mark.core("replicate")
     def test_catching_up_destroys_no_backup(self):
         self.create()
         self.replicate(ExistingObjectReplication=OFF)

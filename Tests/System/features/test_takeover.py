@@ -311,6 +311,7 @@ class Rollback(TakeoverCase):
         change(self.new, "theirs")
         self.migrate("finish")
 
+    @pytest.mark.core("migrate-rollback")
     def test_after_the_finish(self):
         self.fill(data=BODIES, emptied={"key": b"x"}, gone={"key": b"x"})
         sample.add_users(self.minio, "data")
@@ -345,6 +346,7 @@ class Rollback(TakeoverCase):
 
 @pytest.mark.extended
 class Reclaim(TakeoverCase):
+    @pytest.mark.core("reclaim")
     def test_in_steps_on_a_full_disk(self):
         mounts = Mounts(self.minio.directory)
         self.addCleanup(mounts.close)
@@ -380,6 +382,7 @@ class Reclaim(TakeoverCase):
         self.assertEqual([path.name for path in mounts.seen("disk").iterdir()], [".dstorage"])
         self.assertTrue(contents(self.new, "data") == bodies)
 
+    @pytest.mark.core("reclaim")
     def test_edited_copies_and_foreign_files(self):
         self.fill(data=BODIES)
         (self.minio.data / "data/foreign").write_text("not an object")

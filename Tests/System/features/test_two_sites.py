@@ -133,6 +133,7 @@ class SitesCase(ClusterCase):
 
 
 class TwoWay(SitesCase):
+    @pytest.mark.core("delivery")
     def test_replicas_equal_their_originals(self):
         self.put(self.east, body=b"null version")
         # Both sites count from 1, so these versions tie.
@@ -197,6 +198,7 @@ class TwoWay(SitesCase):
         self.replication(self.west, "resync")
         self.assert_converged(1)
 
+    @pytest.mark.core("replicate")
     def test_deletions_are_reported_and_kept_unless_asked_for(self):
         self.link_both(OLD_POLICY, OLD_RULES)
         good = self.make_and_undo_mistakes()

@@ -4,6 +4,7 @@ import json
 import unittest
 import urllib.parse
 
+import pytest
 from botocore.exceptions import ClientError
 
 from cluster import Cluster, http_get, s3_client, wait_until
@@ -57,6 +58,7 @@ class Users(ClusterCase):
     def anonymous(self, path):
         return http_get(urllib.parse.urlsplit(self.cluster.endpoints[1]).netloc, path)[0]
 
+    @pytest.mark.core("user-delete")
     def test_the_life_of_a_user(self):
         name = "a+b@example.org"
         self.succeed("user", "create", name, "--email", "Alice@Example.org")

@@ -163,19 +163,6 @@ class Manual(unittest.TestCase):
                 self.assertTrue(quoted, "the page has no table of messages")
                 self.assertEqual([text for text in quoted if not is_quoted(text, messages)], [])
 
-    def test_scenarios(self):
-        """CI runs a scenario of every family, and each that the page on testing cites"""
-        lines = re.findall(r"^(?:quick|ci) (.*)", read(ROOT / "Tests/scenarios.txt"), re.MULTILINE)
-        in_ci = set(" ".join(lines).split())
-        cited = set(re.findall(r"`([a-z-]+)`", read(DOCS / "internals/testing.md")))
-        families = files("Sources/Simulation/Scenarios/Scenarios*.swift")
-        self.assertTrue(families)
-        for family in families:
-            names = set(re.findall(r'\(\s*"([a-z-]+)",', read(family)))
-            self.assertTrue(names & in_ci, family.name)
-            wanted = {name for name in names if {name, name.partition("-")[0] + "-"} & cited}
-            self.assertEqual(wanted - in_ci, set())
-
     def test_mutations(self):
         """Tests/mutations.tsv describes exactly the mutations that exist"""
         source = read(ROOT / "Sources/Base/Core/Mutation.swift")

@@ -1,5 +1,6 @@
 """pytest with our settings and plugin: no failure may get lost, and each test is in one tier."""
 
+import os
 import re
 import subprocess
 import sys
@@ -17,6 +18,10 @@ class Good(unittest.TestCase):
     def test_ci(self): pass
     @pytest.mark.quick
     def test_quick(self): pass
+    @pytest.mark.core("topic")
+    def test_core(self): pass
+    @pytest.mark.long
+    def test_long(self): pass
 class Other(unittest.TestCase):
     def run(self, result):
         super().run(result)
@@ -26,12 +31,12 @@ class Other(unittest.TestCase):
 
 
 class Runner(unittest.TestCase):
-    def run_samples(self, other, *arguments):
+    def run_samples(self, other, *arguments, **variables):
         with tempfile.TemporaryDirectory() as scratch:
             Path(scratch, "test_samples.py").write_text(SAMPLES.format(other))
             done = subprocess.run(
                 [sys.executable, "-m", "pytest", "-v", "-c", ROOT / "pytest.ini", *arguments, scratch],
-                cwd=scratch, capture_output=True, text=True, timeout=120, check=False,
+                cwd=scratch, env=os.environ | variables, capture_output=True, text=True, timeout=120, check=False,
             )
         return done.returncode, done.stdout + done.stderr
 
@@ -60,13 +65,32 @@ class Runner(unittest.TestCase):
         self.assertIn("Timeout", output)
 
     def test_selection(self):
-        """CI and the extended tier together run each test once, and a filter takes dotted names"""
-        in_ci = re.search(r"^IN_CI='(.*)'$", (ROOT / "scripts/testing/suites.sh").read_text(), re.MULTILINE)[1]
+        """each test is in one tier, and a filter takes dotted names"""
         for arguments, names in (
-            (("-m", in_ci), ["ci", "quick", "it"]),
-            (("-m", f"not {in_ci}"), ["extended"]),
+            (("--tier=quick", "--tier=core"), ["core", "quick"]),
+            (("--tier=more",), ["ci", "it"]),
+            (("--tier=extended",), ["extended"]),
+            (("--tier=long",), ["long"]),
             (("-k", "samples.Good.test_q"), ["quick"]),
         ):
             code, output = self.run_samples("def test_it(self): pass", *arguments)
             self.assertEqual(code, 0, output)
-            self.assertEqual(re.findall(r"::test_(\w+) .*PASSED", output), names)
+            self.assertCountEqual(re.findall(r"::test_(\w+) .*PASSED", output), names)
+
+    def test_nothing_starts_after_the_deadline(self):
+        other = "setUpClass = classmethod(lambda _: 1 / 0); test_it = lambda _: None"
+        code, output = self.run_samples(other, "-k", "Other", "--start-before=1")
+        self.assertEqual(code, 0, output)
+        self.assertRegex(output, r"(?m)^SKIPPED .*not reached before the deadline: \S*Other::test_it$")
+        code, output = self.run_samples(other, "-k", "Other", f"--start-before={1 << 40}")
+        self.assertEqual(code, 1, output)
+
+    def test_ci_may_not_skip_a_core_test(self):
+        for other in (
+            "@pytest.mark.core\n    def test_it(self): self.skipTest('no tool')",
+            "pytestmark = pytest.mark.core\n    @unittest.skip('no tool')\n    def test_it(self): pass",
+        ):
+            self.assertEqual(self.run_samples(other, CI="")[0], 0)
+            code, output = self.run_samples(other, CI="true")
+            self.assertEqual(code, 1, output)
+            self.assertIn("CI must not skip a core test", output)

@@ -6,11 +6,14 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from cluster import free_ports
 
 ROOT = Path(__file__).parents[3]
 
 
+@pytest.mark.core("binary")
 class Scripts(unittest.TestCase):
     def test_up_and_down(self):
         """up proves itself, a second up keeps the data, down stops"""

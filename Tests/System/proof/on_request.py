@@ -3,6 +3,9 @@
 import os
 import unittest
 
-on_request = unittest.skipUnless(
-    os.environ.get("FULL_PROOF"), "on request: scripts/test proof --full"
-)
+import pytest
+
+
+def on_request(test):
+    skip = unittest.skipUnless(os.environ.get("FULL_PROOF"), "on request: scripts/test proof --full")
+    return pytest.mark.long(skip(test))

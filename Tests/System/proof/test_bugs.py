@@ -10,7 +10,7 @@ from on_request import on_request
 from test_power import deleted_stays_deleted
 from trial import NotBegun, knows_bugs, run
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.long
 
 # A build that knows bugs (scripts/test mutations).
 PROGRAM = os.environ.get("DSTNODE_BUGS") or DSTNODE

@@ -63,6 +63,7 @@ class PowerCase(unittest.TestCase):
         self.read_all(trial)
 
 
+@pytest.mark.core("erasure")
 class CodedWrites(PowerCase):
     @contextmanager
     def writing(self, trial, acknowledged, numbers):

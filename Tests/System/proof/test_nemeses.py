@@ -10,7 +10,7 @@ from nemeses import ClockJump
 from on_request import on_request
 from trial import Trial, run
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.long
 
 
 @on_request

@@ -117,6 +117,7 @@ class OneNodeCase(unittest.TestCase):
 
 
 class OneNode(OneNodeCase):
+    @pytest.mark.core("single-node")
     def test_under_load(self):
         """acknowledged writes survive kill -9 and power cuts, and the history is linearizable"""
         self.check_under_load([KILL, "none", "torn"])
@@ -129,7 +130,7 @@ class OneNode(OneNodeCase):
             self.check_first_start(int(syncs * share), how)
 
 
-@pytest.mark.extended
+@pytest.mark.long
 class EveryCrash(OneNodeCase):
     # test_first_start starts a node over 300 times.
     seconds_max = 1800

@@ -14,6 +14,7 @@ from trial import Trial
 SEED = 20
 
 
+@pytest.mark.core("durability", "consistency")
 @pytest.mark.quick
 class PowerCuts(unittest.TestCase):
     """One cluster under load all the time; each cut is followed by a verification of everything."""

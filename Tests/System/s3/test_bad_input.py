@@ -13,6 +13,7 @@ import unittest
 from pathlib import Path
 from urllib.parse import quote
 
+import pytest
 from botocore.auth import S3SigV4Auth, S3SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
@@ -87,6 +88,7 @@ class BadInput(ClusterCase):
             self.assertEqual((status, code), (403, "AccessDenied"), (method, path))
         self.assert_absent(bucket)
 
+    @pytest.mark.core("access")
     def test_wrong_signatures(self):
         """an unknown key, a wrong secret, a changed request are refused"""
         bucket = self.bucket()

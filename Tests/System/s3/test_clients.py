@@ -442,6 +442,7 @@ class DevClusterClients(Clients, ClusterCase):
         return DevCluster("dev")
 
 
+@pytest.mark.core("binary")
 @pytest.mark.quick
 class SeparateProcessClients(Clients, ClusterCase):
     @classmethod

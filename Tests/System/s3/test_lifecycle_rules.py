@@ -7,6 +7,8 @@ import re
 import subprocess
 import unittest
 
+import pytest
+
 from cluster import Cluster, clock_ahead, http_get, wait_until
 from s3_case import S3Case
 
@@ -88,6 +90,7 @@ class LifecycleRules(RulesCase):
             left = email.utils.parsedate_to_datetime(date) - head["LastModified"]
             self.assertIn(left.days, (100_000, 100_001))
 
+    @pytest.mark.core("lifecycle")
     def test_filters_select_what_expires(self):
         for key in ("date/a", "day", "later/a", "off/a", "size/small", "tag/b"):
             self.put(key)
@@ -111,6 +114,7 @@ class LifecycleRules(RulesCase):
         uploads = self.s3.list_multipart_uploads(Bucket=self.name)["Uploads"]
         self.assertEqual([upload["Key"] for upload in uploads], ["z"])
 
+    @pytest.mark.core("lifecycle")
     def test_old_versions_go_unless_they_are_locked(self):
         self.name += "-lock"
         self.s3.create_bucket(Bucket=self.name, ObjectLockEnabledForBucket=True)

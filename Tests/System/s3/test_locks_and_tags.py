@@ -3,6 +3,7 @@
 import datetime
 import urllib.parse
 
+import pytest
 from botocore.exceptions import ClientError
 
 from access_case import AccessCase, policy, statement
@@ -72,6 +73,7 @@ class LocksAndTags(AccessCase):
         ]
         self.alice.put_bucket_policy(Bucket=self.name, Policy=policy(*statements))
 
+    @pytest.mark.core("delete")
     def test_compliance_retention_holds_against_every_caller(self):
         until = after(days=1)
         version = self.put(**retained("COMPLIANCE", until))

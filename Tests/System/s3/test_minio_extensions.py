@@ -75,6 +75,7 @@ class Extensions(S3Case):
         self.assertEqual(self.raw.request("DELETE", f"/{self.name}/k", FORCE).status, 204)
         self.assertEqual(self.versions(), ["kept"])
 
+    @pytest.mark.core("force-delete")
     def test_a_refused_purge_deletes_nothing(self):
         self.enable_versioning()
         self.s3.put_object_lock_configuration(
@@ -110,6 +111,7 @@ class Extensions(S3Case):
         with self.refused("404"):
             self.s3.head_bucket(Bucket=self.name)
 
+    @pytest.mark.core("force-delete")
     def test_a_forced_delete_of_a_bucket_needs_its_own_right(self):
         self.put("k")
         for statements, status in (

@@ -7,6 +7,7 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from botocore.exceptions import ClientError
 
 from access_case import AccessCase, policy, statement
@@ -169,6 +170,7 @@ class Versioning(AccessCase):
             self.delete(*({"Key": key, "VersionId": version} for key, version in entries(page)))
         self.assertEqual(self.history(), [])
 
+    @pytest.mark.core("delete")
     def test_delete_objects(self):
         version = self.put(b"data")
         marked, removed = self.delete({"Key": "k"}, {"Key": "k", "VersionId": version})["Deleted"]

@@ -1,4 +1,4 @@
-"""The pytest plugin of all suites: tiers by directory, filters, time limits and unittest's result lists."""
+"""The pytest plugin of all suites: filters, time limits and unittest's result lists."""
 
 import signal
 import threading
@@ -6,8 +6,6 @@ import threading
 import pytest
 import pytest_timeout
 
-# CI runs only their tests with the marker `ci`.
-EXTENDED_DIRECTORIES = ("Tests/System/console/", "Tests/Deploy/packaging/", "cloud/tests/")
 WATCHDOG = pytest.StashKey[threading.Timer]()
 
 
@@ -17,10 +15,8 @@ def pytest_configure():
 
 
 def pytest_itemcollected(item):
-    if item.nodeid.startswith(EXTENDED_DIRECTORIES):
-        item.add_marker("extended")
-    # Lets -k match "module.Class.test".
-    item.extra_keyword_matches.add(f"{item.path.stem}.{item.getmodpath()}")
+    # Lets -k match "module.Class.test" and "System/faults/".
+    item.extra_keyword_matches.update((f"{item.path.stem}.{item.getmodpath()}", item.nodeid))
     if seconds := getattr(item.cls, "seconds_max", None):
         item.add_marker(pytest.mark.timeout(seconds))
 

@@ -1,0 +1,137 @@
+"""The tables of docs/internals/testing.md, generated from the marker `core` of the Python tests.
+
+A topic also names Swift tests and simulator scenarios. test_evidence.py checks that CI always runs those.
+"""
+
+import ast
+from collections import defaultdict
+from pathlib import Path
+from typing import NamedTuple
+
+ROOT = Path(__file__).resolve().parents[3]
+# Not Tests/System/upgrade, which CI may not reach.
+SUITES = (
+    "Tests/System/s3", "Tests/System/identity", "Tests/System/cluster", "Tests/System/faults", "Tests/System/features",
+    "Tests/System/project", "Tests/System/proof", "Tests/System/console", "Tests/Deploy/cloud", "Tests/Deploy/compose",
+    "Tests/Deploy/helm", "Tests/Deploy/monitoring", "Tests/Deploy/packaging", "Tests/Deploy/release", "cloud/tests",
+)
+
+
+class Topic(NamedTuple):
+    title: str
+    swift_tests: str = ""
+    scenarios: str = ""
+
+
+GUARANTEES = {
+    "durability": Topic("acknowledged writes stay readable", "ObjectStoreTests ChunkStoreTests RaftLogTests", "mixed"),
+    "single-node": Topic("a single node survives crashes and a full volume", "CatalogueBudgetTests AutomaticCapacityTests"),
+    "consistency": Topic("linearizable keys, exact listings", "RangeModelTests", "mixed"),
+    "consensus": Topic("one cluster, one leader per term, no forgotten vote", "RaftTests", "leaders"),
+    "lost-disk": Topic(
+        "a lost disk loses nothing", "PlacementTests PartitionPlannerTests", "lost-disk lost-coordinator replacement"
+    ),
+    "erasure": Topic(
+        "erasure coding survives M lost nodes and power cuts", "ErasureCodingTests ObjectStoreTests", "erasure-loss"
+    ),
+    "corruption": Topic(
+        "corrupt bytes are never served, and are replaced", "ChunkStoreTests StorageNodeTests", "rot last-copy"
+    ),
+    "catalogue-damage": Topic(
+        "a damaged catalogue deletes nothing, and heals or is reported",
+        "PageChecksumTests RangeRepairTests ChunkSweepTests", "corruption",
+    ),
+    "one-machine": Topic("one machine survives the loss of a disk", "ReplicaPlanTests VoterPlanTests"),
+    "slow-disks": Topic("slow disks elect a leader", "SlowDiskTests SyncTimeTests", "slow-syncs"),
+    "access": Topic("no access without a signature or certificate", "S3Tests GatewayTests WireTests"),
+    "bounds": Topic("bounded queues and memory", "GatewayTests WireTests"),
+    "releases": Topic(
+        "each release's data stays readable, through an upgrade", "CatalogueRulesTests UpgradePlanTests", "upgrade"
+    ),
+    "rollback": Topic("an older catalogue deletes nothing", "RollbackPlanTests", "rollback"),
+    "delivery": Topic("every change reaches its targets", "ChangeLogTests DeliveryTests ReplicaTests", "delivery"),
+    "backup": Topic("a complete backup survives the loss of every disk", "BackupTests RestoreTests"),
+    "keys": Topic("a discarded encryption key loses nothing", "KeyRingTests"),
+}
+DELETIONS = {
+    "delete": Topic("S3's deletes, which object lock stops", scenarios="retention"),
+    "force-delete": Topic("MinIO's forced delete of a prefix or a bucket"),
+    "lifecycle": Topic("lifecycle rules", scenarios="retention"),
+    "garbage": Topic("garbage collection and the sweep", scenarios="garbage"),
+    "hold": Topic("`hold release` and `hold set --accept-rollback`"),
+    "node-remove": Topic("`node drain` and `node remove`", scenarios="drain"),
+    "disk-remove": Topic("`disk drain` and `disk remove`"),
+    "lower-factor": Topic("lowering `REPLICATION_FACTOR`"),
+    "conversion": Topic("`erasure set`, whose conversion deletes the old copies"),
+    "recover": Topic("`restore` and `recover`, which replace a catalogue", scenarios="restore recover"),
+    "prune": Topic("`backup delete`, `backup prune` and the schedule's retention"),
+    "cancel-restore": Topic("`backup cancel-restore`"),
+    "migrate": Topic("a migration, which follows its source's deletions"),
+    "reclaim": Topic("`migrate reclaim`", scenarios="reclaim"),
+    "migrate-rollback": Topic("the rollback of a migration or a take-over"),
+    "replicate": Topic("replication of deletions"),
+    "queues": Topic("`target remove`, and clearing a target's queue"),
+    "user-delete": Topic("`user delete` and `key delete`"),
+    "adopt": Topic("`encryption adopt`, which replaces the key ring"),
+    "uninstall": Topic("`compose/down --volumes`, purging the package, and destroying a cloud deployment"),
+    "format": Topic("formatting a cloud instance's disk"),
+}
+DELIVERABLES = {
+    "binary": Topic("the binary, with stock S3 clients and `scripts/up`"),
+    "image": Topic("the image and its MinIO variant"),
+    "compose": Topic("the compose files"),
+    "helm": Topic("the Helm chart"),
+    "package": Topic("the Debian package"),
+    "release": Topic("the release files"),
+    "templates": Topic("the cloud templates"),
+    "instance-groups": Topic("discovery and departure in instance groups"),
+    "console": Topic("the console"),
+    "monitoring": Topic("alert rules and dashboards"),
+}
+TOPICS = GUARANTEES | DELETIONS | DELIVERABLES
+
+
+def marks(path):
+    """Yields a topic and a filter for each argument of the marker `core` on a class or a test."""
+    for case in ast.parse(path.read_text()).body:
+        if isinstance(case, ast.ClassDef):
+            methods = [(f"{case.name}.{one.name}", one) for one in case.body if isinstance(one, ast.FunctionDef)]
+            for name, node in [(case.name, case), *methods]:
+                for decorator in node.decorator_list:
+                    if isinstance(decorator, ast.Call) and ast.unparse(decorator.func) == "pytest.mark.core":
+                        yield from ((ast.literal_eval(topic), f"{path.stem}.{name}") for topic in decorator.args)
+
+
+def cited_tests():
+    """By topic, the path and the filter of each marked class or test."""
+    found = defaultdict(list)
+    for suite in SUITES:
+        for path in sorted((ROOT / suite).rglob("test_*.py")):
+            for topic, name in marks(path):
+                found[topic].append((path.relative_to(ROOT), name))
+    return found
+
+
+def tables():
+    tests = cited_tests()
+
+    def spans(names):
+        return ", ".join(f"`{name}`" for name in names.split())
+
+    def table(heading, topics, *columns):
+        rows = [[heading, *columns]]
+        for key, topic in topics.items():
+            cells = {
+                "Swift tests": spans(topic.swift_tests),
+                "scenarios": spans(topic.scenarios),
+                "real processes": ", ".join(f"[`{name}`](../../{path})" for path, name in tests[key]),
+            }
+            rows.append([topic.title, *(cells[column] for column in columns)])
+        lines = ["| " + " | ".join(row) + " |\n" for row in rows]
+        return "".join([lines[0], "|---" * len(rows[0]) + "|\n", *lines[1:]])
+
+    return "\n".join((
+        table("guarantee", GUARANTEES, "Swift tests", "scenarios", "real processes"),
+        table("way to delete data", DELETIONS, "scenarios", "real processes"),
+        table("deliverable", DELIVERABLES, "real processes"),
+    ))
