@@ -10,6 +10,10 @@ on:
         description: "`publish` hands the checkout and its build to later jobs, and `reuse` starts from them"
         type: string
         default: own
+      cache:
+        description: "the entries of the scripts' cache to keep between runs: `dependencies` or `release`"
+        type: string
+        default: ""
 
 permissions:
   contents: read
@@ -50,12 +54,12 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       # The scripts check each entry's inputs themselves.
-      - if: inputs.build == 'publish'
+      - if: inputs.cache != ''
         uses: actions/cache/restore@v4
         with:
-          path: /var/cache/test/dstorage
-          key: builds-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: builds-
+          path: /var/cache/test/dstorage/${{ inputs.cache }}*
+          key: ${{ inputs.cache }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: ${{ inputs.cache }}-
       - if: inputs.build == 'reuse'
         uses: actions/download-artifact@v5
         with:
@@ -72,18 +76,17 @@ jobs:
           COMMAND: ${{ inputs.command }}
         run: bash -ec "$COMMAND"
 
-      - if: ${{ !cancelled() && inputs.build == 'publish' }}
+      - if: ${{ !cancelled() && inputs.cache != '' }}
         uses: actions/cache/save@v4
         with:
-          path: /var/cache/test/dstorage
-          key: builds-${{ github.run_id }}-${{ github.run_attempt }}
+          path: /var/cache/test/dstorage/${{ inputs.cache }}*
+          key: ${{ inputs.cache }}-${{ github.run_id }}-${{ github.run_attempt }}
       # SwiftPM compiles nothing again if the sources keep their paths and their exact modification times.
       - if: inputs.build == 'publish'
         name: Pack the build
         run: |
           mkdir /tmp/build
-          tar --create --zstd --absolute-names --format posix --file /tmp/build/build.tar.zst \
-            "$PWD" "$XDG_CACHE_HOME"/dstorage/release-*
+          tar --create --zstd --absolute-names --format posix --file /tmp/build/build.tar.zst "$PWD"
       - if: inputs.build == 'publish'
         uses: actions/upload-artifact@v5
         with:

@@ -21,8 +21,9 @@ jobs:
   build:
     uses: ./.github/workflows/job.yml
     with:
-      command: scripts/test build
+      command: scripts/test --short build
       build: publish
+      cache: dependencies
       minutes: 120
 
   test:
@@ -53,4 +54,5 @@ jobs:
     with:
       command: scripts/test ${{ !inputs.with-long-tests && '--short' || '' }} ${{ matrix.suite }}
       build: reuse
+      cache: ${{ matrix.suite == 'upgrade' && 'release' || '' }}
       minutes: ${{ inputs.with-long-tests && 345 || 180 }}

@@ -19,6 +19,7 @@ write_inventory() {
     printf '%s\n' 'cpu step simulation_tests' 'more step wire_seeds' >"$INVENTORY"
     scenario_tiers | awk '{ print $1, "scenario", $2 }' >>"$INVENTORY" || return
     for suite in "${SUITES[@]}"; do
+        is_installed "$suite" || continue
         directory=$(suite_directory "$suite")
         listed=$(suite_pytest "$suite" ${directory:+"$directory"} --collect-only -qq --list-tiers) ||
             { echo "$listed" && return 1; }
@@ -91,11 +92,12 @@ run_job() {
 # may_start TIER SUITE: beside the jobs in `running`.
 may_start() {
     local kind tier suite background=0 others=0 same_suite=0
+    [ ${#running[@]} != 0 ] || return 0
     kind=$(job_kind "$1" "$2")
     while read -r _ tier suite _; do
         if is_background "$tier" "$suite"; then
             background=$((background + 1))
-        elif [ -n "$tier" ] && ! is_background "$1" "$2"; then
+        elif ! is_background "$1" "$2"; then
             [ "$(job_kind "$tier" "$suite")" = "$kind" ] || return 1
             others=$((others + 1))
             [ "$suite" != "$2" ] || same_suite=$((same_suite + 1))

@@ -57,11 +57,18 @@ suite() {
     directory=$(suite_directory "$1")
     workers=$(suite_jobs "$1")
     [ "$workers" != 1 ] || workers=0
+    # The core includes the quick tier. The tests that passed are listed for check_evidence.
+    [ "${2:-}" != core ] || tiers+=(--tier=quick -rpfEs)
     if [ "$1" = templates ]; then
         step "$name" cloud/tests/check "$FILTER" "${tiers[@]}"
     else
         step "$name" suite_pytest "$1" -v ${directory:+"$directory"} -n "$workers" "${tiers[@]}" -k "$FILTER"
     fi
+}
+
+# After the core. Elsewhere than in CI, a test may skip for lack of a tool.
+check_evidence() {
+    [ "${CI:-}" != true ] || step evidence "$PYTHON" Tests/System/project/evidence.py "$LOGS"/*-core.log
 }
 
 # On Ubuntu it is a snap.

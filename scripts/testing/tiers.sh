@@ -48,14 +48,16 @@ prepare_all_suites() {
 core_tier() {
     local upgrade=:
     FIRST_JOB=1
+    rm -f "$LOGS"/*-core.log
     prepare_all_suites lint 'suite release core'
     if has_previous_binary; then upgrade='previous_build; TEST_JOBS=1 upgrade_suite' FIRST_JOB=3; fi
     together unit_tests 'scenarios core quick; fuzz_tests; consensus_seeds'
 
-    together socket_tests 'suite proof core quick; suite templates core; suite packaging core; suite console core'
-    together "JOBS=$((JOBS - 1)) suite integration core quick" \
+    together socket_tests 'suite proof core; suite templates core; suite packaging core; suite console core'
+    together "JOBS=$((JOBS - 1)) suite integration core" \
         "JOBS=1 suite cloud core; suite monitoring core; $upgrade"
     together 'suite compose core' 'suite helm core'
+    check_evidence
 }
 
 # queue_jobs START FIRST LAST: a range of the queue. LAST may be `$`.
@@ -83,8 +85,9 @@ repeat_queue() {
     prepare_all_suites
     if [ $# = 1 ]; then
         numbered_queue "$1"
-        return
+        exit 0
     fi
+    ! grep -q '^SKIPPED' "$LOGS/list-jobs.log" || die "without all suites, the jobs have other numbers than in CI"
     selected=$(queue_jobs "$1" "${2%-*}" "${2#*-}")
     [ "$(grep -c . <<<"$selected")" = $((${2#*-} - ${2%-*} + 1)) ] ||
         die "the queue has no jobs $2: 'scripts/test queue $1' lists them"

@@ -212,6 +212,7 @@ class Interrupted(GrowthCase):
         self.read_all()
 
 
+@pytest.mark.core("force-remove")
 class SurvivorOfTwo(GrowthCase):
     @classmethod
     def make_cluster(cls):

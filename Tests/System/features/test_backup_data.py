@@ -153,7 +153,7 @@ class ManyChunksTests(DataCase):
         self.verify(target)
 
 
-@pytest.mark.extended
+@pytest.mark.core("backup-cancel")
 class InterruptedBackupTests(DataCase):
     @classmethod
     def make_cluster(cls):

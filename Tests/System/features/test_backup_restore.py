@@ -400,7 +400,7 @@ class Continuity(RestoreCase):
         (self.target / name).write_text(json.dumps(declared))
         return str(self.target / name)
 
-    @pytest.mark.ci
+    @pytest.mark.core("user-delete")
     def test_revocations_and_sequencers_outlast_two_restores(self):
         file = self.provision_file(
             "all.json", keys=[{"access_key": name, "secret": "a-provisioned-secret"} for name in ("leaked", "kept")],

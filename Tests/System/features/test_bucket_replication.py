@@ -146,6 +146,7 @@ class Basics(ReplicationCase):
         self.assertEqual(keys(self.remote, copy), ["logs/deleted", "logs/deleted", "logs/kept", "tagged"])
         self.assertEqual((self.status(old), self.status(other)), (None, None))
 
+    @pytest.mark.core("clear")
     def test_a_refused_object_does_not_stop_the_rest(self):
         self.create()
         self.replicate()
@@ -153,6 +154,11 @@ class Basics(ReplicationCase):
         self.drain(failed=2)
         self.assertEqual((self.status(refused), self.status(after)), ("FAILED", "COMPLETED"))
         self.assertIn("XMinioInvalidObjectName", self.failures())
+        stored = keys(self.s3, self.name)
+        self.command("replication", "clear", self.name, "--yes")
+        self.drain()
+        self.assertNotIn("XMinioInvalidObjectName", self.failures())
+        self.assertEqual(keys(self.s3, self.name), stored)
 
     def test_resync_sends_only_what_is_missing(self):
         self.s3.create_bucket(Bucket=self.name)

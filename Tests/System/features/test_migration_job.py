@@ -87,6 +87,7 @@ class Phases(JobCase):
         for path in filter(os.path.isfile, self.cluster.directory.rglob("*")):
             self.assertFalse(self.source.secret_key.encode() in path.read_bytes(), path)
 
+    @pytest.mark.core("migrate")
     def test_cancel_needs_no_source_and_starts_no_rule(self):
         bucket, proxy = self.filled(), self.proxy()
         self.old.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [EXPIRED]})

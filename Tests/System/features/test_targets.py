@@ -107,7 +107,7 @@ class Targets(TargetCase):
         raw = RawS3(self.cluster.endpoint, self.cluster.access_key, self.cluster.secret_key)
         self.assertEqual(raw.request("POST", "/-/admin/v1/notifications/clear?bucket=one").status, 400)
 
-    @pytest.mark.core("queues")
+    @pytest.mark.core("clear")
     def test_pause_gap_and_clear(self):
         self.follow("small", "--queue-limit", "16KiB")
         self.cli("target pause small")
@@ -141,7 +141,7 @@ class Targets(TargetCase):
         self.assertIn("1 queued again", self.cli("notification retry picky"))
         self.assertEqual(self.show("notification wait picky")["total"]["delivered"], 1)
 
-    @pytest.mark.core("queues")
+    @pytest.mark.core("target-remove")
     def test_removal(self):
         self.follow("used")
         self.assertIn("configuration of used", self.cli("target remove used --force", 1))

@@ -3,8 +3,6 @@
 import http.client
 import json
 
-import pytest
-
 from content import MIB
 from raw_s3 import RawS3, response
 from s3_case import S3Case
@@ -19,7 +17,6 @@ class KeyChanges(S3Case):
         clients = [RawS3(endpoint, key["id"], key["secret"]) for endpoint in reversed(self.cluster.endpoints)]
         return f"{KEYS}/{key['id']}", clients
 
-    @pytest.mark.core("user-delete")
     def test_changes_apply_at_once(self):
         def statuses(clients):
             return [client.request("HEAD", f"/{self.name}").status for client in clients]

@@ -1,9 +1,12 @@
 """The tables of docs/internals/testing.md, generated from the marker `core` of the Python tests.
 
 A topic also names Swift tests and simulator scenarios. test_evidence.py checks that CI always runs those.
+`evidence.py LOG...` fails unless these logs of pytest show that each cited Python test has passed.
 """
 
 import ast
+import re
+import sys
 from collections import defaultdict
 from pathlib import Path
 from typing import NamedTuple
@@ -55,23 +58,27 @@ GUARANTEES = {
 }
 DELETIONS = {
     "delete": Topic("S3's deletes, which object lock stops", scenarios="retention"),
-    "force-delete": Topic("MinIO's forced delete of a prefix or a bucket"),
+    "purge": Topic("MinIO's forced delete of a prefix"),
+    "force-delete": Topic("MinIO's forced delete of a bucket"),
     "lifecycle": Topic("lifecycle rules", scenarios="retention"),
     "garbage": Topic("garbage collection and the sweep", scenarios="garbage"),
     "hold": Topic("`hold release` and `hold set --accept-rollback`"),
     "node-remove": Topic("`node drain` and `node remove`", scenarios="drain"),
+    "force-remove": Topic("`node remove --force`"),
     "disk-remove": Topic("`disk drain` and `disk remove`"),
     "lower-factor": Topic("lowering `REPLICATION_FACTOR`"),
     "conversion": Topic("`erasure set`, whose conversion deletes the old copies"),
     "recover": Topic("`restore` and `recover`, which replace a catalogue", scenarios="restore recover"),
     "prune": Topic("`backup delete`, `backup prune` and the schedule's retention"),
+    "backup-cancel": Topic("`backup cancel`"),
     "cancel-restore": Topic("`backup cancel-restore`"),
-    "migrate": Topic("a migration, which follows its source's deletions"),
+    "migrate": Topic("a migration, which follows its source's deletions, and `migrate cancel`"),
     "reclaim": Topic("`migrate reclaim`", scenarios="reclaim"),
     "migrate-rollback": Topic("the rollback of a migration or a take-over"),
     "replicate": Topic("replication of deletions"),
-    "queues": Topic("`target remove`, and clearing a target's queue"),
-    "user-delete": Topic("`user delete` and `key delete`"),
+    "target-remove": Topic("`target remove --force`"),
+    "clear": Topic("`notification clear` and `replication clear`"),
+    "user-delete": Topic("`user delete`, `key delete` and `iam user delete`"),
     "adopt": Topic("`encryption adopt`, which replaces the key ring"),
     "uninstall": Topic("`compose/down --volumes`, purging the package, and destroying a cloud deployment"),
     "format": Topic("formatting a cloud instance's disk"),
@@ -112,6 +119,13 @@ def cited_tests():
     return found
 
 
+def without_a_pass(cited, log):
+    """Those of the cited classes and tests that pytest's summary does not list as passed."""
+    passed = re.findall(r"(?m)^PASSED (\S+)", log)
+    identifiers = {"::".join((str(path), *name.split(".")[1:])) for path, name in cited}
+    return sorted(one for one in identifiers if not any(f"{test}::".startswith(f"{one}::") for test in passed))
+
+
 def tables():
     tests = cited_tests()
 
@@ -135,3 +149,9 @@ def tables():
         table("way to delete data", DELETIONS, "scenarios", "real processes"),
         table("deliverable", DELIVERABLES, "real processes"),
     ))
+
+
+if __name__ == "__main__":
+    every_test = [test for tests in cited_tests().values() for test in tests]
+    if missing := without_a_pass(every_test, "\n".join(Path(log).read_text(errors="replace") for log in sys.argv[1:])):
+        sys.exit("\n".join(f"error: the manual cites {test}, which did not pass in the core" for test in missing))

@@ -21,7 +21,7 @@ EXTENDED = [f"extended integration i.py::Case{number}" for number in range(5)] +
 STAND_INS = r"""
 install_packages() { :; }
 install_build_packages() { :; }
-prepare_all_suites() { cp jobs.txt "$INVENTORY"; }
+prepare_all_suites() { cp jobs.txt "$INVENTORY" && echo "${LISTING:-}" >"$LOGS/list-jobs.log"; }
 core_tier() { prepare_all_suites && FIRST_JOB=${CORE_LEAVES:-1}; }
 date() { if [ -e late ]; then echo 99999999999; else command date "$@"; fi; }
 job() {
@@ -106,6 +106,10 @@ class Queue(unittest.TestCase):
             self.run_tests(*re.search(f"{label}: +scripts/test (.*)", output)[1].split())
             self.assertCountEqual(self.started, expected)
 
+    def test_a_job_may_always_run_alone(self):
+        self.run_tests("queue", "a", "3-6", TEST_JOBS="0")
+        self.assertEqual(len(self.started), 4)
+
     def test_a_deadline_of_zero_starts_nothing(self):
         self.assertIn("started 0 jobs", self.run_tests("ci", TEST_MINUTES="0"))
         self.assertEqual(self.started, [])
@@ -119,6 +123,9 @@ class Queue(unittest.TestCase):
 
     def test_bad_arguments_are_refused(self):
         self.assertIn("whole number", self.run_tests("ci", code=1, TEST_MINUTES="1h"))
+        self.assertIn("whole number", self.run_tests("ci", code=1, TEST_JOBS="auto"))
+        self.assertIn("takes a start", self.run_tests("queue", "3-6", code=1))
+        self.assertIn("other numbers", self.run_tests("queue", "a", "3-6", code=1, LISTING="SKIPPED Helm tests"))
         for jobs in ("0-1", "5-3", "3", "3-999"):
             self.run_tests("queue", "a", jobs, code=1)
             self.assertEqual(self.started, [])

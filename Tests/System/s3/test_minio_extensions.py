@@ -57,6 +57,7 @@ class Extensions(S3Case):
             for one in page.get(kind, [])
         )
 
+    @pytest.mark.core("purge")
     @needs_sources
     def test_purge_removes_a_key_and_its_folder(self):
         self.put("k")
@@ -75,7 +76,7 @@ class Extensions(S3Case):
         self.assertEqual(self.raw.request("DELETE", f"/{self.name}/k", FORCE).status, 204)
         self.assertEqual(self.versions(), ["kept"])
 
-    @pytest.mark.core("force-delete")
+    @pytest.mark.core("purge")
     def test_a_refused_purge_deletes_nothing(self):
         self.enable_versioning()
         self.s3.put_object_lock_configuration(
