@@ -53,7 +53,12 @@ static int read_file(sqlite3_file *base, void *bytes, int count, sqlite3_int64 o
     }
     if (!file->database || !file->database->has_checksums) return code;
     if (file->database != file) {
-        // Recovery reads whole frames, and checks them itself.
+        // Recovery reads whole frames. Its checksum is the same with any balanced trailer, so it
+        // would accept a frame whose trailer a power cut has lost. A frame without salts ends the log.
+        bool is_frame = code == SQLITE_OK && count == FRAME && offset % FRAME == WAL_HEADER;
+        if (is_frame && !dst_frame_has_trailer(bytes, offset / FRAME + 1)) {
+            memset((uint8_t *)bytes + 8, 0, 8);
+        }
         if (!is_page_of_frame(count, offset)) return code;
         bool is_misplaced = code == SQLITE_OK && trailer_of(bytes).frame != offset / FRAME + 1;
         return is_misplaced ? SQLITE_IOERR_DATA : verified(code, bytes, 0);

@@ -42,6 +42,11 @@ bool dst_page_is_valid(const uint8_t *page, uint32_t number) {
            dst_trailer_is_balanced(page) && trailer.crc == dst_crc32c(0, page, COVERED);
 }
 
+bool dst_frame_has_trailer(const uint8_t *frame, uint32_t number) {
+    const uint8_t *page = frame + FRAME_HEADER;
+    return trailer_of(page).frame == number && dst_page_is_valid(page, big_endian(frame));
+}
+
 bool dst_page_correct_bit(uint8_t *page, uint32_t number) {
     for (int bit = 0; bit < PAGE * 8; bit++) {
         page[bit / 8] ^= 1 << bit % 8;
@@ -69,6 +74,7 @@ bool dst_log_lost_checkpointed_frames(int database, int log) {
         add_to_log_sum(sum, frame, 8);
         add_to_log_sum(sum, frame + FRAME_HEADER, PAGE);
         if (memcmp(frame + 8, header + 16, 8) != 0 || !is_stored_sum(sum, frame + 16)) break;
+        if (!dst_frame_has_trailer(frame, number)) break;
         if (big_endian(frame + 4) != 0) recovered = number;
     }
     // Without frames the database stands alone, which is right unless a checkpoint was partial.

@@ -40,4 +40,6 @@ static inline uint32_t big_endian(const uint8_t *bytes) {
 
 /// Whether the trailer counts as zeros in the log's checksum.
 bool dst_trailer_is_balanced(const uint8_t *page);
+/// Whether a frame of the log, with its header, has the trailer that was written for it.
+bool dst_frame_has_trailer(const uint8_t *frame, uint32_t number);
 void dst_trailer_write(uint8_t *page, uint32_t number, uint32_t salt, uint32_t frame);

@@ -116,6 +116,33 @@ struct PageChecksumTests {
         }
     }
 
+    /// SQLite's checksum of a frame is the same with any trailer, so it does not detect this tear.
+    @Test func `a power cut that loses only a frame's trailer gives an earlier state`() throws {
+        let sample = try SampleRange()
+        let store = try RangeStore.open(path: sample.path, range: range)
+        var (make, states) = (CommandMaker(seed: 2), [try store.contentDigest()])
+        for key in sample.keys.prefix(6) {
+            _ = try store.apply(make.put(key))
+            states.append(try store.contentDigest())
+        }
+        _ = try store.checkpoint()
+        let log = try Data(contentsOf: URL(filePath: sample.path + "-wal"))
+        let checkpointed = Array(try Data(contentsOf: URL(filePath: sample.path)))
+        for frameEnd in stride(from: 32 + 4_120, through: log.count, by: 4_120) {
+            var torn = log
+            torn.resetBytes(in: frameEnd - 24..<frameEnd)
+            func state(over main: [UInt8]) throws -> [UInt8] {
+                let path = try sample.copy { $0 = main }
+                try torn.write(to: URL(filePath: path + "-wal"))
+                return try RangeStore.open(path: path, range: range).contentDigest()
+            }
+            #expect(try states.dropLast().contains(state(over: sample.bytes)))
+            // A checkpoint syncs the log first, so here the tear is damage.
+            #expect(
+                try unlessDamaged { try state(over: checkpointed) }.map(states.contains) != false)
+        }
+    }
+
     @Test(arguments: [
         "DELETE FROM named WHERE chunk = (SELECT min(chunk) FROM named)",
         "DELETE FROM heads WHERE etag = 'key-101'", "DELETE FROM layouts",
