@@ -92,9 +92,12 @@ struct PageChecksumTests {
         try file.checkIntegrity(until: Interruption())
     }
 
-    @Test func `a damaged write-ahead log gives an earlier state or an error`() throws {
-        let sample = try SampleRange()
+    /// - Returns: The digest of each committed state, and both files after the checkpoint.
+    private func writeAndCheckpoint(_ sample: SampleRange) throws -> (
+        states: [[UInt8]], log: Data, checkpointed: [UInt8]
+    ) {
         let store = try RangeStore.open(path: sample.path, range: range)
+        defer { store.close() }
         var (make, states) = (CommandMaker(seed: 2), [try store.contentDigest()])
         for key in sample.keys.prefix(6) {
             _ = try store.apply(make.put(key))
@@ -102,7 +105,14 @@ struct PageChecksumTests {
         }
         _ = try store.checkpoint()
         let log = try Data(contentsOf: URL(filePath: sample.path + "-wal"))
-        for main in [sample.bytes, Array(try Data(contentsOf: URL(filePath: sample.path)))] {
+        let checkpointed = Array(try Data(contentsOf: URL(filePath: sample.path)))
+        return (states, log, checkpointed)
+    }
+
+    @Test func `a damaged write-ahead log gives an earlier state or an error`() throws {
+        let sample = try SampleRange()
+        let (states, log, checkpointed) = try writeAndCheckpoint(sample)
+        for main in [sample.bytes, checkpointed] {
             for offset in stride(from: 20, to: log.count, by: 4_000) {
                 let path = try sample.copy { $0 = main }
                 var damaged = log
@@ -119,15 +129,7 @@ struct PageChecksumTests {
     /// SQLite's checksum of a frame is the same with any trailer, so it does not detect this tear.
     @Test func `a power cut that loses only a frame's trailer gives an earlier state`() throws {
         let sample = try SampleRange()
-        let store = try RangeStore.open(path: sample.path, range: range)
-        var (make, states) = (CommandMaker(seed: 2), [try store.contentDigest()])
-        for key in sample.keys.prefix(6) {
-            _ = try store.apply(make.put(key))
-            states.append(try store.contentDigest())
-        }
-        _ = try store.checkpoint()
-        let log = try Data(contentsOf: URL(filePath: sample.path + "-wal"))
-        let checkpointed = Array(try Data(contentsOf: URL(filePath: sample.path)))
+        let (states, log, checkpointed) = try writeAndCheckpoint(sample)
         for frameEnd in stride(from: 32 + 4_120, through: log.count, by: 4_120) {
             var torn = log
             torn.resetBytes(in: frameEnd - 24..<frameEnd)
