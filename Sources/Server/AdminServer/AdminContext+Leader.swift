@@ -1,3 +1,4 @@
+import Access
 import ClusterClient
 import ClusterView
 import Core
@@ -9,15 +10,25 @@ import S3
 extension AdminContext {
     /// Allows for one leader election, and for raising the feature version of every range.
     private static let controlDeadline = TimeAmount.seconds(20)
+    private static let surveyPause = Duration.milliseconds(200)
 
-    /// - Throws: 503 unless the system leader is among those that responded.
-    func surveyWithLeader() async throws(S3Error) -> ClusterSurvey {
-        let survey = await ClusterSurvey.take(pool, follower)
+    /// A survey whose state has all that was committed before the call. It waits for an election,
+    /// but no longer than this gateway stays in contact with the cluster.
+    ///
+    /// - Throws: 503 if no system leader responds, or this gateway does not catch up with it.
+    func surveyWithLeader() async throws -> ClusterSurvey {
+        let end: UInt64 = clocks.monotonic.milliseconds + ClusterViewLimits.staleAfterMilliseconds
+        var survey: ClusterSurvey = await ClusterSurvey.take(pool, follower)
+        while !survey.isCurrent, survey.isFresh, clocks.monotonic.milliseconds < end {
+            try await clocks.sleep(for: Self.surveyPause)
+            survey = await ClusterSurvey.take(pool, follower)
+        }
         guard survey.leader != nil else {
             throw S3Error(
                 .serviceUnavailable,
                 "No leader of the system range answers this gateway. See `dstnode status`.")
         }
+        guard survey.isCurrent else { throw S3Error.noContact }
         return survey
     }
 

@@ -6,6 +6,7 @@ import pytest
 
 from cluster import Cluster, free_ports, wait_until
 from cluster_case import ClusterCase
+from raw_s3 import RawS3, response
 from writers import Writers, verify
 
 
@@ -119,6 +120,55 @@ class TooFew(NodeCase):
         self.assertIn("is still a replica node", answer.stderr)
         node.start()
         self.cluster.wait_ready([node])
+
+
+class LaggingGateway(NodeCase):
+    @classmethod
+    def make_cluster(cls):
+        return Cluster("lagging", coordinators=1, storage=2, gateways=2, REPLICATION_FACTOR=1)
+
+    def drain_through_paused_gateway(self, name, change):
+        """Sends the drain to g2, which is paused from before `change` until the request has arrived."""
+        gateway = self.cluster.node("g2")
+        client = RawS3(self.cluster.endpoints[1], self.cluster.access_key, self.cluster.secret_key)
+        path = f"/-/admin/v1/nodes/{name}/drain"
+        with client.connect() as connection:
+            # The gateway has accepted the connection before it is paused.
+            connection.sendall(client.head("GET", "/"))
+            self.assertEqual(response(connection).status, 200)
+            gateway.pause()
+            try:
+                change()
+                connection.sendall(client.head("POST", path))
+            finally:
+                gateway.resume()
+            answer = response(connection)
+        if answer.status != 503:
+            return answer
+        # After a pause of several seconds, the gateway refuses requests until it has caught up.
+        self.cluster.wait_ready([gateway])
+        return client.request("POST", path)
+
+    def test_a_drain_is_checked_against_the_leaders_state(self):
+        """a lagging gateway refuses to drain the last node, and accepts the drain once another has joined"""
+
+        def drain_s1():
+            # The gateway's pending watch is answered with the first of these changes.
+            for command in (("drain", "s2", "--wait", "0s"), ("node", "undrain", "s2"), ("drain", "s1", "--wait", "0s")):
+                done = self.dstnode(*command)
+                self.assertIn(done.returncode, (0, 2), done.stderr)
+
+        refused = self.drain_through_paused_gateway("s2", drain_s1)
+        self.assertEqual(refused.status, 400, refused.body)
+        self.assertIn(b"add one first", refused.body)
+        self.assertEqual(self.report("s2")["membership"], "member")
+
+        def add_s3():
+            self.cluster.wait_ready([self.cluster.add_storage("s3").start()])
+
+        accepted = self.drain_through_paused_gateway("s2", add_s3)
+        self.assertLess(accepted.status, 300, accepted.body)
+        self.assertEqual(self.report("s2")["membership"], "draining")
 
 
 class Alone(NodeCase):

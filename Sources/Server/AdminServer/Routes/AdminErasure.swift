@@ -11,7 +11,6 @@ import S3
 /// Shows and changes the erasure policy, and controls conversion.
 struct AdminErasure: AdminHandlers {
     private static let bytesPerSecondMin = 64 << 10
-    private static let newNodeWait = Duration.seconds(1)
     private static let poolWait = Duration.seconds(5)
 
     let context: AdminContext
@@ -65,12 +64,6 @@ struct AdminErasure: AdminHandlers {
             let answer = try await context.system.answer(to: .getBucket(.with { $0.name = name }))
             try Self.check(answer.failure, answer.detail)
             command.bucket = answer.bucket.id
-        }
-        // Nodes that have just become ready may not be in this gateway's view yet.
-        if case .profile(let profile) = setting {
-            _ = await context.follower.wait(atMost: Self.newNodeWait) {
-                $0.topology.diskCount >= profile.width
-            }
         }
         let topology = try await context.surveyWithLeader().state.topology
         let profile = setting.flatMap(topology.resolve)

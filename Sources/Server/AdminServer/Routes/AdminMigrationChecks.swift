@@ -118,7 +118,7 @@ struct AdminMigrationChecks: AdminHandlers {
     }
 
     /// A gateway can be ready before the other nodes' heartbeats carry their free space.
-    private func surveyWithSpace() async throws(S3Error) -> ClusterSurvey {
+    private func surveyWithSpace() async throws -> ClusterSurvey {
         // After the timeout, a storage node without a report counts as having no space.
         _ = await context.follower.wait(atMost: AdminLimits.spaceReportTimeout) {
             !$0.awaitsSpaceReport

@@ -18,7 +18,8 @@ struct AdminNodes: AdminHandlers {
             (routes.remove, .left),
         ] {
             router.on(route) {
-                try await MembershipChange(context: context, cluster: context.follower.state)
+                let cluster: ClusterState = try await context.surveyWithLeader().state
+                try await MembershipChange(context: context, cluster: cluster)
                     .change($0.name, to: membership, $0.request)
             }
         }

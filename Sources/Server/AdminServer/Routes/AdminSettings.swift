@@ -74,7 +74,7 @@ struct AdminSettings: AdminHandlers {
         }
         try await context.require(version, for: "Changing \(name)")
         if case .replicationFactor(let factor, let isForced) = change {
-            // Nodes that have just become ready may not be in this gateway's view yet.
+            // A node that has just become ready may not have reported its free space yet.
             _ = await context.follower.wait(atMost: Self.newNodeWait) {
                 factor < $0.targetReplicationFactor
                     || ReplicationSurvey($0).refusal(of: factor) == nil

@@ -26,6 +26,9 @@ struct ClusterSurvey {
     /// Neither a leader nor the watch vouches for ``state``.
     var isStale: Bool { leader == nil && !isFresh }
 
+    /// Whether ``state`` has every change that the leader had applied when it responded.
+    var isCurrent: Bool { leader.map { state.revision >= $0.state.revision } ?? false }
+
     var unresolvedRollback: String? {
         leader.flatMap { $0.unresolvedRollback.isEmpty ? nil : $0.unresolvedRollback }
     }
@@ -85,6 +88,11 @@ struct ClusterSurvey {
             replies += await collect(leaders, pool, within: secondRound).replies
         }
         var survey = ClusterSurvey(replies, watched: follower.state, isFresh: isFresh)
+        // The watch lags behind the leader, so it can lack a node that already reports ready.
+        if isFresh, !survey.isCurrent, let revision = survey.leader?.state.revision {
+            _ = await follower.wait(atMost: Duration(secondRound)) { $0.revision >= revision }
+            survey = ClusterSurvey(replies, watched: follower.state, isFresh: isFresh)
+        }
         // Discovery may find only some, and these name the others.
         let others = survey.state.nodes(of: .coordinator).filter {
             $0.membership != .left && !asked.contains($0.id)
