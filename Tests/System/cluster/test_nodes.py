@@ -164,6 +164,8 @@ class LaggingGateway(NodeCase):
         self.assertEqual(self.report("s2")["membership"], "member")
 
         def add_s3():
+            # Likewise, the pending watch is answered when g3 joins.
+            self.cluster.wait_ready([self.cluster.add("gateway", "g3").start()])
             self.cluster.wait_ready([self.cluster.add_storage("s3").start()])
 
         accepted = self.drain_through_paused_gateway("s2", add_s3)
