@@ -4,14 +4,16 @@ import json
 import re
 import shutil
 import subprocess
+import time
 import unittest
+from contextlib import ExitStack
 
 import pytest
 
 from cluster import DSTNODE, Cluster, plain_environment, wait_until
 from large_bucket import LargeBucket
 from raw_s3 import RawS3
-from slow_nodes import wait_for_health
+from slow_nodes import slow_disk, stopped, wait_for_health, with_slow_disks
 from sqlite_files import connect, flip_bit
 from targets import run
 
@@ -113,7 +115,12 @@ class Resumption(LargeRangeCase):
                 node.kill()
             self.cluster.start()
 
+        # A checkpoint is due every five seconds, and a fast machine needs no longer for a whole pass.
+        # So the test slows down what they wait for: the storage node in the census, the Raft logs in the comparison.
         def census_checkpoint():
+            if checked_objects() > [20_000]:
+                with stopped(self.cluster.node("s1")):
+                    time.sleep(1)
             with connect(coordinators[0].data / "catalogue" / self.bucket.file, "ro") as database:
                 return database.execute("SELECT value FROM census WHERE id = 2").fetchone()
 
@@ -132,10 +139,17 @@ class Resumption(LargeRangeCase):
             count = progress()["ranges"]["range-1"].get("checkedObjects")
             return [] if count is None else [count]
 
+        with_slow_disks(self.cluster)
+        restart()
+        wait_for_health(self.cluster)
+        slowed = ExitStack()
+        self.addCleanup(slowed.close)
+        for node in coordinators:
+            slowed.enter_context(slow_disk(node, 50))
         command = [DSTNODE, "fsck", "--json"]
         with subprocess.Popen(command, env=self.cluster.client_environment(), stdout=subprocess.PIPE, text=True) as fsck:
             self.addCleanup(fsck.kill)
-            wait_until("a checkpoint of the census", census_checkpoint, 300)
+            wait_until("a checkpoint of the census", census_checkpoint, 300, pause=0.05)
             restart()
             first = wait_until("the census runs", checked_objects, pause=0.01)
             self.assertGreater(first[0], 20_000)
@@ -143,6 +157,7 @@ class Resumption(LargeRangeCase):
             restart()
             first = wait_until("the comparison runs", lambda: progress().get("comparing", {}).get("range-1"), pause=0.01)
             self.assertGreater(first, 50)
+            slowed.close()
             report = json.loads(fsck.communicate(timeout=900)[0])
         self.assertEqual((fsck.returncode, report["objects"], report["chunks"]), (0, 1_500_002, 500_001))
 
