@@ -79,11 +79,11 @@ class VolumeCase(unittest.TestCase):
             return False
         return True
 
-    def fill(self, body):
+    def fill(self, body, prefix=""):
         """Writes until each of four clients is refused, and returns the stored keys."""
 
         def write(client):
-            keys = (f"{len(body)}-{client}-{number}" for number in range(GB // len(body)))
+            keys = (f"{prefix}{len(body)}-{client}-{number}" for number in range(GB // len(body)))
             return list(itertools.takewhile(lambda key: self.put(key, body), keys))
 
         with ThreadPoolExecutor(4) as pool:
@@ -117,9 +117,17 @@ class SmallVolume(VolumeCase):
         self.mount_ext4()
         self.start()
         keys = self.fill(LARGE)
-        self.assertGreater(len(keys) * len(LARGE), 0.7 * GB)
+
+        # The node's free space is reported once a second, and uploads that were refused halfway return
+        # theirs. So the first refusal can come a few objects early, and clients retry it.
+        def is_full():
+            keys.extend(self.fill(LARGE, prefix=f"after-{len(keys)}-"))
+            self.assertGreater(len(keys) * len(LARGE), 0.7 * GB)
+            self.assertIn("the cluster is full", self.cluster.dstnode("status").stdout)
+            return True
+
+        wait_until("the volume is full", is_full, 30, pause=0.5)
         self.assertGreater(shutil.disk_usage(self.disk).free, 65 * MIB)
-        self.assertIn("the cluster is full", self.cluster.dstnode("status").stdout)
         self.back_up()
         self.check_full(keys, LARGE)
 
