@@ -8,13 +8,15 @@
 
 // A copy or checkpoint that is synced only at its end would stall the other writers of its disk.
 enum { UNSYNCED_PAGES_MAX = 2048 };
-enum { WAL_WRITE_LOCK = 0 };
+// The locks of the wal-index: https://sqlite.org/walformat.html#wal_locks
+enum { WAL_WRITE_LOCK = 0, WAL_CHECKPOINT_LOCK = 1, WAL_FIRST_LOG_READER = 4, WAL_LOG_READERS = 4 };
 
 typedef struct checked_file {
     sqlite3_file base;
     sqlite3_file *lower;
     struct checked_file *database; // itself, a log's database, or null for other files
     bool has_checksums, is_copy, is_in_checkpoint, is_writing, reads_ahead;
+    bool holds_checkpoint_lock; // on SQLite's request
     int descriptor; // of a main database; -1 if it is not known
     uint32_t unsynced_pages, pages_read;
     sqlite3_int64 frame_offset; // of the frame header that was just written, else 0
@@ -173,12 +175,32 @@ static int map_shared(sqlite3_file *file, int page, int size, int extends, void 
     return FORWARD(xShmMap, page, size, extends, out);
 }
 
-static int lock_shared(sqlite3_file *file, int first, int count, int flags) {
-    int code = FORWARD(xShmLock, first, count, flags);
-    if (code == SQLITE_OK && first == WAL_WRITE_LOCK) {
-        ((checked_file *)file)->is_writing = flags & SQLITE_SHM_LOCK;
+// Before SQLite 3.51.3, a checkpoint does not detect that another connection resets the log while
+// it starts, and later commits are then never copied (https://sqlite.org/wal.html#walresetbug).
+// A writer resets the log only while it has locked out all readers of the log. Taking the checkpoint
+// lock for that moment too makes resets and checkpoints exclude each other. A writer that does not
+// get it appends to the log, as it does when a reader is in the way, so it never waits.
+static int lock_for_log_reset(sqlite3_file *file, int flags) {
+    int code = SQLITE_OK;
+    if (flags & SQLITE_SHM_LOCK) code = FORWARD(xShmLock, WAL_CHECKPOINT_LOCK, 1, flags);
+    if (code != SQLITE_OK) return code;
+    code = FORWARD(xShmLock, WAL_FIRST_LOG_READER, WAL_LOG_READERS, flags);
+    if (code != SQLITE_OK || flags & SQLITE_SHM_UNLOCK) {
+        FORWARD(xShmLock, WAL_CHECKPOINT_LOCK, 1, SQLITE_SHM_UNLOCK | SQLITE_SHM_EXCLUSIVE);
     }
     return code;
+}
+
+static int lock_shared(sqlite3_file *base, int first, int count, int flags) {
+    checked_file *file = (checked_file *)base;
+    if (first == WAL_FIRST_LOG_READER && count == WAL_LOG_READERS && !file->holds_checkpoint_lock) {
+        return lock_for_log_reset(base, flags);
+    }
+    int code = FORWARD(xShmLock, first, count, flags);
+    if (code != SQLITE_OK) return code;
+    if (first == WAL_WRITE_LOCK) file->is_writing = flags & SQLITE_SHM_LOCK;
+    if (first == WAL_CHECKPOINT_LOCK) file->holds_checkpoint_lock = flags & SQLITE_SHM_LOCK;
+    return SQLITE_OK;
 }
 
 // Version 3 would allow memory mapping, which bypasses the checks.
