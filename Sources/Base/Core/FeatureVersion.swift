@@ -11,4 +11,6 @@ package enum FeatureVersion {
     /// Release 0.4.0: page checksums, catalogue replicas on several disks of one machine, erasure
     /// coding of small chunks, and direct reads.
     package static let integrity = 5
+    /// Release 0.5.0: the identity of backup targets, and the order and read-back of backups.
+    package static let upkeep = 6
 }

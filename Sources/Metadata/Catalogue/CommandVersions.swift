@@ -18,6 +18,8 @@ enum CommandVersions {
         case .changeRestore: FeatureVersion.interoperability
         case .changeBackup(let change) where change.change == .pruneFailure(change.pruneFailure):
             FeatureVersion.integrity
+        case .changeBackup(let change) where change.change == .readBack(change.readBack):
+            FeatureVersion.upkeep
         case .setHold, .releaseHold, .beginTimeline, .beginBackup, .changeBackup,
             .endBackupSchedule, .requestCensus, .setRepairDelay, .putKeyRing,
             .raiseDiskMarks, .digestSpan, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,

@@ -16,6 +16,12 @@ extension CatalogueSnapshot {
 }
 
 package enum CatalogueFiles {
+    /// How far the file of a closed store has applied its log. Changes no data. Blocks.
+    package static func position(of path: String) throws -> CatalogueSnapshot {
+        let file: SQLiteConnection = try SQLiteConnection(path: path, mode: .readOnly, cacheKiB: 64)
+        return try StoreFile.describe(file, bytes: FileSync.size(path) ?? 0)
+    }
+
     /// Takes the files of a closed store away, durably.
     ///
     /// - Parameter target: Replaced by them, in the same file system; `nil` deletes them.
@@ -169,7 +175,7 @@ extension StoreFile {
         }
     }
 
-    private static func describe(_ file: SQLiteConnection, bytes: Int) throws -> CatalogueSnapshot {
+    static func describe(_ file: SQLiteConnection, bytes: Int) throws -> CatalogueSnapshot {
         CatalogueSnapshot(
             appliedIndex: UInt64(bitPattern: try Registers.read(.applied, on: file)),
             note: try StoreSchema.note(on: file), bytes: bytes)

@@ -36,6 +36,11 @@ extension SystemChange {
                 if command.record.hasData, writer.rules >= FeatureVersion.interoperability {
                     $0.data = ProtoBackupData()
                 }
+                if writer.rules >= FeatureVersion.upkeep {
+                    $0.targetID = String(
+                        decoding: command.record.targetID.utf8.prefix(
+                            CatalogueLimits.backupIDBytesMax), as: UTF8.self)
+                }
             })
         return result(.none)
     }
@@ -66,6 +71,10 @@ extension SystemChange {
             try write(record)
         case (.pruneFailure(let reason), .complete):
             record.pruneFailure = reason
+            try write(record)
+        case (.readBack(let failure), .complete):
+            record.readBack.timeMs = time
+            record.readBack.failure = failure
             try write(record)
         case (.delete, .complete), (.delete, .failed): try remove(record)
         case (_, .running): return result(.preconditionFailed, "backup \(record.id) is in progress")
@@ -159,7 +168,8 @@ extension SystemLimits {
         switch command.change {
         case .renewLease, .delete: return nil
         case .completeBytes(let bytes): return bytes <= Int64.max ? nil : "the size is too large"
-        case .fail(let reason), .pruneFailure(let reason): return backupText(reason)
+        case .fail(let reason), .pruneFailure(let reason), .readBack(let reason):
+            return backupText(reason)
         case .extendPinMs(let expiry): return backupTimes(expiry)
         case .releasePin(let state):
             return state == .expired || state == .lowSpace ? nil : "the pin's state is not valid"

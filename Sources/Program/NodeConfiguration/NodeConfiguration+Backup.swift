@@ -17,6 +17,8 @@ extension NodeConfiguration {
         /// Empty unless `ENCRYPTION_KEY` is set.
         package var encryptionKeys: [Redacted<[UInt8]>]
         package var vault: VaultSettings?
+        /// Of a node with all roles that has the same settings.
+        package var dataPaths: [String] = []
     }
 
     /// - Throws: ``ConfigurationProblems`` of these settings alone.
@@ -36,7 +38,7 @@ extension NodeConfiguration {
         keys += reader.minio.staticKeys.map(\.bytes)
         let access = BackupAccess(
             s3: readS3Target(&reader, sources, isUsed: true), encryptionKeys: keys,
-            vault: reader.vault(isUsed: false))
+            vault: reader.vault(isUsed: false), dataPaths: layouts.filter(\.exists).map(\.path))
         guard reader.problems.isEmpty else {
             throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
         }

@@ -6,6 +6,9 @@ package struct BackupRoutes: Sendable {
     package let start = AdminRoute<BackupStart, BackupReport>(
         "POST /backups/start", .startBackup, "Start a backup to the gateway's BACKUP_TARGET",
         .optionalBody, .accepted, lenient: malformed)
+    package let acceptTarget = AdminRoute<NoBody, BackupReport>(
+        "POST /backups/accept-target", .administer,
+        "Start over in a BACKUP_TARGET that was emptied or replaced", .accepted)
     package let create = AdminRoute<NewBackup, BackupReport>(
         "POST /backups", .administer, "Begin a backup that the client writes", lenient: malformed)
     package let stream = AdminRoute<NoBody, BinaryBody>(
@@ -32,12 +35,14 @@ package struct BackupRoutes: Sendable {
 package struct BackupStatus: Codable, Sendable, Equatable {
     /// One line for `dstnode status`.
     package var summary: String
-    /// The newest complete backup, manual or scheduled.
+    /// The newest complete backup, manual or scheduled, that is not known to be missing or damaged.
     package var lastGood: BackupReport?
     /// Since ``lastGood`` began.
     package var ageSeconds: Int64?
     /// Since the newest backup began that has all chunks.
     package var dataAgeSeconds: Int64?
+    /// Since a gateway last read a sample of a good backup from its target.
+    package var readBackAgeSeconds: Int64?
     /// What a backup in progress has yet to copy.
     package var remainingBytes: UInt64?
     /// Deleted data that pins keep on the storage nodes, counting one copy.

@@ -25,6 +25,14 @@ private func record(_ hours: Int64, _ state: ProtoBackupState = .complete, isSch
     }
 }
 
+private func stored(
+    _ hours: Int64, index: UInt64? = nil, follows: Set<BackupID> = [], hasAllData: Bool = false
+) -> BackupPlan.Stored {
+    BackupPlan.Stored(
+        order: BackupOrder(id: id(hours), timeline: 0, index: index ?? UInt64(hours), follows: follows),
+        hasAllData: hasAllData)
+}
+
 private func minute(_ count: Int64) -> WallTime { WallTime(milliseconds: count * 60_000) }
 
 struct BackupPlanTests {
@@ -56,14 +64,29 @@ struct BackupPlanTests {
         let records = [
             record(1, isScheduled: false), record(2), record(3, .failed), record(5), record(6),
         ]
-        #expect(
-            plan.pruned(records, stored: [id(0), id(4), id(5), id(6)], newest: id(5)) == [
-                id(0), id(2),
-            ])
-        let wrongClock = [record(8), record(9), record(1)]
-        #expect(plan.pruned(wrongClock, stored: [], newest: id(1)) == [id(8)])
-        let stored = [id(0), id(1), id(2), id(3)]
-        #expect(plan.pruned([], stored: stored, newest: id(3), whole: [id(0), id(1)]) == [id(0)])
+        let found = [stored(0), stored(2), stored(4), stored(5), stored(6)]
+        #expect(plan.pruned(records, stored: found, newest: id(5)) == [id(0), id(2)])
+        let whole = (0...3).map { stored($0, hasAllData: $0 < 2) }
+        #expect(plan.pruned([], stored: whole, newest: id(3)) == [id(0)])
+    }
+
+    @Test func `pruning goes by the order of the backups, and not by their dates`() {
+        let records = [record(9000), record(1), record(2)]
+        let found = [stored(9000, index: 1), stored(1, index: 2), stored(2, index: 3)]
+        #expect(plan.pruned(records, stored: found, newest: id(2)) == [id(9000)])
+        // After a restore there is no record, and only the later backups can tell.
+        #expect(plan.pruned([record(1), record(2)], stored: found, newest: id(2)).isEmpty)
+        let knowing = [found[0]] + [1, 2].map { stored($0, index: 2, follows: [id(9000)]) }
+        #expect(plan.pruned([record(1), record(2)], stored: knowing, newest: id(2)) == [id(9000)])
+    }
+
+    @Test func `a backup that is missing or damaged does not count as kept`() {
+        var records = (1...4).map { record($0) }
+        #expect(plan.pruned(records, stored: [stored(1), stored(4)], newest: id(4)).isEmpty)
+        records[2].readBack.failure = "damaged"
+        var found = (1...4).map { stored($0) }
+        found[1].isUsable = false
+        #expect(plan.pruned(records, stored: found, newest: id(4)).isEmpty)
     }
 
     @Test func `the pins of kept backups are extended, and on hold all are kept`() {
@@ -103,11 +126,68 @@ struct BackupSummaryTests {
         #expect(problem([first, second, record(2)], at: minute(120)) == "")
     }
 
+    @Test func `a backup that is missing or cannot be read back is not called good`() {
+        var records = [record(0), record(1)]
+        func status(missing: Set<String>) -> BackupStatus {
+            BackupSummary(records: records, pinnedBytes: [:])
+                .status(at: minute(75), target: TargetFindings(missing: missing))
+        }
+        #expect(status(missing: ["\(id(1))"]).lastGood?.id == "\(id(0))")
+        #expect(status(missing: ["\(id(1))"]).problems.joined().contains("is missing"))
+        records[1].readBack.timeMs = minute(70).milliseconds
+        #expect(status(missing: []).summary.contains("a sample was read back 5m ago"))
+        records[1].readBack.failure = "damaged"
+        #expect(status(missing: []).lastGood?.id == "\(id(0))")
+        #expect(status(missing: []).problems.joined().contains("cannot be read back"))
+    }
+
     @Test func `the summary gives the age and what the oldest pin holds`() {
         let summary = BackupSummary(
             records: [record(0), record(1)], pinnedBytes: ["a": 2048, "b": 5])
         #expect(
             summary.status(at: minute(75)).summary
                 == "backup: last good one 15m ago, to /b; pins hold 2 KiB of deleted data")
+    }
+}
+
+struct TargetInspectionTests {
+    private func absence(_ records: [ProtoBackupRecord], marker: String?, present: [Int64]) -> String {
+        TargetInspection(
+            of: "/b", records: records, marker: marker, present: Set(present.map { "\(id($0))" })
+        ).absence ?? ""
+    }
+
+    private func marked(_ hours: Int64, _ state: ProtoBackupState = .complete, in target: String)
+        -> ProtoBackupRecord
+    {
+        var record = record(hours, state)
+        record.targetID = target
+        return record
+    }
+
+    @Test func `a target that never had a backup of a gateway is usable`() {
+        #expect(absence([], marker: nil, present: []) == "")
+        let records = [marked(0, .failed, in: "a"), record(1, isScheduled: false)]
+        #expect(absence(records, marker: nil, present: []) == "")
+    }
+
+    @Test func `an unmounted, emptied or replaced target is absent`() {
+        let records = [marked(0, in: "a"), marked(1, in: "a")]
+        #expect(absence(records, marker: "a", present: [0]) == "")
+        #expect(absence(records, marker: nil, present: [1]) == "")
+        #expect(absence(records, marker: nil, present: []).contains("is absent"))
+        #expect(absence(records, marker: "a", present: []).contains("was emptied"))
+        #expect(absence(records, marker: "b", present: [0, 1]).contains("was replaced"))
+    }
+
+    @Test func `the target of an earlier release is known by its backups`() {
+        #expect(absence([record(0), record(1)], marker: nil, present: [0]) == "")
+        #expect(absence([record(0), record(1)], marker: nil, present: []).contains("is absent"))
+    }
+
+    @Test func `an accepted target stays accepted if its first backup fails`() {
+        let records = [marked(0, in: "a"), marked(1, .failed, in: "b")]
+        #expect(absence(records, marker: "b", present: []) == "")
+        #expect(absence(records, marker: nil, present: []).contains("is absent"))
     }
 }

@@ -8,6 +8,8 @@ package enum BackupError: Error, Equatable, Sendable {
     case notFound(String)
     /// The location holds backups of several clusters, and no ID was given.
     case ambiguous(location: String)
+    /// The dates of the backups contradict the clock or the catalogue, and no ID was given.
+    case unordered(location: String, candidates: [String])
     /// A file is missing or shorter than the manifest says.
     case truncated(file: String, detail: String)
     /// A checksum or an authentication tag does not match.
@@ -48,6 +50,11 @@ extension BackupError: CustomStringConvertible {
         case .ambiguous(let location):
             "\(location) holds backups of several clusters; select one by its ID, from "
                 + "`dstnode backup list \(location)`"
+        case .unordered(let location, let candidates):
+            "cannot tell which backup in \(location) is the newest, because a clock was wrong or "
+                + "the catalogue was rolled back. The candidates are "
+                + candidates.joined(separator: ", ")
+                + "; select one with --id, or give its directory as the location"
         case .truncated(let file, let detail):
             "the backup is truncated: \(file) \(detail); use another backup or copy it again"
         case .altered(let file, let detail):

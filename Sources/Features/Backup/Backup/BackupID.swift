@@ -2,7 +2,8 @@ import Core
 import S3Base
 
 /// Names a backup and its directory, such as `20260131T020000Z-042a9f3c`: the time in UTC, then its
-/// milliseconds and five random hex digits. IDs sort by time.
+/// milliseconds and five random hex digits. IDs sort by that time, which may be wrong: see
+/// ``BackupOrder``.
 package struct BackupID: Hashable, Sendable, Comparable, Codable, CustomStringConvertible {
     package let description: String
 

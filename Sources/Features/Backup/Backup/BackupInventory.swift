@@ -1,3 +1,5 @@
+import Core
+
 /// The backups at a location, as far as their manifests tell without a key.
 package struct BackupInventory: Sendable {
     package enum State: Sendable {
@@ -21,7 +23,7 @@ package struct BackupInventory: Sendable {
     }
 
     package let location: BackupLocation
-    /// Oldest first.
+    /// By date, except that the finished backups of a cluster are in the order of its catalogue.
     package private(set) var entries: [Entry] = []
 
     /// - Parameters:
@@ -50,6 +52,16 @@ package struct BackupInventory: Sendable {
             entries.append(
                 Entry(name: name, state: state, claimBytes: listing.files[BackupClaim.name]))
         }
+        let finished: [(slot: Int, backup: StoredBackup)] = entries.indices.compactMap { slot in
+            entries[slot].backup.map { (slot, $0) }
+        }
+        let byDate: [Entry] = entries
+        for group in Dictionary(grouping: finished, by: \.backup.manifest.cluster).values {
+            let ordered = group.sorted {
+                BackupOrder.isListedBefore($0.backup.order, $1.backup.order)
+            }
+            for (place, moved) in zip(group, ordered) { entries[place.slot] = byDate[moved.slot] }
+        }
     }
 
     /// The backups whose directories were given other names, so that they are no entries.
@@ -58,7 +70,9 @@ package struct BackupInventory: Sendable {
     static func renamed(in target: any BackupTarget) async throws -> [StoredBackup] {
         var backups: [StoredBackup] = []
         for name in try await target.list("").directories
-        where BackupID(name) == nil && ![PackStore.root, "lost+found"].contains(name) {
+        where BackupID(name) == nil && ![PackStore.root, "lost+found"].contains(name)
+            && !DataDirectory.serverFolders.contains(name)
+        {
             do {
                 let listing: TargetListing = try await target.list(name)
                 switch try await state(of: name, listing, in: target) {
@@ -83,42 +97,65 @@ package struct BackupInventory: Sendable {
         of directory: String, _ listing: TargetListing, in target: any BackupTarget
     ) async throws -> State {
         guard let size = listing.files[ManifestFile.name] else { return .incomplete }
-        let name = (directory.isEmpty ? "" : directory + "/") + ManifestFile.name
+        let prefix: String = directory.isEmpty ? "" : directory + "/"
+        let name = prefix + ManifestFile.name
         let path = target.location.path(of: name)
         guard size <= BackupLimits.manifestBytesMax else {
             return .unreadable(.altered(file: path, detail: "is too large for a manifest"))
         }
         let bytes = try await target.read(name, 0..<size)
+        var follows: Set<BackupID> = []
+        if let size = listing.files[BackupOrder.fileName], size > 0 {
+            follows = BackupOrder.follows(
+                in: try await target.read(
+                    prefix + BackupOrder.fileName, 0..<min(size, BackupLimits.manifestBytesMax)))
+        }
         do throws(BackupError) {
             let file = try ManifestFile(bytes, path: path)
             guard BackupID(directory) == nil || directory == "\(file.manifest.id)" else {
                 throw .altered(file: path, detail: "belongs to backup \(file.manifest.id)")
             }
             return .complete(
-                StoredBackup(target: target, directory: directory, file: file, sizes: listing.files)
-            )
+                StoredBackup(
+                    target: target, directory: directory, file: file, sizes: listing.files,
+                    order: BackupOrder(file.manifest, follows: follows)))
         } catch {
             return .unreadable(error)
         }
     }
 
-    /// The newest backup that has a manifest. If that manifest is damaged, this fails instead of
-    /// falling back to an older backup.
-    package func newest() throws(BackupError) -> StoredBackup {
-        if Set(entries.compactMap { $0.backup?.manifest.cluster }).count > 1 {
+    /// The newest backup that has a manifest. Fails where that is not certain, and if a manifest
+    /// that may be the newest is damaged, instead of falling back to an older backup.
+    package func newest(at now: WallTime) throws(BackupError) -> StoredBackup {
+        let backups: [StoredBackup] = entries.compactMap(\.backup)
+        if Set(backups.map(\.manifest.cluster)).count > 1 {
             throw .ambiguous(location: "\(location)")
         }
         for entry in entries.reversed() {
-            switch entry.state {
-            case .complete(let backup): return backup
-            case .unreadable(let error): throw error
-            case .incomplete: continue
+            guard case .unreadable(let error) = entry.state else { continue }
+            guard let id = BackupID(entry.name), backups.last?.order.isKnownToPostdate(id) == true
+            else { throw error }
+        }
+        guard let newest = backups.last else {
+            guard let last = entries.last else {
+                throw .notFound("no backup found at \(location); check the location")
             }
+            let directory = BackupID(last.name) == nil ? last.name : location.path(of: last.name)
+            throw .truncated(file: directory, detail: "is incomplete: its manifest is missing")
         }
-        guard let last = entries.last else {
-            throw .notFound("no backup found at \(location); check the location")
+        let isFuture: (StoredBackup) -> Bool = {
+            $0.manifest.createdMilliseconds > now.milliseconds + BackupOrder.skewMillisecondsMax
         }
-        let directory = BackupID(last.name) == nil ? last.name : location.path(of: last.name)
-        throw .truncated(file: directory, detail: "is incomplete: its manifest is missing")
+        // A date in the future does not show that the backup came after one with a right date.
+        let rivals: [StoredBackup] = backups.dropLast().filter {
+            !newest.order.isCertainlyAfter($0.order) || isFuture(newest) && !isFuture($0)
+        }
+        guard rivals.isEmpty else {
+            throw .unordered(
+                location: "\(location)",
+                candidates: (rivals + [newest]).suffix(BackupLimits.candidatesShownMax)
+                    .map(\.contentText))
+        }
+        return newest
     }
 }

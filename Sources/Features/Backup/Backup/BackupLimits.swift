@@ -43,6 +43,13 @@ package enum BackupLimits {
     /// Packs that are retired before a pruner looks for claims again.
     static let prunedPerRound = 256
     static let reportedDamageMax = 20
+    static let candidatesShownMax: Int = 10
+    /// What the schedule reads back of each backup: blocks of the catalogue, and chunks of so many
+    /// packs, up to a count and a size for each. Together at most 64 MiB and one chunk for each pack.
+    static let sampleBlocks: Int = 128
+    static let samplePacks: Int = 8
+    static let sampleChunksPerPack: Int = 32
+    static let sampleBytesPerPack: Int = 4 << 20
     /// The lowest rate limit, in bytes per second.
     package static let rateMin = 64 << 10
 

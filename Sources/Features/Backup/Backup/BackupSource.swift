@@ -1,6 +1,8 @@
 /// The cluster's side of a backup that has begun: direct in a gateway, by the admin API in the CLI.
 package protocol BackupSource: Sendable {
     var id: BackupID { get }
+    /// The catalogue that is backed up, if that is known before the manifest arrives.
+    var claim: BackupClaim? { get }
     /// Whether the cluster itself stores this object.
     func hasObject(bucket: String, key: String) async throws -> Bool
     /// Pins the chunks and produces the backup. Stops at the first error of `emit`.
@@ -10,4 +12,8 @@ package protocol BackupSource: Sendable {
     func complete(bytes: Int) async throws
     /// Releases the lease and the pin.
     func fail(reason: String) async throws
+}
+
+extension BackupSource {
+    package var claim: BackupClaim? { nil }
 }

@@ -24,6 +24,9 @@ package protocol BackupTarget: Sendable {
 
     /// Removes a directory if it is empty.
     func removeDirectory(_ name: String) async throws
+
+    /// Where a directory is, or would be created; `nil` for an object store.
+    func fileSystem() async throws -> FileSystem?
 }
 
 package struct TargetListing: Equatable, Sendable {
@@ -42,6 +45,8 @@ package protocol TargetUpload: Sendable {
 }
 
 extension BackupTarget {
+    package func fileSystem() async throws -> FileSystem? { nil }
+
     func readExactly(_ name: String, _ range: Range<Int>) async throws -> [UInt8] {
         try Task.checkCancellation()
         let bytes = try await read(name, range)
@@ -73,7 +78,10 @@ extension BackupTarget {
         let names = try await list("\(id)").files.keys
         let own =
             names.filter { $0 == ManifestFile.name || $0 == ManifestFile.name + ".new" }
-            + names.filter { $0.hasSuffix(BackupManifest.File.suffix) || BackupData.isOwn($0) }
+            + names.filter {
+                $0.hasSuffix(BackupManifest.File.suffix) || BackupData.isOwn($0)
+                    || [BackupOrder.fileName, BackupOrder.fileName + ".new"].contains($0)
+            }
         for name in own { try await remove("\(id)/\(name)") }
         try await removeDirectory("\(id)")
         return !own.isEmpty

@@ -23,6 +23,9 @@ package actor BackupWriter {
     private var checksums: [String: UInt32] = [:]
     private var hasBegun = false
     private var manifestBytes: [UInt8]?
+    /// `nil` until the manifest has arrived.
+    package private(set) var claim: BackupClaim?
+    package private(set) var hasLayers: Bool = false
 
     package init(target: any BackupTarget, id: BackupID, progress: @escaping Progress) {
         self.target = target
@@ -42,6 +45,7 @@ package actor BackupWriter {
                 bytes: BackupManifest.File.encryptedBytes(of: bytes))
         case .layer(let range, _):
             hasBegun = true
+            hasLayers = true
             try await discardAttempt(at: range)
         case .list(let range, let count):
             try await begin(
@@ -69,6 +73,7 @@ package actor BackupWriter {
         }
         try await close()
         let manifest = try ManifestFile(manifestBytes, path: "the gateway's manifest").manifest
+        claim = BackupClaim(manifest)
         let sizes = try await target.list("\(id)").files
         for file in manifest.files
         where file.layers == nil
@@ -77,6 +82,9 @@ package actor BackupWriter {
             throw BackupError.source("\(file.name) was damaged in transit; try again")
         }
         if manifest.data != nil { try await copyData(manifest) }
+        if manifest.featureVersion >= FeatureVersion.upkeep {
+            try await BackupOrder.write(of: id, to: target)
+        }
         try await target.write("\(id)/\(ManifestFile.name)", manifestBytes)
         if manifest.data != nil || manifest.isIncremental {
             // From now on the manifest protects the packs and layers. Until now the claim had to.
@@ -92,7 +100,7 @@ package actor BackupWriter {
     /// Removes all that was written, except packs: the next backup continues with them.
     package func discard() async throws {
         guard hasBegun else { return }
-        try await open?.upload.abort()
+        try await open.take()?.upload.abort()
         try await target.removeBackup(id)
     }
 

@@ -67,6 +67,10 @@ struct DirectoryTarget: BackupTarget {
         }
     }
 
+    func fileSystem() async throws -> FileSystem? {
+        try await thread.run { [path] in FileSystem(nearest: path) }
+    }
+
     private static func list(at path: String) throws(BackupError) -> TargetListing {
         var listing = TargetListing()
         guard let directory = opendir(path) else {
@@ -124,6 +128,7 @@ struct DirectoryTarget: BackupTarget {
         func finish() async throws {
             try await thread.run {
                 try file.sync()
+                file.dropCachedPages()
                 try LocalFile.syncDirectory(DirectoryTarget.parent(of: path))
             }
         }

@@ -39,7 +39,7 @@ struct EncryptedFile: Sendable {
         try decrypt(try await read(number..<number + 1), firstBlock: number, with: key)
     }
 
-    private var blockCount: Int {
+    var blockCount: Int {
         (part.bytes + BackupLimits.blockBytes - 1) / BackupLimits.blockBytes
     }
 

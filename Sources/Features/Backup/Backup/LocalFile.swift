@@ -104,6 +104,13 @@ final class LocalFile: Sendable {
         #endif
     }
 
+    /// After a sync, makes the next read come from the disk or the server.
+    func dropCachedPages() {
+        #if os(Linux)
+            _ = posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED)
+        #endif
+    }
+
     func sync() throws(BackupError) {
         guard fsync(descriptor) == 0 else { throw Self.failure(path) }
     }

@@ -11,6 +11,7 @@ package struct StoredBackup: Sendable {
     let directory: String
     let file: ManifestFile
     let sizes: [String: Int]
+    package let order: BackupOrder
     /// Holds the packs and layers, if `target` is the backup's own directory.
     var parent: (any BackupTarget)?
 
@@ -18,6 +19,15 @@ package struct StoredBackup: Sendable {
     package var manifest: BackupManifest { file.manifest }
     package var signature: ManifestFile.Signature { file.signature }
     package var location: String { target.location.path(of: directory) }
+
+    /// What it holds, for an operator who has to choose among backups.
+    var contentText: String {
+        let data: String =
+            manifest.data.map { "\(ByteSize.format($0.bytes)) of data" } ?? "catalogue only"
+        let entries: UInt64 = manifest.files.reduce(0) { $0 &+ $1.appliedIndex }
+        return
+            "\(manifest.id) (timeline \(manifest.timeline), \(entries) catalogue changes, \(data))"
+    }
 
     /// Opens the backup with `id`, or else the newest complete one, and checks that this binary
     /// supports it and that all of its files have the right size.
@@ -30,7 +40,7 @@ package struct StoredBackup: Sendable {
                 "no backup \(id) found at \(location); `dstnode backup list \(location)` shows them"
             )
         }
-        return try await inventory.newest().opened(s3: settings)
+        return try await inventory.newest(at: SystemClocks().wall).opened(s3: settings)
     }
 
     /// Finds its shared files, and throws unless it is usable and has all of its layers.
@@ -50,7 +60,17 @@ package struct StoredBackup: Sendable {
         return backup
     }
 
-    private func checkUsable() throws(BackupError) {
+    /// Throws unless its own files and its layers have the right sizes, and the target has packs.
+    /// Reads only listings.
+    package func checkPresent() async throws {
+        try checkUsable()
+        try await layerStore.require(manifest.files)
+        for list in manifest.data?.lists ?? [] where omittedCount == 0 {
+            try await packStore(of: list.rangeID).requireAny()
+        }
+    }
+
+    package func checkUsable() throws(BackupError) {
         guard manifest.featureVersion <= FeatureVersion.current else {
             throw .newerFeatureVersion(found: manifest.featureVersion, writtenBy: manifest.version)
         }
@@ -119,17 +139,21 @@ package struct StoredBackup: Sendable {
 
     var layerStore: LayerStore { LayerStore(target: parent ?? target, cluster: manifest.cluster) }
 
+    /// The range's one file, or its layers.
+    func parts(of file: BackupManifest.File) -> [EncryptedFile] {
+        file.layers?.chain.map { layerStore.file($0, of: file.range) } ?? [
+            EncryptedFile(
+                target: target, name: name(of: file.name), range: file.range,
+                part: BackupManifest.Part(file, of: manifest.id))
+        ]
+    }
+
     /// Passes the plaintext of each of the range's files in pieces, with the file's number.
     func scan(
         _ file: BackupManifest.File, with key: BackupKey?, progress: Progress,
         _ body: ([UInt8], _ layer: Int) async throws -> Void
     ) async throws {
-        let files: [EncryptedFile] =
-            file.layers?.chain.map { layerStore.file($0, of: file.range) } ?? [
-                EncryptedFile(
-                    target: target, name: name(of: file.name), range: file.range,
-                    part: BackupManifest.Part(file, of: manifest.id))
-            ]
+        let files: [EncryptedFile] = parts(of: file)
         let total: Double = files.reduce(0) { $0 + Double($1.part.bytes) }
         var finished: Int = 0
         for (layer, one) in files.enumerated() {

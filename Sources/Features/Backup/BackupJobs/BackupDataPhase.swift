@@ -47,20 +47,6 @@ package final class BackupDataPhase: Sendable {
         try await retrying(for: job) { try await renewLease() }
     }
 
-    /// Frees what failed and deleted backups have left. It runs under the lease, because backups
-    /// that follow each other closely leave no other time without a claim.
-    func prune(after manifest: BackupManifest, for job: BackupJob) async {
-        let pruner = PackPruner(job.target)
-        do {
-            try await JobRunner(clocks: job.clocks).renewing(job) {
-                try await pruner.removeAbandoned(before: manifest) { try await self.renewLease() }
-                _ = try await pruner.run(cluster: manifest.cluster)
-            }
-        } catch {
-            if !Task.isCancelled { job.warn("cannot prune unused backup data", error) }
-        }
-    }
-
     private func note(_ event: DataCopy.Event, for job: BackupJob) {
         switch event {
         case .planned(let bytes): state.withLock { $0.newBytes = UInt64(bytes) }

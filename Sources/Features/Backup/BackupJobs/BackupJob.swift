@@ -16,6 +16,8 @@ package struct BackupJob: LeasedJob {
     private let leftovers: [BackupID]
     private let writer: BackupWriter
     let warn: @Sendable (String, any Error) -> Void
+    /// Of a gateway's target, which must stay the same one while the backup is written.
+    var identity: TargetIdentity?
 
     /// - Parameters:
     ///   - leftovers: Failed backups. Their files are removed first, unless they are complete.
@@ -66,10 +68,10 @@ package struct BackupJob: LeasedJob {
             manifest = try result.get()
         } catch {
             let reason = Task.isCancelled ? "it was interrupted" : "\(error)"
-            await cleanUp(reason: reason)
+            await cleanUp(after: error, reason: reason)
             throw error
         }
-        await data?.prune(after: manifest, for: self)
+        if data != nil { await prune(BackupClaim(manifest)) }
         do {
             try await despiteCancellation { try await source.complete(bytes: manifest.bytes) }
         } catch {
@@ -81,6 +83,7 @@ package struct BackupJob: LeasedJob {
     }
 
     package func work() async throws -> BackupManifest {
+        try await identity?.establish()
         await removeLeftovers()
         try await probe()
         try await source.stream { event in
@@ -93,6 +96,7 @@ package struct BackupJob: LeasedJob {
         guard (manifest.data == nil) == (data == nil) else {
             throw BackupError.source("the gateway sent another kind of backup than was requested")
         }
+        try await identity?.confirm()
         return manifest
     }
 
@@ -119,23 +123,58 @@ package struct BackupJob: LeasedJob {
 
     private func removeLeftovers() async {
         do {
+            var hadFiles: Bool = false
             for id in leftovers where try await target.list("\(id)").files[ManifestFile.name] == nil
             {
-                try await target.removeBackup(id)
+                if try await target.removeBackup(id) { hadFiles = true }
+            }
+            if hadFiles, let claim = source.claim {
+                try await PackPruner(target).pruneLayers(of: claim.cluster)
             }
         } catch {
             warn("cannot remove the files of an earlier failed backup", error)
         }
     }
 
-    private func cleanUp(reason: String) async {
+    /// Frees what failed and deleted backups have left. It runs under the lease, because backups
+    /// that follow each other closely leave no other time without a claim.
+    private func prune(_ claim: BackupClaim) async {
+        let pruner: PackPruner = PackPruner(target)
+        do {
+            try await JobRunner(clocks: clocks).renewing(self) {
+                try await pruner.removeAbandoned(before: source.id, of: claim) {
+                    try await source.renewLease()
+                }
+                _ = try await pruner.run(cluster: claim.cluster)
+            }
+        } catch {
+            if !Task.isCancelled { warn("cannot prune unused backup data", error) }
+        }
+    }
+
+    private func cleanUp(after failure: any Error, reason: String) async {
+        let claim: BackupClaim? = await writer.claim ?? source.claim
+        // The next backup would continue with the packs of this one, but they must not keep the
+        // target full: their objects may be deleted by then.
+        if case .full? = failure as? BackupError, let claim {
+            await removeFiles()
+            await prune(claim)
+        }
         do {
             try await despiteCancellation { try await source.fail(reason: reason) }
         } catch {
             warn("cannot release the failed backup's pin; it expires with the lease", error)
         }
+        await removeFiles()
+    }
+
+    private func removeFiles() async {
         do {
-            try await despiteCancellation { try await writer.discard() }
+            try await despiteCancellation {
+                try await writer.discard()
+                guard await writer.hasLayers, let claim = source.claim else { return }
+                try await PackPruner(target).pruneLayers(of: claim.cluster)
+            }
         } catch {
             warn("cannot remove the failed backup's files", error)
         }

@@ -2,34 +2,11 @@ import Backup
 import Core
 import Messages
 
-/// The schedule of a gateway: its `BACKUP_…` settings.
-package struct BackupSchedule: Sendable {
-    let target: any BackupTarget
-    let plan: BackupPlan
-    let withData: Bool
-    /// Bytes per second; `nil`: unlimited.
-    let rate: Int?
-    let incremental: IncrementalPlan.Policy?
-
-    package init(
-        target: any BackupTarget, interval: Duration, keep: Int, withData: Bool, rate: Int?,
-        incrementalBytes: Int
-    ) {
-        incremental = .init(target: target, snapshotBytesMin: incrementalBytes, keep: keep)
-        self.withData = withData
-        self.rate = rate
-        self.target = target
-        plan = BackupPlan(intervalMilliseconds: Int64(interval.wholeMilliseconds), keep: keep)
-    }
-}
-
 /// Decides when a scheduled backup is due, and which ones are kept. Pure.
 struct BackupPlan: Sendable {
     /// Doubles with each failure in a row.
     private static let backoff = Backoff(from: .seconds(60), to: .seconds(16 * 60))
     private static let pinMillisecondsMin: Int64 = 7 * 86_400_000
-    /// A record further in the future came from a wrong clock, and delays nothing.
-    private static let skewMillisecondsMax: Int64 = 15 * 60_000
 
     let intervalMilliseconds: Int64
     let keep: Int
@@ -45,7 +22,8 @@ struct BackupPlan: Sendable {
         if records.contains(where: { $0.state == .running }) { return false }
         let scheduled = records.filter(\.isScheduled)
         guard let last = scheduled.last else { return true }
-        if last.startedMs > now.milliseconds + Self.skewMillisecondsMax { return true }
+        // A date from a wrong clock delays nothing.
+        if last.startedMs > now.milliseconds + BackupOrder.skewMillisecondsMax { return true }
         let failures = scheduled.reversed().prefix { $0.state == .failed }.count
         if failures == 0, last.startedMs < rotatedMilliseconds,
             rotatedMilliseconds <= now.milliseconds
@@ -62,27 +40,46 @@ struct BackupPlan: Sendable {
     /// - Parameter isOnHold: Nothing is pruned then, so all are kept.
     func pinsToExtend(_ records: [ProtoBackupRecord], at now: WallTime, isOnHold: Bool) -> [String]
     {
-        records.filter { $0.isScheduled && $0.state == .complete }.suffix(isOnHold ? .max : keep)
+        records.filter { $0.isScheduled && $0.state == .complete && !$0.hasFailedReadBack }
+            .suffix(isOnHold ? .max : keep)
             .filter {
                 $0.pin == .held && !$0.hasData
                     && $0.pinExpiresMs < now.milliseconds + pinMilliseconds / 8 * 7
             }.map(\.id)
     }
 
+    /// A scheduled backup of this cluster that is in the target.
+    struct Stored: Sendable {
+        var order: BackupOrder
+        /// Whether it has all of its files.
+        var isUsable: Bool = true
+        var hasAllData: Bool = false
+    }
+
+    /// A backup goes once the target has `keep` good ones that are certainly later, and, if it has
+    /// all data, once one of the later ones has too. A record alone never counts as such a backup.
+    ///
     /// - Parameters:
-    ///   - stored: This cluster's scheduled backups in the target. After a restore, the records
-    ///     lack some of them.
-    ///   - newest: The backup that was just completed. It stays, whatever the clocks said.
-    ///   - whole: Those of `stored` that have all chunks. The last one stays.
-    func pruned(
-        _ records: [ProtoBackupRecord], stored: [BackupID], newest: BackupID, whole: [BackupID] = []
-    ) -> [BackupID] {
-        let recorded = records.filter { $0.isScheduled && $0.state == .complete }
+    ///   - stored: After a restore, the records lack some of them.
+    ///   - newest: The backup that was just completed. Another gateway may have begun the next.
+    func pruned(_ records: [ProtoBackupRecord], stored: [Stored], newest: BackupID) -> [BackupID] {
+        let recorded: [BackupID] = records.filter { $0.isScheduled && $0.state == .complete }
             .compactMap { BackupID($0.id) }
-        // Another gateway may have begun the next backup since.
-        let later = records.drop { $0.id != "\(newest)" }.compactMap { BackupID($0.id) }
-        let older = Set(recorded + stored).subtracting(later + [newest])
-        let lastWhole = whole.contains(newest) ? newest : whole.max()
-        return older.sorted().dropLast(keep - 1).filter { $0 != lastWhole }
+        let ranks = [BackupID: Int](zip(recorded, 0...)) { first, _ in first }
+        let later = Set(records.drop { $0.id != "\(newest)" }.dropFirst().map(\.id))
+        let damaged = Set(records.filter(\.hasFailedReadBack).map(\.id))
+        let good: [Stored] = stored.filter {
+            $0.isUsable && !later.contains("\($0.order.id)") && !damaged.contains("\($0.order.id)")
+        }
+        let byID = [BackupID: Stored](stored.map { ($0.order.id, $0) }) { first, _ in first }
+        return Set(recorded + byID.keys).sorted().filter { id in
+            let own: Stored? = byID[id]
+            let successors: [Stored] = good.filter { other in
+                if let rank = ranks[id], let next = ranks[other.order.id] { return next > rank }
+                return own.map { other.order.isCertainlyAfter($0.order) } ?? false
+            }
+            return !later.contains("\(id)") && successors.count >= keep
+                && (own?.hasAllData != true || successors.contains(where: \.hasAllData))
+        }
     }
 }

@@ -49,6 +49,14 @@ package struct BackupProducer: BackupSource {
 
     var context: any JobContext { records.context }
 
+    package var claim: BackupClaim? {
+        let state: ClusterState = context.follower.state
+        return state.cluster.map {
+            BackupClaim(
+                cluster: $0, incarnation: context.pool.incarnation.value, timeline: state.timeline)
+        }
+    }
+
     package var report: BackupReport {
         BackupSummary(records: [record], pinnedBytes: [:]).reports[0]
     }

@@ -13,6 +13,7 @@ package struct BackupScheduler: Worker, LeaseCandidate {
 
     let schedule: BackupSchedule
     let backups: BackupService
+    let monitor: TargetMonitor
     let keyCheck: EncryptionKeyCheck
     private var hasWarned = false
 
@@ -23,8 +24,11 @@ package struct BackupScheduler: Worker, LeaseCandidate {
 
     /// - Returns: `nil` if this gateway has no schedule.
     package init?(backups: BackupService, keyCheck: EncryptionKeyCheck) {
-        guard let schedule = backups.schedule else { return nil }
+        guard let schedule = backups.schedule, let monitor = backups.targetMonitor else {
+            return nil
+        }
         (self.schedule, self.backups, self.keyCheck) = (schedule, backups, keyCheck)
+        self.monitor = monitor
     }
 
     package func run() async throws { try await JobRunner(clocks: context.clocks).compete(self) }
@@ -52,7 +56,7 @@ package struct BackupScheduler: Worker, LeaseCandidate {
             try await records.change(id, .extendPinMs(now.milliseconds + plan.pinMilliseconds))
         }
         let rotated = context.follower.state.keyRing.rotatedMs
-        guard plan.isDue(known, at: now, rotatedMilliseconds: rotated),
+        guard plan.isDue(known, at: now, rotatedMilliseconds: rotated), !schedule.findings.isAbsent,
             var producer = try await begin(after: known)
         else { return nil }
         if context.follower.state.featureVersion >= FeatureVersion.integrity {
@@ -80,8 +84,12 @@ package struct BackupScheduler: Worker, LeaseCandidate {
             context.logger.notice(
                 "scheduled backup complete",
                 metadata: metadata(of: job.source.id, ["bytes": "\(manifest.bytes)"]))
+            guard await backups.readBack(manifest, from: target) else { break }
             do { try await prune(after: manifest) } catch {
-                await recordPruneFailure(error, after: manifest.id)
+                warn("cannot prune old backups", error)
+                await backups.note(
+                    .pruneFailure(BackupProducer.shortened("\(error)")), on: manifest.id,
+                    since: FeatureVersion.integrity)
             }
         }
         await backups.refresh()
@@ -91,14 +99,20 @@ package struct BackupScheduler: Worker, LeaseCandidate {
         more.merging(["backup": "\(id)", "target": "\(target.location)"]) { $1 }
     }
 
-    /// - Returns: `nil` if another backup has the lease.
+    /// - Returns: `nil` if the target is absent, or another backup has the lease.
     private func begin(after known: [ProtoBackupRecord]) async throws -> BackupProducer? {
-        let withData = schedule.withData && backups.canCopyData
+        let location: String = "\(target.location)"
+        var targetID: String?
         do {
-            return try await backups.begin(
-                target: "\(target.location)", pinMilliseconds: withData ? 0 : plan.pinMilliseconds,
-                withData: withData,
-                schedule: (plan.intervalMilliseconds, known.last(where: \.isScheduled)?.id ?? ""))
+            let inspection: TargetInspection = try await monitor.inspect()
+            guard inspection.absence == nil else { return nil }
+            targetID = inspection.id ?? TargetMarker.newID()
+        } catch is BackupError {
+            // The backup meets the same error, and records it.
+            targetID = TargetInspection.expectedID(of: location, in: known)
+        }
+        do {
+            return try await backups.begin(by: schedule, after: known, targetID: targetID)
         } catch let error as S3Error {
             if error.code == .conditionalRequestConflict { return nil }
             throw error
@@ -110,10 +124,12 @@ package struct BackupScheduler: Worker, LeaseCandidate {
         let known = try await records.list(isConfirmed: true)
         let stored = try await BackupInventory(of: target).entries.compactMap(\.backup)
             .filter { $0.manifest.isScheduled && $0.manifest.cluster == newest.cluster }
-        let withData = stored.filter { $0.manifest.data != nil }
-        let pruned = plan.pruned(
-            known, stored: stored.map(\.manifest.id), newest: newest.id,
-            whole: withData.filter { $0.omittedCount == 0 }.map(\.manifest.id))
+        let candidates: [BackupPlan.Stored] = stored.map {
+            BackupPlan.Stored(
+                order: $0.order, isUsable: (try? $0.checkUsable()) != nil,
+                hasAllData: $0.manifest.data != nil && $0.omittedCount == 0)
+        }
+        let pruned: [BackupID] = plan.pruned(known, stored: candidates, newest: newest.id)
         for id in pruned {
             guard context.follower.isFresh, !context.follower.state.hold.isSet else { return }
             try await target.removeBackup(id)
@@ -128,17 +144,6 @@ package struct BackupScheduler: Worker, LeaseCandidate {
         }
         let freed = try await PackPruner(target).run(cluster: newest.cluster)
         context.logger.info("unused backup data pruned", metadata: ["bytes": "\(freed)"])
-    }
-
-    private func recordPruneFailure(_ failure: any Error, after id: BackupID) async {
-        warn("cannot prune old backups", failure)
-        guard !Task.isCancelled, context.follower.state.featureVersion >= FeatureVersion.integrity
-        else { return }
-        do {
-            try await records.change("\(id)", .pruneFailure(BackupProducer.shortened("\(failure)")))
-        } catch {
-            warn("cannot record that pruning failed", error)
-        }
     }
 
     private func warn(_ message: Logger.Message, _ error: any Error) {

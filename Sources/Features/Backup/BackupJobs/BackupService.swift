@@ -17,6 +17,8 @@ package final class BackupService: Sendable {
 
     package let records: BackupRecords
     let schedule: BackupSchedule?
+    /// Set with ``schedule``.
+    let targetMonitor: TargetMonitor?
     private let keys: AccessKeys
     private let version: String
     private let lastRead = Mutex<BackupSummary?>(nil)
@@ -26,7 +28,9 @@ package final class BackupService: Sendable {
     package init(
         _ context: any JobContext, version: String, schedule: BackupSchedule?, keys: AccessKeys
     ) {
-        records = BackupRecords(context: context)
+        let records: BackupRecords = BackupRecords(context: context)
+        self.records = records
+        targetMonitor = schedule.map { TargetMonitor($0, records: records) }
         self.version = version
         self.schedule = schedule
         self.keys = keys
@@ -41,16 +45,30 @@ package final class BackupService: Sendable {
         return list
     }
 
+    var hasMarkers: Bool { context.follower.state.featureVersion >= FeatureVersion.upkeep }
+
     /// Whether every node supports complete backups.
     var canCopyData: Bool {
         context.follower.state.featureVersion >= FeatureVersion.interoperability
+    }
+
+    /// Takes the lease for a scheduled backup.
+    func begin(by schedule: BackupSchedule, after known: [ProtoBackupRecord], targetID: String?)
+        async throws -> BackupProducer
+    {
+        let withData: Bool = schedule.withData && canCopyData
+        let previous: String = known.last(where: \.isScheduled)?.id ?? ""
+        return try await begin(
+            target: "\(schedule.target.location)", targetID: targetID,
+            pinMilliseconds: withData ? 0 : schedule.plan.pinMilliseconds, withData: withData,
+            schedule: (schedule.plan.intervalMilliseconds, previous))
     }
 
     /// Takes the lease.
     ///
     /// - Parameter schedule: Its interval, and the newest scheduled record that the caller saw.
     package func begin(
-        target: String, pinMilliseconds: Int64, withData: Bool,
+        target: String, targetID: String? = nil, pinMilliseconds: Int64, withData: Bool,
         schedule: (interval: Int64, previous: String)?
     ) async throws -> BackupProducer {
         let now = context.clocks.wall
@@ -58,6 +76,7 @@ package final class BackupService: Sendable {
         let command = ProtoBeginBackup.with {
             $0.record.id = "\(id)"
             $0.record.target = target
+            $0.record.targetID = hasMarkers ? targetID ?? "" : ""
             $0.record.isScheduled = schedule != nil
             $0.record.intervalMs = schedule?.interval ?? 0
             $0.record.startedMs = now.milliseconds
@@ -83,32 +102,84 @@ package final class BackupService: Sendable {
 
     /// The job by which this gateway writes a backup to its own target.
     func job(
-        _ producer: BackupProducer, by schedule: BackupSchedule, leftovers: [BackupID] = []
+        _ producer: BackupProducer, by schedule: BackupSchedule, leftovers: [BackupID] = [],
+        isTargetAccepted: Bool = false
     ) -> BackupJob {
-        BackupJob(
+        var job: BackupJob = BackupJob(
             source: producer, target: schedule.target, leftovers: leftovers,
             data: producer.record.hasData
                 ? BackupDataPhase(source: producer, packsAtOnce: Self.packsAtOnce) : nil,
             rate: schedule.rate, clocks: context.clocks,
             warn: { [context] in context.logger.warning("\($0)", metadata: ["error": "\($1)"]) })
+        let id: String = producer.record.targetID
+        let marker: TargetMarker? =
+            id.isEmpty ? nil : producer.claim.map { TargetMarker(cluster: $0.cluster, id: id) }
+        job.identity = targetMonitor.map {
+            TargetIdentity(monitor: $0, marker: marker, isAccepted: isTargetAccepted)
+        }
+        return job
+    }
+
+    /// Reads a sample of a finished backup, and records the result.
+    ///
+    /// - Returns: Whether the sample is intact.
+    @discardableResult
+    func readBack(_ manifest: BackupManifest, from target: any BackupTarget) async -> Bool {
+        var failure: String = ""
+        do {
+            let backup: StoredBackup = try await BackupInventory(of: target, only: manifest.id)
+                .newest(at: context.clocks.wall)
+            try await BackupSample(try backup.authenticate(with: context.ring.allKeys)).read()
+        } catch {
+            guard !Task.isCancelled else { return false }
+            failure = BackupProducer.shortened("\(error)")
+            context.logger.error(
+                "cannot read a backup back",
+                metadata: ["backup": "\(manifest.id)", "error": "\(error)"])
+        }
+        await note(.readBack(failure), on: manifest.id, since: FeatureVersion.upkeep)
+        return failure.isEmpty
+    }
+
+    /// Adds to a backup's record, if the cluster's feature version has the field.
+    func note(_ change: ProtoChangeBackup.OneOf_Change, on id: BackupID, since version: Int) async {
+        guard !Task.isCancelled, context.follower.state.featureVersion >= version else { return }
+        do { try await records.change("\(id)", change) } catch {
+            context.logger.warning(
+                "cannot update the record of a backup", metadata: ["error": "\(error)"])
+        }
     }
 
     // MARK: Status and metrics
 
-    /// By the last read of the records. Its age keeps growing while the coordinators are down.
-    package var status: BackupStatus? { lastRead.withLock { $0 }?.status(at: context.clocks.wall) }
+    /// By the last read of the records and the target. Its age keeps growing while the coordinators
+    /// are down.
+    package var status: BackupStatus? {
+        lastRead.withLock { $0 }?.status(
+            at: context.clocks.wall, target: schedule?.findings ?? TargetFindings())
+    }
 
     package func describe(in report: inout ClusterReport) async {
-        guard await refresh(), let status else { return }
+        guard await refresh() else { return }
+        await targetMonitor?.refresh()
+        guard let status else { return }
         report.backup = status
-        report.problems += status.problems
+        // The heartbeats carry the target's problem too.
+        report.problems += status.problems.filter { problem in
+            !report.nodes.contains { $0.problems.contains(problem) }
+        }
+        if let warning = schedule?.findings.warning {
+            report.notes = (report.notes ?? []) + [warning]
+        }
     }
 
     /// Keeps ``status`` current, until cancelled.
     package func monitor() async throws {
+        async let _: Void? = targetMonitor?.run()
         while true {
-            let pause = await refresh() ? Self.refreshInterval : .seconds(1)
-            try await context.clocks.sleep(for: pause)
+            let isRead: Bool = await refresh()
+            if isRead { targetMonitor?.requestIfDue() }
+            try await context.clocks.sleep(for: isRead ? Self.refreshInterval : .seconds(1))
         }
     }
 

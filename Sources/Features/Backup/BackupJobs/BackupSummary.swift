@@ -14,8 +14,11 @@ package struct BackupSummary: Sendable {
     private var running: ProtoBackupRecord? { records.first { $0.state == .running } }
     var reports: [BackupReport] { records.map(report) }
 
-    package func status(at now: WallTime) -> BackupStatus {
-        let last = records.last { $0.state == .complete }
+    func status(at now: WallTime, target: TargetFindings = TargetFindings()) -> BackupStatus {
+        let good: [ProtoBackupRecord] = records.filter {
+            $0.state == .complete && !$0.hasFailedReadBack && !target.missing.contains($0.id)
+        }
+        let last = good.last
         let age = last.map { max(0, now.milliseconds - $0.startedMs) }
         // The oldest pin holds all that the others do.
         let pinned = pinnedBytes.values.max() ?? 0
@@ -24,7 +27,7 @@ package struct BackupSummary: Sendable {
             parts = ["backup: last good one \(Self.text(age)) ago, to \(last.target)"]
             if last.pin == .expired, !last.hasData { parts.append("its pin has expired") }
         }
-        let withData = records.filter { $0.state == .complete && $0.hasData }
+        let withData = good.filter(\.hasData)
         let whole = withData.last { $0.data.omittedChunks == 0 }
         let dataAge = whole.map { max(0, now.milliseconds - $0.startedMs) }
         if let dataAge {
@@ -32,6 +35,10 @@ package struct BackupSummary: Sendable {
                 whole == last
                     ? "it has all data" : "last one with all data \(Self.text(dataAge)) ago")
         }
+        let readAge: Int64? = good.last(where: \.hasReadBack).map {
+            max(0, now.milliseconds - $0.readBack.timeMs)
+        }
+        if let readAge { parts.append("a sample was read back \(Self.text(readAge)) ago") }
         let copy = running.flatMap { report($0).data }
         if let running {
             let progress: String? = copy.map {
@@ -48,8 +55,11 @@ package struct BackupSummary: Sendable {
         }
         let released = records.count { $0.pin == .lowSpace }
         if released > 0 { parts.append("pins released for space: \(released)") }
-        var problems = scheduleProblem(at: now).map { [$0] } ?? []
-        if let pruneProblem { problems.append(pruneProblem) }
+        // An absent target is the reason why the schedule is overdue.
+        var problems: [String] = [
+            target.isAbsent ? nil : scheduleProblem(at: now),
+            target.problem ?? lossProblem(missing: target.missing), pruneProblem,
+        ].compactMap { $0 }
         if let newest = withData.last, let text = report(newest).data?.omission(in: newest.id) {
             problems.append(text)
         }
@@ -63,8 +73,22 @@ package struct BackupSummary: Sendable {
             summary: parts.joined(separator: "; "), lastGood: last.map(report),
             ageSeconds: age.map { $0 / 1000 }, pinnedBytes: pinned, problems: problems)
         status.dataAgeSeconds = dataAge.map { $0 / 1000 }
+        status.readBackAgeSeconds = readAge.map { $0 / 1000 }
         status.remainingBytes = copy.map { $0.newBytes - min($0.newBytes, $0.copiedBytes) }
         return status
+    }
+
+    /// Whether the last backup that a gateway wrote is gone or damaged.
+    private func lossProblem(missing: Set<String>) -> String? {
+        guard let last = records.last(where: { $0.state == .complete && $0.isByGateway }) else {
+            return nil
+        }
+        let remedy: String = "check the target, then run `dstnode backup start`"
+        if last.hasFailedReadBack {
+            return "backup \(last.id) cannot be read back (\(last.readBack.failure)): \(remedy)"
+        }
+        guard missing.contains(last.id) else { return nil }
+        return "backup \(last.id) is missing from \(last.target), or lacks files: \(remedy)"
     }
 
     /// A single failure may only mean that another backup was running.

@@ -4,6 +4,7 @@ import Backup
 import BackupJobs
 import Core
 import Foundation
+import NodeAssembly
 import NodeConfiguration
 import S3
 import UnixSignals
@@ -25,7 +26,7 @@ struct BackupCommand: AsyncParsableCommand {
             """,
         subcommands: [
             Create.self, Start.self, List.self, Verify.self, Cancel.self, Delete.self,
-            Prune.self, EndSchedule.self, Restore.self, CancelRestore.self,
+            Prune.self, AcceptTarget.self, EndSchedule.self, Restore.self, CancelRestore.self,
         ])
 
     /// The S3 settings and `ENCRYPTION_KEY`, from the environment or the file in `DST_CONFIG`.
@@ -120,6 +121,7 @@ struct BackupCommand: AsyncParsableCommand {
                 throw CommandFailure(olderGateway)
             }
             await warnOfMigration(client)
+            await warnOfPlace(target, client)
             let progress = BackupProgress("writing")
             let phase = BackupDataPhase(source: source, packsAtOnce: Self.packsAtOnce) {
                 if $0.newBytes > 0 {
@@ -145,6 +147,27 @@ struct BackupCommand: AsyncParsableCommand {
             warn(ofSecrets: source.record)
             if let problem = created.data?.omission(in: "\(created.id)") {
                 throw CommandFailure(problem)
+            }
+        }
+
+        /// The backup itself reports a target or a gateway that cannot be reached.
+        private func warnOfPlace(_ target: any BackupTarget, _ client: SignedClient) async {
+            guard let fileSystem = try? await target.fileSystem() else { return }
+            let dataPaths: [String] = (try? access().dataPaths) ?? []
+            let placement = BackupPlacement(of: target.location, dataPaths: dataPaths)
+            if let warning = placement.warning(on: fileSystem) {
+                Terminal.complain("warning: \(warning.printable)")
+            }
+            guard let known = try? await client.call(adminAPI.backups.list).backups,
+                let found = try? await target.list("").directories
+            else { return }
+            let earlier = known.filter {
+                $0.target == "\(target.location)" && $0.state == "complete"
+            }
+            if !earlier.isEmpty, !earlier.contains(where: { found.contains($0.id) }) {
+                Terminal.complain(
+                    "warning: none of the backups that were written to \(target.location) is "
+                        + "there: check that it is mounted")
             }
         }
 
@@ -337,6 +360,28 @@ struct BackupCommand: AsyncParsableCommand {
                         + "`dstnode backup prune`: \(error)")
                 return nil
             }
+        }
+    }
+
+    struct AcceptTarget: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "accept-target",
+            abstract: "Start over in a BACKUP_TARGET that was emptied or replaced.",
+            discussion: """
+                Gateways write nothing to a target that has lost the cluster's backups, because it \
+                may be an empty mount point. Run this once the right disk, share or bucket is \
+                there. It starts a backup at once, and deletes nothing.
+                """)
+
+        @OptionGroup var options: ReportOptions
+
+        func run() async throws {
+            let record: BackupReport = try await options.client().call(
+                adminAPI.backups.acceptTarget)
+            if options.json { return try Terminal.sayJSON(record) }
+            Terminal.say(
+                "accepted \(record.target.printable); backup \(record.id) started, and "
+                    + "`dstnode backup list` shows its state")
         }
     }
 

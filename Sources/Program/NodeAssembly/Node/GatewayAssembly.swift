@@ -29,13 +29,8 @@ enum GatewayAssembly {
         settings.monitorsBackups = true
         settings.secretsWarning = GeneratedSecrets.backupWarning(configuration)
         settings.http = base.host.httpOptions
-        let (backup, values) = (configuration.backup, configuration.settings)
-        settings.backupSchedule = try backup.target.map {
-            BackupSchedule(
-                target: try $0.target(s3: backup.s3), interval: values[.backup.interval],
-                keep: values[.backup.keep], withData: values[.backup.withData],
-                rate: values[.backup.rate], incrementalBytes: values[.backup.incrementalSize])
-        }
+        let schedule: BackupSchedule? = try backupSchedule(configuration)
+        settings.backupSchedule = schedule
         let audit = try AuditAssembly.log(base)
         settings.audit = audit
         var foundation = Gateway.Foundation(
@@ -46,13 +41,28 @@ enum GatewayAssembly {
             clusterIsKnown: { try directory.join($0) },
             metrics: metrics, metricsText: { base.shared?.metricsText ?? metrics.text })
         foundation.processChecks = (base.shared?.checks).map { ($0.health, $0.ready, $0.redundant) }
-        foundation.problems = { base.problems() + (base.shared?.replicaProblems ?? []) }
+        foundation.problems = {
+            base.problems() + (base.shared?.replicaProblems ?? [])
+                + [schedule?.targetProblem].compactMap { $0 }
+        }
         foundation.savesMark = configuration.disks.paths.isEmpty
         let gateway = Gateway(settings, on: foundation)
         base.shared?.follow(gateway.follower)
         gateway.servePeers(on: base.server)
         guard let audit else { return try await serve(gateway, on: base) }
         try await audit.run { try await serve(gateway, on: base) }
+    }
+
+    private static func backupSchedule(_ node: NodeConfiguration) throws -> BackupSchedule? {
+        guard let location = node.backup.target else { return nil }
+        let placement: BackupPlacement = BackupPlacement(
+            of: location, dataPaths: node.isAllInOne ? node.disks.paths + [node.dataPath] : [])
+        let values: NodeSettings = node.settings
+        return BackupSchedule(
+            target: try location.target(s3: node.backup.s3), interval: values[.backup.interval],
+            keep: values[.backup.keep], withData: values[.backup.withData],
+            rate: values[.backup.rate], incrementalBytes: values[.backup.incrementalSize],
+            warning: placement.warning)
     }
 
     private static func serve(_ gateway: Gateway, on base: NodeBase) async throws {

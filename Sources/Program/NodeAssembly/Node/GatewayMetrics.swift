@@ -84,6 +84,7 @@ enum GatewayMetrics {
         [
             backups.ageSeconds.map { Sample("backup.age.seconds", [], $0) },
             backups.dataAgeSeconds.map { Sample("backup.data.age.seconds", [], $0) },
+            backups.readBackAgeSeconds.map { Sample("backup.read.back.age.seconds", [], $0) },
             Sample("backup.remaining.bytes", [], backups.remainingBytes ?? 0),
             Sample("backup.pinned.bytes", [], backups.pinnedBytes),
             Sample("backup.problems", [], backups.problems.count),

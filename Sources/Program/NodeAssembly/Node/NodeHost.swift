@@ -96,8 +96,10 @@ package struct NodeHost: Sendable {
         await withTaskExecutorPreference(globalConcurrentExecutor) { await candidates.find() }
     }
 
-    /// With discovery and the HTTPS certificate, for heartbeats.
-    var problems: [String] { candidates.report.problems + (https?.problems ?? []) }
+    /// With the settings, discovery and the HTTPS certificate, for heartbeats.
+    var problems: [String] {
+        configuration.problems + candidates.report.problems + (https?.problems ?? [])
+    }
 
     /// Runs until cancelled.
     func run(supervising checks: NodeChecks) async {

@@ -179,6 +179,9 @@ extension MetricDescriptions {
                 "dst_backup_data_age_seconds",
                 help: "Time since the last backup with all data began. Absent without one."),
             .gauge(
+                "dst_backup_read_back_age_seconds",
+                help: "Time since a gateway read a sample of a good backup. Absent until then."),
+            .gauge(
                 "dst_backup_remaining_bytes",
                 help: "Data that the backup in progress has yet to copy."),
             .gauge(
@@ -187,8 +190,8 @@ extension MetricDescriptions {
             .gauge(
                 "dst_backup_problems",
                 help: """
-                    Backup problems: a failed or overdue schedule, omitted chunks, or the last \
-                    backup's pin released for space.
+                    Backup problems: an absent target, a failed or overdue schedule, a missing or \
+                    damaged last backup, omitted chunks, or the last backup's pin released for space.
                     """),
             .gauge(
                 "dst_conversion_remaining_bytes",

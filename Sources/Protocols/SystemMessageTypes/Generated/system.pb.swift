@@ -1410,11 +1410,43 @@ package nonisolated struct ProtoBackupRecord: @unchecked Sendable {
     set {_uniqueStorage()._pruneFailure = newValue}
   }
 
+  /// of a gateway's target, as in its marker. Since feature version 6.
+  package var targetID: String {
+    get {_storage._targetID}
+    set {_uniqueStorage()._targetID = newValue}
+  }
+
+  /// Since feature version 6.
+  package var readBack: ProtoBackupReadBack {
+    get {_storage._readBack ?? ProtoBackupReadBack()}
+    set {_uniqueStorage()._readBack = newValue}
+  }
+  /// Returns true if `readBack` has been explicitly set.
+  package var hasReadBack: Bool {_storage._readBack != nil}
+  /// Clears the value of `readBack`. Subsequent reads from it will return its default value.
+  package mutating func clearReadBack() {_uniqueStorage()._readBack = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// A sample of a complete backup was read from its target.
+package nonisolated struct ProtoBackupReadBack: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var timeMs: Int64 = 0
+
+  /// empty if the sample was intact
+  package var failure: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 /// The chunks of a complete backup, as its writer last reported. Sizes are of the plaintext.
@@ -1445,7 +1477,7 @@ package nonisolated struct ProtoBeginBackup: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// id, target, is_scheduled, interval_ms, started_ms, pin_expires_ms
+  /// id, target, is_scheduled, interval_ms, started_ms, pin_expires_ms,
   package var record: ProtoBackupRecord {
     get {_record ?? ProtoBackupRecord()}
     set {_record = newValue}
@@ -1455,6 +1487,7 @@ package nonisolated struct ProtoBeginBackup: Sendable {
   /// Clears the value of `record`. Subsequent reads from it will return its default value.
   package mutating func clearRecord() {self._record = nil}
 
+  /// target_id
   package var previous: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1532,6 +1565,15 @@ package nonisolated struct ProtoChangeBackup: Sendable {
     set {change = .pruneFailure(newValue)}
   }
 
+  /// why it failed; empty if it passed. Since feature version 6.
+  package var readBack: String {
+    get {
+      if case .readBack(let v)? = change {return v}
+      return String()
+    }
+    set {change = .readBack(newValue)}
+  }
+
   /// with renew_lease, for a record that has data
   package var data: ProtoBackupData {
     get {_data ?? ProtoBackupData()}
@@ -1554,6 +1596,8 @@ package nonisolated struct ProtoChangeBackup: Sendable {
     case delete(Bool)
     /// of a complete backup. Since feature version 5.
     case pruneFailure(String)
+    /// why it failed; empty if it passed. Since feature version 6.
+    case readBack(String)
 
   }
 
@@ -5137,7 +5181,7 @@ nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BackupRecord"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0\u{1}data\0\u{3}prune_failure\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0\u{1}data\0\u{3}prune_failure\0\u{3}target_id\0\u{3}read_back\0")
 
   fileprivate class _StorageClass {
     var _id: String = String()
@@ -5154,6 +5198,8 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     var _pinExpiresMs: Int64 = 0
     var _data: ProtoBackupData? = nil
     var _pruneFailure: String = String()
+    var _targetID: String = String()
+    var _readBack: ProtoBackupReadBack? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -5178,6 +5224,8 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       _pinExpiresMs = source._pinExpiresMs
       _data = source._data
       _pruneFailure = source._pruneFailure
+      _targetID = source._targetID
+      _readBack = source._readBack
     }
   }
 
@@ -5210,6 +5258,8 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         case 12: try { try decoder.decodeSingularInt64Field(value: &_storage._pinExpiresMs) }()
         case 13: try { try decoder.decodeSingularMessageField(value: &_storage._data) }()
         case 14: try { try decoder.decodeSingularStringField(value: &_storage._pruneFailure) }()
+        case 15: try { try decoder.decodeSingularStringField(value: &_storage._targetID) }()
+        case 16: try { try decoder.decodeSingularMessageField(value: &_storage._readBack) }()
         default: break
         }
       }
@@ -5264,6 +5314,12 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       if !_storage._pruneFailure.isEmpty {
         try visitor.visitSingularStringField(value: _storage._pruneFailure, fieldNumber: 14)
       }
+      if !_storage._targetID.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._targetID, fieldNumber: 15)
+      }
+      try { if let v = _storage._readBack {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -5287,10 +5343,47 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._pinExpiresMs != rhs_storage._pinExpiresMs {return false}
         if _storage._data != rhs_storage._data {return false}
         if _storage._pruneFailure != rhs_storage._pruneFailure {return false}
+        if _storage._targetID != rhs_storage._targetID {return false}
+        if _storage._readBack != rhs_storage._readBack {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoBackupReadBack: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BackupReadBack"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}time_ms\0\u{1}failure\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.failure) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.timeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 1)
+    }
+    if !self.failure.isEmpty {
+      try visitor.visitSingularStringField(value: self.failure, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoBackupReadBack, rhs: ProtoBackupReadBack) -> Bool {
+    if lhs.timeMs != rhs.timeMs {return false}
+    if lhs.failure != rhs.failure {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5382,7 +5475,7 @@ nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeBackup"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0\u{1}data\0\u{3}prune_failure\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0\u{1}data\0\u{3}prune_failure\0\u{3}read_back\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5448,6 +5541,14 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
           self.change = .pruneFailure(v)
         }
       }()
+      case 10: try {
+        var v: String?
+        try decoder.decodeSingularStringField(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .readBack(v)
+        }
+      }()
       default: break
       }
     }
@@ -5491,9 +5592,17 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
     try { if let v = self._data {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
     } }()
-    try { if case .pruneFailure(let v)? = self.change {
+    switch self.change {
+    case .pruneFailure?: try {
+      guard case .pruneFailure(let v)? = self.change else { preconditionFailure() }
       try visitor.visitSingularStringField(value: v, fieldNumber: 9)
-    } }()
+    }()
+    case .readBack?: try {
+      guard case .readBack(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularStringField(value: v, fieldNumber: 10)
+    }()
+    default: break
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 

@@ -19,6 +19,7 @@ struct AdminBackups: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.backups.list, gated { _ in try await backups.list() })
         router.on(adminAPI.backups.start, gated { try await start($0.body()) })
+        router.on(adminAPI.backups.acceptTarget, gated { _ in try await starter.acceptTarget() })
         router.on(adminAPI.backups.create, gated { try await begin($0.body()) })
         router.on(adminAPI.backups.authenticate, gated { try authenticate($0.body()) })
         router.on(adminAPI.backups.endSchedule, gated { _ in try await endSchedule() })

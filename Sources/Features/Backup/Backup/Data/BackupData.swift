@@ -53,17 +53,23 @@ package struct BackupData: Codable, Equatable, Sendable {
 
 /// A file in a complete backup's directory, written before the backup looks for packs to reuse.
 /// No pack of the cluster is deleted while a claim has no manifest beside it.
-struct BackupClaim: Codable, Equatable {
+package struct BackupClaim: Codable, Equatable, Sendable {
     static let name = "claim"
 
-    let cluster: ClusterID
+    package let cluster: ClusterID
     let incarnation: UInt64
     let timeline: UInt64
 
-    init(_ manifest: BackupManifest) {
-        cluster = manifest.cluster
-        incarnation = manifest.incarnation
-        timeline = manifest.timeline
+    package init(cluster: ClusterID, incarnation: UInt64, timeline: UInt64) {
+        self.cluster = cluster
+        self.incarnation = incarnation
+        self.timeline = timeline
+    }
+
+    package init(_ manifest: BackupManifest) {
+        self.init(
+            cluster: manifest.cluster, incarnation: manifest.incarnation,
+            timeline: manifest.timeline)
     }
 
     /// - Returns: `nil` if the file is damaged.

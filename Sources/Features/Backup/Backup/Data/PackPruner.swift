@@ -35,20 +35,25 @@ package struct PackPruner: Sendable {
         return freed
     }
 
+    /// Leaves the packs, with which the next backup continues after a failure.
+    package func pruneLayers(of cluster: ClusterID) async throws {
+        _ = try await LayerStore(target: target, cluster: cluster).prune()
+    }
+
     /// Removes the unfinished backups of the same catalogue, whose claims would keep all packs.
     ///
-    /// - Parameter confirmLease: Throws unless the backup of `manifest` still holds the lease. Then
+    /// - Parameter confirmLease: Throws unless the backup `own` still holds the lease. Then
     ///   the backups that were listed before have lost theirs, and can never be recorded.
     package func removeAbandoned(
-        before manifest: BackupManifest, confirmLease: () async throws -> Void
+        before own: BackupID, of catalogue: BackupClaim, confirmLease: () async throws -> Void
     ) async throws {
         var abandoned: [BackupID] = []
         for entry in try await BackupInventory(of: target).entries {
             guard case .incomplete = entry.state, let bytes = entry.claimBytes,
-                let id = BackupID(entry.name), id != manifest.id
+                let id = BackupID(entry.name), id != own
             else { continue }
             let claim = try await BackupClaim.read(of: entry.name, bytes: bytes, in: target)
-            if claim == BackupClaim(manifest) { abandoned.append(id) }
+            if claim == catalogue { abandoned.append(id) }
         }
         guard !abandoned.isEmpty else { return }
         try await confirmLease()

@@ -76,6 +76,12 @@ struct PackStore: Sendable {
         Set(packs).subtracting(try await list { $0.pack })
     }
 
+    /// Throws if the store was deleted, or not copied with the backups.
+    func requireAny() async throws {
+        guard try await target.list(directory).directories.isEmpty else { return }
+        throw BackupError.truncated(file: target.location.path(of: directory), detail: "is missing")
+    }
+
     func missingError(_ pack: Pack) -> BackupError {
         .truncated(file: path(pack.name), detail: "or its index is missing or has the wrong size")
     }

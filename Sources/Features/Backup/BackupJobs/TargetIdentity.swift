@@ -1,0 +1,32 @@
+import Backup
+
+/// Ties one backup to the target that its record names.
+struct TargetIdentity: Sendable {
+    let monitor: TargetMonitor
+    /// `nil` before feature version 6, and if the target could not be read when the backup began.
+    let marker: TargetMarker?
+    /// The operator has accepted the target as it is.
+    var isAccepted: Bool = false
+
+    private var target: any BackupTarget { monitor.target }
+
+    /// Throws if the target is absent, and otherwise gives it its marker.
+    func establish() async throws {
+        if !isAccepted, let absence = try await monitor.inspect().absence {
+            throw BackupError.notFound(absence)
+        }
+        guard let marker, try await !isMarked(marker) else { return }
+        try await marker.write(to: target)
+    }
+
+    /// Throws if the target was unmounted or replaced since ``establish()``.
+    func confirm() async throws {
+        guard let marker, try await !isMarked(marker) else { return }
+        throw BackupError.notFound(
+            "\(target.location) was unmounted or replaced while the backup was written")
+    }
+
+    private func isMarked(_ marker: TargetMarker) async throws -> Bool {
+        try await TargetMarker.read(of: marker.cluster, in: target.list(""), from: target) == marker
+    }
+}
