@@ -16,7 +16,7 @@ extension NodeConfiguration {
                 "use a path such as /opt/dstorage/data")
             return nil
         }
-        let isSuspect = path.contains(" # ") || path.unicodeScalars.contains(where: \.isInvisible)
+        let isSuspect = hasComment(path) || path.unicodeScalars.contains(where: \.isInvisible)
         if isSuspect, !holdsNode(path) {
             reader.refuse(
                 .node.dataPath, "'\(path)' contains a comment or an invisible character",
@@ -45,7 +45,10 @@ extension NodeConfiguration {
         return padded
     }
 
-    private static func holdsNode(_ path: String) -> Bool {
-        path.hasPrefix("/") && FileManager.default.fileExists(atPath: path + "/node.json")
+    static func holdsNode(_ path: String) -> Bool {
+        let layout: AllInOneLayout = AllInOneLayout(path: path)
+        return path.hasPrefix("/")
+            && (FileManager.default.fileExists(atPath: path + "/node.json") || layout.exists
+                || layout.hasDiskDirectory)
     }
 }

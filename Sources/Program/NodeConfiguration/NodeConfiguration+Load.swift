@@ -71,6 +71,7 @@ extension NodeConfiguration {
         if !reader.isFileUnreadable {
             if type == .all { configuration.completeAllInOne(&reader) }
             configuration.check(role, &reader)
+            configuration.checkComments(&reader)
         }
         return configuration
     }

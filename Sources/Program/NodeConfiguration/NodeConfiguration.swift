@@ -55,6 +55,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var discovery: Discovery
     package var tokenStore: TokenStoreSettings
     package var minio = MinIOService()
+    /// Mistakes that do not stop an existing node, for `dstnode status`.
+    package var problems: [String] = []
 
     package var listenAddress: HostPort { settings[.node.listenAddress] }
     package var clusterName: String { settings[.node.clusterName] }
