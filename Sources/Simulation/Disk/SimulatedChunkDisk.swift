@@ -60,6 +60,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         /// The so-manieth sync from now fails, and no other.
         package var syncsUntilFailure: Int?
         package var failsPunches = false
+        package var isCopyOnWrite: Bool = false
         /// One in so many reads is not cached; 0: none.
         package var uncachedOneIn = 0
         var cachedReadCount = 0
@@ -212,12 +213,16 @@ package final class SimulatedChunkDisk: ChunkDisk {
             guard let number = state.files[name], let content = state.contents[number] else {
                 return nil
             }
-            return FileStatus(
+            var status: FileStatus = FileStatus(
                 identity: UInt64(number), bytes: content.size, version: content.syncCount)
+            status.allocatedBytes = content.pages.count * Self.pageBytes
+            return status
         }
     }
 
     package func freeBytes() -> Int { with { $0.freeBytes } }
+
+    package var isCopyOnWrite: Bool { with { $0.isCopyOnWrite } }
 
     // MARK: Faults
 

@@ -192,6 +192,17 @@ extension Scenario {
             $0.settings.garbageGraceMilliseconds = 1_000
         },
         Scenario(
+            "rewrite", "mostly empty segments are rewritten while chunks are read and deleted",
+            [(.killStorage, 3), (.powerCut, 6), (.slowDisk, 2)]
+        ) {
+            $0.pauses = 3_000...12_000
+            $0.downs = 200...5_000
+            $0.lateOneIn = nil
+            $0.clients.soleSizes = [3_000, 70_000, 200_000]
+            $0.settings.garbageGraceMilliseconds = 1_000
+            $0.settings.isCopyOnWrite = true
+        },
+        Scenario(
             "reading", "one storage node at a time is away, and every read must be answered",
             [(.killStorage, 6), (.isolate, 3), (.mend, 6)]
         ) {

@@ -37,6 +37,8 @@ package final class ClusterWorld: @unchecked Sendable {
         package var staleUploadsExpiryMilliseconds: Int64 = 1_800_000
         /// Whether chunks that nothing names are looked for; garbage must go without it as well.
         package var sweeps = true
+        /// Whether storage nodes rewrite every mostly empty segment, as they do on btrfs.
+        package var isCopyOnWrite: Bool = false
         /// Whether nodes look for copies that went bad or missing unread, and how often. Elsewhere
         /// nothing may be left to that.
         package var care: StorageNode.Care?

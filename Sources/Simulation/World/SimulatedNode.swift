@@ -21,7 +21,7 @@ final class SimulatedNode: @unchecked Sendable {
     /// Of the Raft log; outlives the process.
     private(set) var logDisk: SimulatedDisk
     /// Of a storage node's chunks, likewise.
-    private(set) var chunkDisk = emptyDisk()
+    private(set) var chunkDisk: SimulatedChunkDisk
     /// Counts the directories that this machine's disk has been: a power cut leaves a new one.
     private(set) var generation = 0
     private(set) var process: SimulatedProcess?
@@ -60,6 +60,7 @@ final class SimulatedNode: @unchecked Sendable {
         if settings.upgrades, role != .coordinator { rules = .simulatedNext }
         let drift = settings.driftMillionthsMax
         driftMillionths = .random(in: -drift...drift, using: &time.random)
+        chunkDisk = Self.emptyDisk(settings)
         logDisk = SimulatedDisk()
         logDisk.heal(capacity: logCapacity)
     }
@@ -103,9 +104,10 @@ final class SimulatedNode: @unchecked Sendable {
     }
 
     /// Every third read that might be cached is not.
-    private static func emptyDisk() -> SimulatedChunkDisk {
+    private static func emptyDisk(_ settings: ClusterWorld.Settings) -> SimulatedChunkDisk {
         let disk = SimulatedChunkDisk()
         disk.with { $0.uncachedOneIn = 3 }
+        disk.with { $0.isCopyOnWrite = settings.isCopyOnWrite }
         return disk
     }
 
@@ -236,7 +238,7 @@ final class SimulatedNode: @unchecked Sendable {
         generation += 1
         logDisk = SimulatedDisk()
         logDisk.heal(capacity: logCapacity)
-        chunkDisk = Self.emptyDisk()
+        chunkDisk = Self.emptyDisk(settings)
         struckChunks = []
         SmallFiles.forget(before)
         end(process, deadDisk, losesPower: true)

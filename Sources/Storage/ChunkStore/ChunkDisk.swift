@@ -17,6 +17,16 @@ package protocol ChunkDisk: Sendable {
     func status(_ name: String) throws(DiskError) -> FileStatus?
     /// Bytes that the file system can still give.
     func freeBytes() throws(DiskError) -> Int
+    /// Whether no file can be created, whatever the free bytes.
+    func lacksInodes() -> Bool
+    /// As on btrfs and ZFS. Segments are not preallocated there, and a hole frees space only once
+    /// all that was written together is gone.
+    var isCopyOnWrite: Bool { get }
+}
+
+extension ChunkDisk {
+    package func lacksInodes() -> Bool { false }
+    package var isCopyOnWrite: Bool { false }
 }
 
 /// One open file; closed when nobody holds it.

@@ -38,7 +38,7 @@ extension ChunkStore {
             answers.append((placed[index].pending.done, .failure(error)))
         }
         do throws(ChunkStoreError) {
-            if kind == .small { try prefill(after: written.map(\.extent)) }
+            if kind == .small, !disk.isCopyOnWrite { try prefill(after: written.map(\.extent)) }
             try sync(Set(written.map(\.extent.segment)))
             answers += publish(written)
         } catch {

@@ -9,7 +9,7 @@ extension ChunkStore {
             store.checkFilesRoutinely()
             store.checkOtherFiles()
             if let free = try? store.disk.freeBytes(), !Mutation.isOn(.roomNeverSeen) {
-                store.state.withLock { $0.diskFreeBytes = free }
+                store.noteFreeSpace(free)
                 store.resumeIndexWrites(freeBytes: free)
             }
             let isDue = store.state.withLock { state in
@@ -25,6 +25,7 @@ extension ChunkStore {
             store.prepareTombstones()
             store.expireTombstones()
             store.restoreHoles()
+            store.rewriteSegments()
             // A failure since the check may have the same cause.
             if store.failure != nil { store.checkFiles(isForced: true) }
         }

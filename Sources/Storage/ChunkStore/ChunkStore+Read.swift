@@ -32,6 +32,20 @@ package struct ChunkReader: Sendable {
     package func read(
         _ blocks: Range<Int>, into buffer: UnsafeMutableRawBufferPointer
     ) throws(ChunkStoreError) {
+        do { try readInPlace(blocks, into: buffer) } catch {
+            // A rewrite of its segment may have moved the chunk since it was opened.
+            guard error == .corrupt(chunk), try store.entry(of: chunk)?.location != location else {
+                throw error
+            }
+            let moved: ChunkReader = try store.open(chunk)
+            guard moved.header.checksums == header.checksums else { throw error }
+            try moved.readInPlace(blocks, into: buffer)
+        }
+    }
+
+    private func readInPlace(
+        _ blocks: Range<Int>, into buffer: UnsafeMutableRawBufferPointer
+    ) throws(ChunkStoreError) {
         let range = byteRange(of: blocks)
         precondition(buffer.count == range.count, "the buffer fits the blocks")
         do {
@@ -116,9 +130,17 @@ extension ChunkStore {
         case nil, .dropped: throw .notFound(chunk)
         case .deleted: throw .deleted(chunk)
         case .stored(let location):
-            let reader = try reader(chunk, at: location)
-            state.withLock { $0.cache.put(chunk, location) }
-            return reader
+            do {
+                let reader = try reader(chunk, at: location)
+                state.withLock { $0.cache.put(chunk, location) }
+                return reader
+            } catch {
+                // A rewrite of its segment may have moved the chunk since the look-up.
+                guard let moved = try entry(of: chunk)?.location, moved != location else {
+                    throw error
+                }
+                return try reader(chunk, at: moved)
+            }
         }
     }
 

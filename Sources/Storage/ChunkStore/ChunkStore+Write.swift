@@ -140,14 +140,17 @@ extension ChunkStore {
     ///   - fragment: Required if the id names an erasure profile.
     ///   - replacing: Also replaces a fragment of another slot.
     ///   - pages: From ``makePages(for:bytes:owner:fragment:)`` with the same arguments.
+    ///   - isRewrite: It frees more space than it takes, so it may use the reserve.
     /// - Returns: `nil` if the chunk is here already, whole, with this length and slot.
     package func beginWrite(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil,
-        replacing: Bool = false, pages: ExtentPages? = nil
+        replacing: Bool = false, pages: ExtentPages? = nil, isRewrite: Bool = false
     ) throws(ChunkStoreError) -> ChunkWrite? {
         let headerBytes = try check(chunk, bytes: bytes, owner: owner, fragment: fragment)
         let extentBytes = Extent.bytes(headerBytes: headerBytes, payloadBytes: bytes)
-        try begin(chunk, slot: fragment?.slot, extentBytes: extentBytes, imageBytes: 0)
+        try begin(
+            chunk, slot: fragment?.slot, extentBytes: extentBytes, imageBytes: 0,
+            isRewrite: isRewrite)
         var isTaken = false
         defer {
             if !isTaken {
@@ -172,9 +175,9 @@ extension ChunkStore {
         let kind = SegmentKind(of: chunk, payloadBytes: bytes)
         let extent =
             kind == .large
-            ? try take(extentBytes, kind: kind)
+            ? try take(extentBytes, kind: kind, isRewrite: isRewrite)
             : try prefilled.withLock { _ throws(ChunkStoreError) in
-                try take(extentBytes, kind: kind)
+                try take(extentBytes, kind: kind, isRewrite: isRewrite)
             }
         guard let segment = state.withLock({ $0.segments[extent.segment]?.identity }) else {
             preconditionFailure("a segment with a reserved extent stays")
@@ -222,16 +225,20 @@ extension ChunkStore {
 
     /// Registers the write and promises its room.
     private func begin(
-        _ chunk: ChunkID, slot: Int? = nil, extentBytes: Int, imageBytes: Int
+        _ chunk: ChunkID, slot: Int? = nil, extentBytes: Int, imageBytes: Int,
+        isRewrite: Bool = false
     ) throws(ChunkStoreError) {
         try state.withLock { state throws(ChunkStoreError) in
             try checkWritable(state)
             // After a crash, either of two concurrent writes may be the one that stays.
             if let other = state.writing[chunk], other.slot != slot { throw .otherSlot(chunk) }
             let waiting = state.waitingImageBytes + imageBytes
-            let limit = pageMemory.share(of: ChunkStoreLimits.waitingImageBytesMax)
+            let limit = max(
+                pageMemory.share(of: ChunkStoreLimits.waitingImageBytesMax),
+                ChunkStoreLimits.waitingImageBytesMin)
             guard waiting <= limit else { throw .overloaded }
             guard state.stale.count < ChunkStoreLimits.staleCopiesMax,
+                isRewrite || !state.isUsingReserve,
                 state.segments.promise(extentBytes, capacity: space.capacityBytes ?? .max)
             else { throw .full }
             state.waitingImageBytes = waiting
@@ -267,7 +274,9 @@ extension ChunkStore {
     }
 
     /// Takes an extent that was promised; makes a segment where needed. Blocks.
-    func take(_ bytes: Int, kind: SegmentKind) throws(ChunkStoreError) -> Extent {
+    func take(_ bytes: Int, kind: SegmentKind, isRewrite: Bool = false) throws(ChunkStoreError)
+        -> Extent
+    {
         if let extent = state.withLock({ $0.segments.take(bytes, kind: kind) }) { return extent }
         precondition(
             ChunkStoreLimits.segmentHeaderBytes + bytes <= segmentBytes, "a new segment holds it")
@@ -275,25 +284,32 @@ extension ChunkStore {
             while true {
                 let extent = state.withLock { $0.segments.take(bytes, kind: kind) }
                 if let extent { return extent }
-                try makeSegment(kind)
+                try makeSegment(kind, isRewrite: isRewrite)
             }
         }
     }
 
-    private func makeSegment(_ kind: SegmentKind) throws(ChunkStoreError) {
+    private func makeSegment(_ kind: SegmentKind, isRewrite: Bool) throws(ChunkStoreError) {
         let number = state.withLock { $0.segments.takeNumber() }
         var random = Randomness.system
         let header = SegmentHeader(
             kind: kind, number: number, store: identity, identity: .random(using: &random),
             bytes: segmentBytes)
+        let free: Int
         do throws(DiskError) {
-            let free = try disk.freeBytes()
-            let allocatable = state.withLock { state in
-                state.diskFreeBytes = free
-                return space.allocatableBytes(used: state.segments.liveBytes, diskFree: free)
+            noteFreeSpace(try disk.freeBytes())
+            free = try state.withLock { state throws(DiskError) in
+                let free: Int = state.diskFreeBytes
+                // Room in other segments is of no use to the index.
+                if space.allocatableBytes(used: state.segments.liveBytes, diskFree: free)
+                    < segmentBytes
+                {
+                    guard isRewrite, free >= segmentBytes + ChunkStoreLimits.reserveBytesMin / 2
+                    else { throw .full }
+                    state.isUsingReserve = true
+                }
+                return free
             }
-            // Room in other segments is of no use to the index.
-            guard allocatable >= segmentBytes else { throw DiskError.full }
             let file = try disk.create(SegmentHeader.fileName(number), bytes: segmentBytes)
             try file.write(header.encoded(), at: 0)
             try file.sync()
@@ -311,7 +327,7 @@ extension ChunkStore {
             state.segments.activate(number)
             // Until the next measurement, the new segment would count twice in the capacity.
             if space.capacityBytes == nil {
-                state.diskFreeBytes = max(0, state.diskFreeBytes - segmentBytes)
+                state.diskFreeBytes = min(state.diskFreeBytes, free - segmentBytes)
             }
         }
     }

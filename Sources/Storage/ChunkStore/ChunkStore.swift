@@ -44,7 +44,12 @@ package final class ChunkStore: Sendable {
         /// Why nothing is acknowledged any more.
         var failure: String?
         var waitingImageBytes = 0
-        var diskFreeBytes: Int
+        /// What new segments and the index may take.
+        var diskFreeBytes: Int = 0
+        var fileSystemFreeBytes: Int = 0
+        var lacksInodes: Bool = false
+        /// A ``SegmentRewrite`` has taken a segment from the reserve, and needs it for itself.
+        var isUsingReserve: Bool = false
         var counters: ChunkStoreCounters
         var corrupt = CorruptCopies()
         var fileDamage: String?
@@ -66,6 +71,8 @@ package final class ChunkStore: Sendable {
     let fileCheck = Mutex(FileCheck())
     /// Held while the index is frozen.
     let indexConversion = Mutex<Void>(())
+    /// Used by the maintenance thread alone.
+    let rewrite: Mutex<SegmentRewrite> = Mutex(SegmentRewrite())
     let pageMemory = PageMemoryPool()
     let state: Mutex<State>
     /// Held while a segment is made.
@@ -106,8 +113,7 @@ package final class ChunkStore: Sendable {
             State(
                 segments: recovered.segments, tombstones: recovered.log.end,
                 reclaimed: recovered.position, indexed: recovered.position,
-                stale: recovered.stale, diskFreeBytes: diskFree,
-                counters: recovered.counters))
+                stale: recovered.stale, counters: recovered.counters))
         let jobs = ChunkStoreLimits.jobCountMax
         func threads(_ kind: String, _ count: Int) -> [DiskThread] {
             (0..<count).map { DiskThread(name: "\(name)-\(kind)\($0)", jobCountMax: jobs) }
@@ -124,7 +130,19 @@ package final class ChunkStore: Sendable {
             committers[kind]!.start { [weak self] group in self?.commit(group, kind: kind) }
         }
         deletes.start { [weak self] group in self?.delete(group) }
+        noteFreeSpace(diskFree)
         checkFiles(isForced: true)
+    }
+
+    /// Takes a measurement of the file system. Blocks.
+    func noteFreeSpace(_ bytes: Int) {
+        let lacksInodes: Bool = disk.lacksInodes()
+        state.withLock { state in
+            let unallocated: Int = disk.isCopyOnWrite ? state.segments.unwrittenBytes : 0
+            state.diskFreeBytes = lacksInodes ? 0 : max(0, bytes - unallocated)
+            state.fileSystemFreeBytes = bytes
+            state.lacksInodes = lacksInodes
+        }
     }
 
     // MARK: Threads
@@ -158,7 +176,7 @@ package final class ChunkStore: Sendable {
     // MARK: State
 
     /// As last measured, whatever the capacity and the reserve.
-    package var fileSystemFreeBytes: Int { state.withLock { $0.diskFreeBytes } }
+    package var fileSystemFreeBytes: Int { state.withLock { $0.fileSystemFreeBytes } }
 
     package var usage: ChunkStoreUsage {
         state.withLock { state in
@@ -188,6 +206,11 @@ package final class ChunkStore: Sendable {
         let (failure, counters, corrupt) = state.withLock { ($0.failure, $0.counters, $0.corrupt) }
         var problems: [String] = []
         if let failure { problems.append("the disk failed: \(failure)") }
+        if state.withLock({ $0.lacksInodes }) {
+            problems.append(
+                "its file system has no free inodes, so no segment can be created: delete files of "
+                    + "other programs there (`df -i` shows the count)")
+        }
         if let damage {
             let lost =
                 counters.lostChunks > 0

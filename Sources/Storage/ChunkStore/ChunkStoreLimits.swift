@@ -26,10 +26,14 @@ package enum ChunkStoreLimits {
     static let prefilledGroupBytesMax = 192 << 10
     /// Images that wait for their commit: bytes of memory.
     static let waitingImageBytesMax = 64 << 20
+    /// Under a memory limit, they still fit a group of every gateway's small uploads.
+    static let waitingImageBytesMin: Int = 16 << 20
     /// Images that go into one vectored write.
     static var piecesPerWriteMax: Int { ProcessDoors.limit(64, tight: 1) }
     /// A large write goes to the disk in pieces of this size.
-    static var writeWindowBytes: Int { ProcessDoors.limit(1 << 20, tight: 16 * alignment) }
+    static var writeWindowBytes: Int { ProcessDoors.limit(usualWindowBytes, tight: 16 * alignment) }
+    private static let usualWindowBytes: Int =
+        ProcessMemory.current.hasSmallBuffers ? 256 << 10 : 1 << 20
     /// Large writes under way, with two windows each; more are refused, and go elsewhere.
     static let writeWindowsMax = 256
     /// Windows of ended writes whose memory is kept for the next.
@@ -46,7 +50,8 @@ package enum ChunkStoreLimits {
     static let recentAgeMilliseconds: UInt64 = 2_000
     static let recentCountMax = 65_536
     /// Locations kept in memory: two generations of this many.
-    static var cachedLocationsPerGeneration: Int { ProcessDoors.limit(32_768, tight: 1) }
+    static var cachedLocationsPerGeneration: Int { ProcessDoors.limit(usualLocations, tight: 1) }
+    private static let usualLocations: Int = ProcessMemory.cache(32_768, atLeast: 4_096)
     /// Open segment files.
     static var openFilesMax: Int { ProcessDoors.limit(512, tight: 1) }
     /// Room left on the disk for the index and tombstones: a 50th of the capacity within these.

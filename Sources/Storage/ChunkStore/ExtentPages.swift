@@ -153,7 +153,9 @@ final class PageMemoryPool: Sendable {
 
     func give(_ memory: PageMemory) {
         kept.withLock { kept in
-            if kept.count < share(of: ChunkStoreLimits.writeWindowsKeptMax) { kept.append(memory) }
+            if kept.count < max(1, share(of: ChunkStoreLimits.writeWindowsKeptMax)) {
+                kept.append(memory)
+            }
         }
     }
 }

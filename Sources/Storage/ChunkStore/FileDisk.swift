@@ -6,6 +6,7 @@ import Synchronization
 /// A directory of the machine's file system.
 package struct FileDisk: ChunkDisk {
     private let directory: String
+    package let isCopyOnWrite: Bool
 
     /// - Throws: ``DiskError`` if the directory is not there and can't be made.
     package init(directory: String) throws(DiskError) {
@@ -13,6 +14,7 @@ package struct FileDisk: ChunkDisk {
         guard mkdir(directory, 0o700) == 0 || errno == EEXIST else {
             throw DiskError(errno, "mkdir", directory)
         }
+        isCopyOnWrite = FileSystem(of: directory)?.isCopyOnWrite ?? false
     }
 
     package func list() throws(DiskError) -> [String] {
@@ -34,7 +36,10 @@ package struct FileDisk: ChunkDisk {
         guard descriptor >= 0 else { throw DiskError(errno, "open", path(name)) }
         let file = SystemChunkFile(descriptor, path: path(name))
         do throws(DiskError) {
-            guard dst_preallocate(descriptor, Int64(bytes)) == 0 else {
+            // btrfs frees no part of a preallocated extent until all of it is free.
+            if isCopyOnWrite, SegmentHeader.number(ofFile: name) != nil {
+                try file.truncate(to: bytes)
+            } else if dst_preallocate(descriptor, Int64(bytes)) != 0 {
                 throw DiskError(errno, "fallocate", path(name))
             }
             guard fsync(descriptor) == 0 else { throw DiskError(errno, "fsync", path(name)) }
@@ -62,6 +67,8 @@ package struct FileDisk: ChunkDisk {
         }
         return Int(clamping: UInt64(status.f_bavail) &* UInt64(status.f_frsize))
     }
+
+    package func lacksInodes() -> Bool { FileSystem.lacksInodes(at: directory) }
 
     private func syncDirectory() throws(DiskError) {
         do {

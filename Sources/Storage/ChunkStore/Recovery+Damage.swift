@@ -42,14 +42,17 @@ extension Recovery {
         let size: Int = try file.size()
         var lost: [(ChunkID, ChunkEntry)] = []
         var kept: [(ChunkID, ChunkEntry)] = []
+        var gap: Int?
         for (chunk, location) in chunks {
             if location.extent.range.upperBound > size || Self.isLost(chunk, at: location, file) {
                 lost.append((chunk, .dropped))
+                gap = gap ?? location.offset
             } else {
                 kept = [(chunk, .stored(location))]
             }
         }
-        if !lost.isEmpty {
+        if let gap, let identity = found[number]?.header.identity {
+            try index.recordGap(SegmentMark(segment: number, identity: identity, offset: gap))
             damage.raise("\(SegmentHeader.fileName(number)) was truncated or overwritten")
             counters.lostChunks += UInt64(lost.count)
             found[number]!.isDamaged = true

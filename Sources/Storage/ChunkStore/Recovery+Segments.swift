@@ -17,6 +17,7 @@ extension Recovery {
         try flushRows()
         try sync()
         try forgetTruncated()
+        try searchGaps()
         let sums = try Mutation.isOn(.reuseNamedPlaces) ? index.count() : index.sums()
         for (number, used) in sums.segments {
             guard let segment = found[number] else { continue }
@@ -188,14 +189,38 @@ extension Recovery {
         found[number]!.unreadableFrom = unreadableFrom
     }
 
+    /// Takes back the chunks that an earlier start found missing, if they are whole now.
+    private mutating func searchGaps() throws {
+        for gap in try index.gaps() {
+            let number: UInt32 = gap.segment
+            guard let segment = found[number], segment.header.identity == gap.identity else {
+                try index.forgetGap(gap)
+                continue
+            }
+            let file: any ChunkFile = try files.file(number)
+            let scan: SegmentScan = SegmentScan(
+                file: file, name: SegmentHeader.fileName(number), unreadable: unreadable,
+                identity: gap.identity, size: try file.size())
+            let start: Int = max(gap.offset, ChunkStoreLimits.segmentHeaderBytes)
+            _ = try scan.run(from: start, isVerifying: false) { extent in
+                let location: ChunkLocation = ChunkLocation(of: extent.header, in: number)
+                guard try entry(of: extent.header.chunk) != .stored(location),
+                    try scan.isWhole(extent.header)
+                else { return }
+                found[number]?.raise(location.extent.range.upperBound)
+                try take(extent, in: number, isSealed: segment.header.isSealed)
+            }
+        }
+        try flushRows()
+        try sync()
+    }
+
     private mutating func take(
         _ found: SegmentScan.Found, in number: UInt32, isSealed: Bool
     ) throws {
         let header = found.header
         let chunk = header.chunk
-        let location = ChunkLocation(
-            segment: number, offset: header.offset, headerBytes: header.headerBytes,
-            payloadBytes: header.payloadBytes, slot: header.fragment?.slot)
+        let location = ChunkLocation(of: header, in: number)
         unsynced.insert(number)
         if dropped[number]?.contains(Self.page(header.offset)) ?? false {
             bury(chunk, location.extent)

@@ -19,6 +19,7 @@ import SQLite
 ///    may have left it in memory alone, and no sync writes what another failed to write. What is
 ///    dead becomes holes, and they are synced before marks and position pass them.
 /// 7. Chunks that their segment's file no longer holds are forgotten, and the damage is recorded.
+///    Those that were forgotten earlier, and are there again, are taken back.
 ///
 /// Repeating any part of it changes nothing: recovery may itself be interrupted anywhere.
 struct Recovery {

@@ -65,7 +65,7 @@ struct SegmentScan {
         return nil
     }
 
-    private func header(at offset: Int) throws -> ExtentHeader? {
+    func header(at offset: Int) throws -> ExtentHeader? {
         let bytes = try unreadable.read(
             offset..<min(offset + ChunkStoreLimits.extentHeaderBytesMax, size), of: file,
             named: name)
@@ -78,13 +78,13 @@ struct SegmentScan {
         return header
     }
 
-    private func nextPlace(after offset: Int) throws -> Int? {
+    func nextPlace(after offset: Int) throws -> Int? {
         let next = offset + ChunkStoreLimits.alignment
         guard next < size, let data = try file.nextData(from: next) else { return nil }
         return data / ChunkStoreLimits.alignment * ChunkStoreLimits.alignment
     }
 
-    private func isWhole(_ header: ExtentHeader) throws -> Bool {
+    func isWhole(_ header: ExtentHeader) throws -> Bool {
         let start = header.offset + header.headerBytes
         guard start + header.payloadBytes <= size else { return false }
         for (block, checksum) in header.checksums.enumerated() {
@@ -95,5 +95,13 @@ struct SegmentScan {
             guard bytes.count == count, CRC32C.of(bytes) == checksum else { return false }
         }
         return true
+    }
+}
+
+extension ChunkLocation {
+    init(of header: ExtentHeader, in segment: UInt32) {
+        self.init(
+            segment: segment, offset: header.offset, headerBytes: header.headerBytes,
+            payloadBytes: header.payloadBytes, slot: header.fragment?.slot)
     }
 }

@@ -242,6 +242,11 @@ struct SegmentTable: Sendable {
         self.removed.formUnion(removed)
     }
 
+    /// What the active segments have not given to an extent yet.
+    var unwrittenBytes: Int {
+        active.values.compactMap { segments[$0] }.reduce(0) { $0 + $1.bytes - $1.next }
+    }
+
     /// Room for new extents where the disk can give so many more segments. Where it can give none,
     /// one kind of chunks may have room still and the other none: the least counts.
     func roomBytes(newSegments count: Int, of bytes: Int) -> Int {

@@ -50,3 +50,8 @@ extension StorageNode {
         while admissionObstacle != nil { try await base.clocks.tick(every: Self.admissionPause) }
     }
 }
+
+extension StorageNode.Foundation {
+    /// By the number of disks, or by the memory limit if that allows less.
+    var memoryDivisor: Int { max(disk?.memoryDivisor ?? 1, ProcessMemory.current.storageDivisor) }
+}

@@ -16,7 +16,7 @@ extension StorageNode {
             capacityBytes: configuration.capacityBytes, keptFreeBytes: configuration.keptFreeBytes,
             name: configuration.label,
             clocks: base.clocks, simulated: configuration.simulatedStore)
-        if let disk = base.disk { store.divideMemory(by: disk.memoryDivisor) }
+        store.divideMemory(by: base.memoryDivisor)
         if let fileDamage { await store.noteDamage(fileDamage) }
         do {
             try await files.recognize(store)

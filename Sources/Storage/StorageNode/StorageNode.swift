@@ -127,7 +127,7 @@ package final class StorageNode: Service {
         repairBudget = RepairBudget(
             bytesPerSecond: configuration.settings[.data.repairRate], clocks: base.clocks,
             sharing: base.disk?.repairRate)
-        copySlots = CopySlots(divisor: base.disk?.memoryDivisor ?? 1)
+        copySlots = CopySlots(divisor: base.memoryDivisor)
         files = NodeFiles(directory: configuration.directory)
         diskMark = DiskMark(files)
         keyRing = KeyRingCopy(directory: configuration.directory, logger: base.logger)

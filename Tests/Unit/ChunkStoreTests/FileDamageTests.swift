@@ -60,6 +60,28 @@ import Testing
         }
     }
 
+    @Test(arguments: Damage.allCases)
+    func `a segment that is whole again gives all its chunks back`(damage: Damage) async throws {
+        await (try filled()).close()
+        let whole = try Data(contentsOf: URL(filePath: segment))
+        try apply(damage)
+        // The second start finds nothing wrong any more.
+        for _ in 0..<2 {
+            let store = try await open()
+            #expect(try chunks.count(where: store.contains) == damage.keptCount)
+            try await store.delete([chunks[7]])
+            await store.maintain()
+            await store.close()
+        }
+        try whole.write(to: URL(filePath: segment))
+        let store = try await open()
+        for id in chunks where id != chunks[7] {
+            #expect(try store.readAll(id) == payload(id, bytes: 10_000))
+        }
+        #expect(try store.isDeleted(chunks[7]) && store.usage.chunkCount == 9)
+        await store.close()
+    }
+
     @Test func `many damaged segments cost two passes over the index`() async throws {
         func open() throws -> ChunkStore {
             try ChunkStore.open(
