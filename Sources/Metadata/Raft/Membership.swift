@@ -27,7 +27,7 @@ package struct Membership: Hashable, Sendable {
         case .addLearner(let node):
             return contains(node)
                 ? nil : Membership(voters: voters, learners: learners + [node])
-        case .promote(let node):
+        case .promote(let node), .promotePair(let node, _):
             guard isLearner(node) else { return nil }
             return Membership(voters: voters + [node], learners: learners.filter { $0 != node })
         case .remove(let node):
@@ -44,6 +44,10 @@ package enum MembershipChange: Hashable, Sendable {
     case addLearner(NodeID)
     /// Learner to voter. When the learner has caught up far enough is the shell's decision.
     case promote(NodeID)
+    /// For the only voter: promotes the first learner, and the second once that entry is durable
+    /// here. Two voters need each other to commit, so waiting for the commit would leave the group
+    /// stuck if the first learner failed just then.
+    case promotePair(NodeID, NodeID)
     /// Voter or learner.
     case remove(NodeID)
 }

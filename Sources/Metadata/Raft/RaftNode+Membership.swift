@@ -1,5 +1,11 @@
 import Core
 
+/// A learner that becomes a voter once the promotion of another one is durable.
+struct SecondPromotion: Hashable, Sendable {
+    let node: NodeID
+    let first: LogPosition
+}
+
 extension RaftNode {
     /// 4.1: one voter at a time. The change is in effect at once; it is done when the entry at the
     /// position returned is committed.
@@ -15,6 +21,30 @@ extension RaftNode {
         guard let changed = membership.applying(change),
             changed.voters.count + changed.learners.count <= RaftLimits.membersMax
         else { throw .membershipPointless }
+        guard case .promotePair(_, let second) = change else { return append(changed, now: now) }
+        guard membership.voters == [id], changed.isLearner(second) else {
+            throw .membershipPointless
+        }
+        let position: LogPosition = append(changed, now: now)
+        secondPromotion = SecondPromotion(node: second, first: position)
+        return position
+    }
+
+    /// Completes ``MembershipChange/promotePair(_:_:)``.
+    ///
+    /// The rule of one change at a time keeps the membership before a change from electing a leader
+    /// that lacks it. Here that membership is this node alone, and any other leader has the entry
+    /// too. So once the entry is durable here, it is never cut off, as if it were committed.
+    mutating func promoteSecondIfDue(now: MonotonicTime) {
+        guard let due = secondPromotion, durable >= due.first.index else { return }
+        secondPromotion = nil
+        guard term == due.first.term, memberships.currentIndex == due.first.index, transfer == nil,
+            let changed = membership.applying(.promote(due.node))
+        else { return }
+        _ = append(changed, now: now)
+    }
+
+    private mutating func append(_ changed: Membership, now: MonotonicTime) -> LogPosition {
         appendOwn(.membership(changed))
         memberships.append(changed, at: log.last.index)
         rebuildProgress(now: now.milliseconds)

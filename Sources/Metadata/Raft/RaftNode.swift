@@ -74,6 +74,7 @@ package struct RaftNode: Hashable, Sendable {
     var round: UInt64 = 0
     var pendingReads: Deque<PendingRead> = []
     var transfer: Transfer?
+    var secondPromotion: SecondPromotion?
     /// Somebody may win an election without waiting for the lease to end: no more leases in
     /// this term.
     package internal(set) var isLeaseForfeited = false
@@ -244,6 +245,7 @@ extension RaftNode {
             concludeElection(now: now.milliseconds)
         }
         if role == .leader {
+            promoteSecondIfDue(now: now)
             recordOwnProgress()
             if membership.voters == [id] || !Mutation.isOn(.onlyAnswersCommit) {
                 advanceCommit(now: now.milliseconds)

@@ -136,7 +136,8 @@ extension RaftWorld {
                 !$0.isVoter && $0.match.rawValue + 20 >= node.lastPosition.index.rawValue
             }
             guard let learner = ready.first else { return }
-            change = .promote(learner.node)
+            let isPair: Bool = membership.voters.count == 1 && ready.count > 1
+            change = isPair ? .promotePair(learner.node, ready[1].node) : .promote(learner.node)
         default:
             let all = membership.voters + membership.learners
             guard let leaving = all.randomElement(using: &random) else { return }

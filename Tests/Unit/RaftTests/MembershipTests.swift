@@ -15,6 +15,24 @@ import Testing
         try group.change(1, .addLearner(Group.id(5)))
     }
 
+    @Test func `the only voter gains two, although the first of them has stopped`() throws {
+        var group = Group(voters: 1, learners: 2)
+        group.elect(1)
+        group.isolated = [2]
+        try group.change(1, .promotePair(Group.id(2), Group.id(3)))
+        try group.propose(1, "x")
+        group.run(milliseconds: 300)
+        #expect(group[1].membership.voters.count == 3 && group.commands(3) == ["x"])
+    }
+
+    @Test func `two learners are promoted at once only by the only voter`() {
+        var group = Group(voters: 3, learners: 2)
+        group.elect(1)
+        #expect(throws: RaftError.membershipPointless) {
+            try group.change(1, .promotePair(Group.id(4), Group.id(5)))
+        }
+    }
+
     @Test func `4.1: no change before the leader has committed in its term`() {
         var group = Group(voters: 3)
         group.timeOut(1)

@@ -69,6 +69,8 @@ package struct ConsensusState: Equatable, Sendable {
     /// Members that lack much of what is committed. Leaders: of all voters. Others: this node, or
     /// nobody.
     package var behind: Set<NodeID>
+    /// Leaders: the last entry that each other member has on its disk.
+    package var matches: [NodeID: UInt64] = [:]
 
     package init(
         leader: NodeID?, isLeader: Bool, term: UInt64, commitIndex: UInt64, appliedIndex: UInt64,

@@ -198,10 +198,12 @@ extension GroupRunner {
         for peer in status.peers where !peer.isVoter {
             learners[peer.node] = isCaughtUp(peer, now: now)
         }
-        return ConsensusState(
+        var state: ConsensusState = ConsensusState(
             leader: status.leader, isLeader: handle.state.isServing, term: status.term.rawValue,
             commitIndex: status.commit.rawValue, appliedIndex: applied.index.rawValue,
             logFirstIndex: logFirst.rawValue, voters: status.membership.voters,
             learners: learners, behind: behind(status, now: now))
+        for peer in status.peers { state.matches[peer.node] = peer.match.rawValue }
+        return state
     }
 }

@@ -16,7 +16,7 @@ extension RaftHost: Consensus {
     ) {
         guard let handle = handles[range] else { return done(.noSuchRange) }
         var command = command
-        if range != .system, handle.store.rules >= FeatureVersion.recovery {
+        if range != .system, !command.isEmpty, handle.store.rules >= FeatureVersion.recovery {
             command += Self.leaderTimeField(clocks.wall)
         }
         // Beyond any limit of the catalogue: whoever made it is broken.
@@ -109,6 +109,7 @@ extension RaftHost: Consensus {
         case .none: return true
         case .addLearner(let node): change = .addLearner(node)
         case .promote(let node): change = .promote(node)
+        case .promotePair(let first, let second): change = .promotePair(first, second)
         case .remove(let node): change = .remove(node)
         }
         let outcome = await withCheckedContinuation { continuation in

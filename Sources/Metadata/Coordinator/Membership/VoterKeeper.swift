@@ -18,6 +18,7 @@ struct VoterKeeper: Sendable {
     static let changeDeadline = TimeAmount.seconds(5)
     /// Steps for one group in one round: a replacement follows a removal without a pause.
     static let stepsMax = 4
+    private static let matchPause: Duration = .milliseconds(5)
 
     /// Goes on until cancelled.
     func run() async throws {
@@ -36,43 +37,72 @@ struct VoterKeeper: Sendable {
                 continue
             }
             isSettled = true
+            var stalled: Set<NodeID> = []
             for range in consensus.ranges where consensus.isLeader(range) {
                 for _ in 0..<Self.stepsMax {
-                    guard await step(range, &isSettled) else { break }
+                    guard await step(range, &isSettled, &stalled) else { break }
                 }
             }
         }
     }
 
     /// - Parameter isSettled: Cleared if a step may become due without an event.
-    /// - Returns: Whether the membership has changed.
-    private func step(_ range: RangeID, _ isSettled: inout Bool) async -> Bool {
+    /// - Parameter stalled: The learners that have failed to write an entry in this round.
+    /// - Returns: Whether the membership has changed, or another step may be possible.
+    private func step(_ range: RangeID, _ isSettled: inout Bool, _ stalled: inout Set<NodeID>) async
+        -> Bool
+    {
         guard let group = await consensus.state(of: range), group.isLeader else { return false }
         let state = mirror.state
         var coordinators = probes.coordinators(of: state)
         // Before the founders are in the catalogue nobody is taken for removed.
         guard group.voters.allSatisfy({ coordinators[$0] != nil }) else { return false }
         // Who answers and lacks entries is as good as nobody for a majority.
-        for voter in group.behind where coordinators[voter]?.health == .healthy {
+        for voter in group.behind.union(stalled.subtracting(group.voters))
+        where coordinators[voter]?.health == .healthy {
             coordinators[voter]?.health = .silent
         }
         let step = VoterPlan(
             voters: group.voters, learners: group.learners, coordinators: coordinators,
             expectedCount: expectedCount
-        ).next
-        if step != .none || !group.behind.isEmpty || group.learners.values.contains(false) {
+        ).nextWithoutTwoVoters
+        if step != .none || !group.behind.isEmpty || group.learners.values.contains(false)
+            || !stalled.isEmpty
+        {
             isSettled = false
         }
         guard let (change, node) = Self.describe(step, in: group) else { return false }
+        let unproven: [NodeID] = await failingToWrite(step.promoted, in: range)
+        stalled.formUnion(unproven)
+        guard unproven.isEmpty else { return true }
         let isDone = await consensus.change(
             range, step, deadline: consensus.commitDeadline(Self.changeDeadline))
-        logger.notice(
-            isDone ? "Raft membership changed" : "Raft membership change failed; retrying",
-            metadata: [
-                "range": "\(range)", "step": "\(change)",
-                "node": "\(state.nodes[node]?.label ?? "unknown") \(node)",
-            ])
+        for node in [node] + step.promoted.dropFirst() {
+            logger.notice(
+                isDone ? "Raft membership changed" : "Raft membership change failed; retrying",
+                metadata: [
+                    "range": "\(range)", "step": "\(change)",
+                    "node": "\(state.nodes[node]?.label ?? "unknown") \(node)",
+                ])
+        }
         return isDone
+    }
+
+    /// A replica whose disk hangs goes on answering, and in an idle range it even stays caught up.
+    /// So each learner must write one more entry, an empty one, before it votes.
+    private func failingToWrite(_ learners: [NodeID], in range: RangeID) async -> [NodeID] {
+        guard !learners.isEmpty else { return [] }
+        let deadline: NIODeadline = consensus.commitDeadline(Self.changeDeadline)
+        guard case .done = await consensus.propose(range, [], deadline: deadline),
+            let index = await consensus.state(of: range)?.commitIndex
+        else { return learners }
+        while true {
+            let matches: [NodeID: UInt64] = await consensus.state(of: range)?.matches ?? [:]
+            let lagging: [NodeID] = learners.filter { matches[$0] ?? 0 < index }
+            guard !lagging.isEmpty, consensus.now < deadline,
+                (try? await clocks.sleep(for: Self.matchPause)) != nil
+            else { return lagging }
+        }
     }
 
     private static func describe(
@@ -81,9 +111,19 @@ struct VoterKeeper: Sendable {
         switch step {
         case .none: nil
         case .addLearner(let node): ("add learner", node)
-        case .promote(let node): ("promote to voter", node)
+        case .promote(let node), .promotePair(let node, _): ("promote to voter", node)
         case .remove(let node):
             (group.voters.contains(node) ? "remove voter" : "remove learner", node)
+        }
+    }
+}
+
+extension VoterPlan.Step {
+    fileprivate var promoted: [NodeID] {
+        switch self {
+        case .promote(let node): [node]
+        case .promotePair(let first, let second): [first, second]
+        case .none, .addLearner, .remove: []
         }
     }
 }

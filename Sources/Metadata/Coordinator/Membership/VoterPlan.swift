@@ -48,6 +48,8 @@ package struct VoterPlan: Equatable, Sendable {
         case none
         case addLearner(NodeID)
         case promote(NodeID)
+        /// From one voter to three. See `MembershipChange.promotePair`.
+        case promotePair(NodeID, NodeID)
         case remove(NodeID)
     }
 
@@ -79,6 +81,22 @@ package struct VoterPlan: Equatable, Sendable {
         if let gone = voters.first(where: { health($0) == .left }) { return .remove(gone) }
         let change = healthyVoters.count == voters.count ? adjustment : repair
         return change ?? newcomer.map { .addLearner($0) } ?? .none
+    }
+
+    /// ``next``, except that the only voter gains two at once. A learner that goes down while it
+    /// waits for that is removed, so that the members show which replicas exist. It is added again
+    /// when it responds.
+    var nextWithoutTwoVoters: Step {
+        let step: Step = next
+        if step == .none, voters.count == 1, learners.count > 1,
+            let down = learners.keys.sorted().first(where: { health($0) == .down })
+        {
+            return .remove(down)
+        }
+        guard case .promote(let first) = step, voters.count == 1,
+            let second = preferredVoters.first(where: { $0 != first && !voters.contains($0) })
+        else { return step }
+        return .promotePair(first, second)
     }
 
     /// Whether every voter is healthy and no replacement is half done.

@@ -35,7 +35,7 @@ struct QuorumReport {
                 "\(responding.count) of \(responding.count + missing.count) coordinators answer; "
                     + "missing: \(names(of: missing))")
         }
-        guard survey.leader == nil else { return lines }
+        guard survey.leader == nil else { return lines + stuckRanges }
         lines += localFaults
         // A leader that cannot read its replica replies as a follower does, and says why.
         if survey.replies.contains(where: { $0.systemGroup?.leader == $0.node }),
@@ -45,6 +45,23 @@ struct QuorumReport {
         }
         // An election takes less time than a gateway needs to go stale.
         return lines + (survey.isStale ? diagnosis : ["the system range has no leader"])
+    }
+
+    /// While the system range has a quorum, another range may have lost its own in a change of
+    /// voters.
+    private var stuckRanges: [String] {
+        let groups = Dictionary(grouping: survey.replies.flatMap(\.groups), by: \.range)
+        let stuck: [RangeID] = groups.filter { _, views in
+            let voters = Set(views.flatMap(\.voters).compactMap { NodeID(bytes: $0) })
+            return views.allSatisfy(\.leader.isEmpty) && !voters.isEmpty
+                && voters.intersection(responding).count * 2 <= voters.count
+        }.keys.sorted().map { RangeID(rawValue: $0) }
+        guard !stuck.isEmpty else { return [] }
+        return [
+            "\(stuck.map { "\($0)" }.joined(separator: ", ")) cannot elect a leader without the "
+                + "missing coordinators: start them; if their disks are gone, stop all "
+                + "coordinators and run `dstnode recover` on \(names(of: newestSurvivor))"
+        ]
     }
 
     /// Slow disks and stalls, as the coordinators report them while there is no leader.
