@@ -274,10 +274,17 @@ package final class DataDirectory: Sendable {
         }
     }
 
-    /// The names in any directory, sorted.
+    /// Folders that Synology, QNAP, NetApp and Windows servers put into a share, at any depth.
+    package static let serverFolders: Set<String> = [
+        "@eaDir", "@tmp", "#recycle", "#snapshot", "@Recycle", "@Recently-Snapshot", ".@__thumb",
+        ".snapshot", ".zfs", "$RECYCLE.BIN", "System Volume Information",
+    ]
+
+    /// The names in any directory, sorted, without ``serverFolders``.
     package static func files(in path: String) throws(DataDirectoryError) -> [String] {
         do {
-            return try FileManager.default.contentsOfDirectory(atPath: path).sorted()
+            return try FileManager.default.contentsOfDirectory(atPath: path)
+                .filter { !serverFolders.contains($0) }.sorted()
         } catch {
             throw .failed(path: path, operation: "list", reason: error.localizedDescription)
         }

@@ -6,6 +6,9 @@ import NodeSettings
 /// that the node generated.
 package struct AllInOneLayout: Sendable {
     package static let secretsName: String = "secrets"
+    /// Of a catalogue replica that a recovery did not use, and of one that is being deleted.
+    package static let setAsidePrefix: String = "superseded-"
+    package static let discardedPrefix: String = "discarded-"
 
     package let path: String
 
@@ -62,7 +65,14 @@ package struct AllInOneLayout: Sendable {
     /// Whether a node may create a directory of this name here.
     package static func isOwnName(_ name: String) -> Bool {
         NodeRole(rawValue: name) != nil || name == secretsName || isAddedReplica(name)
-            || isUnique(name, of: .storage)
+            || isUnique(name, of: .storage) || isUnique(name, after: setAsidePrefix)
+            || isUnique(name, after: discardedPrefix)
+    }
+
+    /// The directories with ``setAsidePrefix`` or ``discardedPrefix``.
+    package func paths(withPrefix prefix: String) -> [String] {
+        ((try? DataDirectory.files(in: path)) ?? []).filter { Self.isUnique($0, after: prefix) }
+            .map { "\(path)/\($0)" }
     }
 
     /// Whether this is an entry of `DATA_PATHS` that has been used.
@@ -71,9 +81,11 @@ package struct AllInOneLayout: Sendable {
     }
 
     private static func isUnique(_ name: String, of role: NodeRole) -> Bool {
-        let prefix: String = role.rawValue + "-"
-        return name.hasPrefix(prefix)
-            && Hex.decode(String(name.dropFirst(prefix.count)))?.count == 4
+        isUnique(name, after: role.rawValue + "-")
+    }
+
+    private static func isUnique(_ name: String, after prefix: String) -> Bool {
+        name.hasPrefix(prefix) && Hex.decode(String(name.dropFirst(prefix.count)))?.count == 4
     }
 
     package static func modificationDate(of file: String) -> Date? {

@@ -22,7 +22,10 @@ extension NodeConfiguration {
         own.role = role
         own.label = "\(name(atMost: Self.sharedNameLengthMax))-\(role.rawValue)"
         own.dataPath = AllInOneLayout(path: dataPath).path(of: role)
-        if role != .gateway { own.http.certificate = nil }
+        if role != .gateway {
+            own.http.certificate = nil
+            own.problems = []
+        }
         return own
     }
 

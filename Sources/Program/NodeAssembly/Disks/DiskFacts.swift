@@ -20,6 +20,8 @@ struct DiskFacts: Sendable, Equatable {
     var realPath: String
     var device: UInt64
     var inode: UInt64
+    /// See ``FileSystem/pool``; `nil` if only the device is known.
+    var pool: String?
     /// The file systems on which its own is mounted.
     var outerDevices: Set<UInt64> = []
     /// The storage node's data directory; `nil` on a blank disk.
@@ -38,6 +40,9 @@ struct DiskFacts: Sendable, Equatable {
     func newDirectory() -> String {
         "\(path)/\(Self.prefix)\(Hex.encode(UInt32.random(in: .min ... .max).bigEndianBytes))"
     }
+
+    /// Equal for entries that fail together.
+    var failureDomain: String { pool ?? "device \(device)" }
 
     static func isDataDirectory(_ name: String) -> Bool {
         name.hasPrefix(prefix) && Hex.decode(String(name.dropFirst(prefix.count)))?.count == 4
@@ -62,6 +67,7 @@ struct DiskFacts: Sendable, Equatable {
         var facts = DiskFacts(
             path: path, realPath: String(cString: resolved), device: UInt64(status.st_dev),
             inode: UInt64(status.st_ino))
+        facts.pool = FileSystem(of: drive)?.pool
         let size = try? FileManager.default.attributesOfFileSystem(forPath: drive)[.systemSize]
         facts.fitsReplica = !(1..<replicaDiskBytesMin).contains((size as? NSNumber)?.intValue ?? 0)
         let parts = facts.realPath.split(separator: "/")

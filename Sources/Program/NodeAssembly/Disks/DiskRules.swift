@@ -47,10 +47,13 @@ struct DiskRules: Sendable {
                 "\(both) belong to different clusters, \(one) and \(other): take the foreign disk "
                     + "out of DATA_PATHS. It may hold the only copy of its cluster's data")
         }
-        guard requiresMounts, first.device == second.device else { return nil }
+        guard requiresMounts, first.failureDomain == second.failureDomain else { return nil }
+        // Earlier releases took subvolumes and datasets for disks. Such a node keeps starting.
+        let isInUse: Bool = first.identity != nil && second.identity != nil
+        guard first.device == second.device || !isInUse else { return nil }
         return DiskProblem(
             "\(both) are on one file system, and would fail together: list one directory for each "
-                + "disk, \(Self.trialAdvice)")
+                + "disk or pool, \(Self.trialAdvice)")
     }
 
     /// - Parameter cluster: The one that this process is known to be in.
@@ -63,10 +66,12 @@ struct DiskRules: Sendable {
 
     /// One line for each file system that several entries share.
     static func sharingNotes(_ disks: [DiskFacts]) -> [String] {
-        Dictionary(grouping: disks, by: \.device).values.filter { $0.count > 1 }.map {
-            "\($0.map(\.path).joined(separator: ", ")) share one file system "
-                + "(REQUIRE_MOUNTS=false): they count as \($0.count) disks, but fail together and "
-                + "share their free space"
+        Dictionary(grouping: disks, by: \.failureDomain).values.filter { $0.count > 1 }.map {
+            let shared: String =
+                Set($0.map(\.device)).count == 1
+                ? "file system (REQUIRE_MOUNTS=false)" : "btrfs file system or ZFS pool"
+            return "\($0.map(\.path).joined(separator: ", ")) share one \(shared): they count as "
+                + "\($0.count) disks, but fail together and share their free space"
         }.sorted()
     }
 }

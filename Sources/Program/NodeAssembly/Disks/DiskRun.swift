@@ -65,7 +65,9 @@ final class DiskRun: Sendable {
     func start(in disks: DiskSet) {
         let task = Task(executorPreference: DiskExecutor()) { [self] in
             let result: Result<Void, any Error>
-            do { result = .success(try await run(in: disks)) } catch { result = .failure(error) }
+            do { result = .success(try await run(in: disks)) } catch {
+                result = .failure(DirectoryFault.explain(error, in: facts.path))
+            }
             state.withLock { $0.result = result }
         }
         state.withLock { $0.task = task }

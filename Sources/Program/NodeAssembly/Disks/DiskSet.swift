@@ -35,7 +35,7 @@ final class DiskSet: Sendable {
     let shared: SharedProcess?
     /// Whether each disk keeps the result of `ZONE=auto`.
     let savesZone: Bool
-    private let catalogueDevice: UInt64?
+    private let cataloguePool: String?
     private let repairRate: RepairBudget.Rate
     private let state: Mutex<State>
 
@@ -44,7 +44,7 @@ final class DiskSet: Sendable {
         self.survey = survey
         self.shared = shared
         self.savesZone = savesZone
-        catalogueDevice = shared == nil ? nil : Container.device(of: survey.home)
+        cataloguePool = shared == nil ? nil : FileSystem(of: survey.home)?.pool
         repairRate = .init(bytesPerSecond: host.configuration.settings[.data.repairRate])
         state = Mutex(State(disks: survey.disks.map { Disk(path: $0.path) }))
         host.metrics.add { [weak self] in
@@ -61,10 +61,10 @@ final class DiskSet: Sendable {
     /// make the process unready.
     var hasStarted: Bool { state.withLock { $0.hasStarted } }
 
-    func update(_ index: Int, _ change: (inout Disk) -> Void) {
+    func replace(with disks: [Disk]) {
         state.withLock { state in
-            change(&state.disks[index])
-            if !state.disks.contains(where: \.isStarting) { state.hasStarted = true }
+            state.disks = disks
+            if !disks.contains(where: \.isStarting) { state.hasStarted = true }
         }
     }
 
@@ -87,14 +87,16 @@ final class DiskSet: Sendable {
             repairRate: repairRate,
             admission: { self.obstacle(to: id, on: facts, featureVersion: $0, isRegistered: $1) },
             notes: {
-                self.reporter == facts.path ? DiskRules.sharingNotes(self.runs.map(\.facts)) : []
+                guard self.reporter == facts.path else { return [] }
+                return DiskRules.sharingNotes(self.runs.map(\.facts))
+                    + (self.shared?.replicaNotes ?? [])
             })
         // A replica may have to move to any of them.
         let mayHoldReplica =
             shared != nil && facts.fitsReplica && survey.disks.count >= ReplicaPlan.replicaCount
         return StorageAssembly.node(
             on: base, disk: disk,
-            sharesCatalogueDisk: mayHoldReplica || facts.device == catalogueDevice
+            sharesCatalogueDisk: mayHoldReplica || facts.failureDomain == cataloguePool
         ) { [certificates = base.certificates] in
             (certificates.problem.map { [$0] } ?? []) + self.problems(reportedBy: facts.path)
         }

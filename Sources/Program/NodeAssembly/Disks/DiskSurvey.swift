@@ -191,8 +191,8 @@ package struct DiskSurvey: Sendable {
         let paths = configuration.disks.paths
         if let entry = paths.first(where: { (place + "/").hasPrefix($0 + "/") }) { return entry }
         guard configuration.disks.responsivePlaces.contains(place) else { return "" }
-        let device = Container.device(of: place)
-        return usable.first { $0.device == device }?.path ?? ""
+        let pool: String? = FileSystem(of: place)?.pool
+        return usable.first { $0.failureDomain == pool }?.path ?? ""
     }
 
     /// Refuses to create a catalogue in an empty mount point.

@@ -3,7 +3,7 @@ import Core
 import NodeConfiguration
 
 /// A catalogue replica of an `all` node, as found on disk.
-package struct ReplicaDirectory: Sendable {
+package struct ReplicaDirectory: Hashable, Sendable {
     /// The entry of `DATA_PATHS`, or `DATA_PATH`, that holds it.
     let place: String
     package let path: String
@@ -11,6 +11,8 @@ package struct ReplicaDirectory: Sendable {
     let identity: NodeIdentity?
     /// `nil` until it has recorded its cluster.
     package let incarnation: UInt64?
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(path) }
 
     /// Blocks, on a hung disk indefinitely.
     static func all(in place: String) -> [ReplicaDirectory] {
@@ -20,6 +22,13 @@ package struct ReplicaDirectory: Sendable {
                 incarnation: Rejoin.incarnation(at: path))
         }
     }
+
+    /// Where it goes if a recovery did not use it.
+    var setAsidePath: String { "\(place)/\(AllInOneLayout.setAsidePrefix)\(suffix)" }
+    /// Where it goes to be deleted.
+    var discardedPath: String { "\(place)/\(AllInOneLayout.discardedPrefix)\(suffix)" }
+
+    private var suffix: Substring { identity?.node.hex.prefix(8) ?? "" }
 
     /// The newest incarnation first, and within it the one in `DATA_PATH`. Blocks for a bounded
     /// time.
@@ -40,4 +49,11 @@ package struct ReplicaDirectory: Sendable {
 
     /// Whether it is not the node's original coordinator, of which there is one.
     var isAdded: Bool { path != AllInOneLayout(path: place).path(of: .coordinator) }
+}
+
+/// The directories of catalogue replicas in one place.
+struct PlaceContents: Sendable {
+    var replicas: [ReplicaDirectory] = []
+    var setAside: [String] = []
+    var discarded: [String] = []
 }

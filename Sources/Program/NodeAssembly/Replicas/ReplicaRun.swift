@@ -10,8 +10,8 @@ final class ReplicaRun: Sendable {
     enum Source: Sendable {
         case open(NodeBase)
         case found(NodeID?)
-        /// On the file system with this device number.
-        case new(ClusterID, device: UInt64)
+        /// On the file system with this device number. It fails if either is unknown by now.
+        case new(ClusterID?, device: UInt64?)
     }
 
     private struct State {
@@ -35,7 +35,9 @@ final class ReplicaRun: Sendable {
         startedAt = site.host.clocks.monotonic.milliseconds
         let task = Task(executorPreference: DiskExecutor()) { [self] in
             let result: Result<Void, any Error>
-            do { result = .success(try await run(source)) } catch { result = .failure(error) }
+            do { result = .success(try await run(source)) } catch {
+                result = .failure(DirectoryFault.explain(error, in: path))
+            }
             state.withLock { $0.result = result }
         }
         state.withLock { $0.task = task }
@@ -93,11 +95,14 @@ final class ReplicaRun: Sendable {
         case .open(let base): return base
         case .found(let node):
             if try DataDirectory.read(path)?.node != node || node == nil { throw gone }
-        case .new(_, let device): if Container.device(of: place) != device { throw gone }
+        case .new(let cluster, let device):
+            if cluster == nil || device == nil || Container.device(of: place) != device {
+                throw gone
+            }
         }
         var random = SystemRandomNumberGenerator()
         let directory = try DataDirectory.open(path: path, role: .coordinator, using: &random)
-        if case .new(let cluster, _) = source { try directory.join(cluster) }
+        if case .new(let cluster?, _) = source { try directory.join(cluster) }
         return try site.base(on: directory, in: place)
     }
 

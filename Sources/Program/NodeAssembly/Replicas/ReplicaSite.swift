@@ -1,4 +1,5 @@
 import ClusterView
+import Coordinator
 import Core
 import Foundation
 import NodeConfiguration
@@ -30,6 +31,41 @@ struct ReplicaSite: Sendable {
         }
     }
 
+    private var places: [String] { node.disks.paths + [node.disks.cataloguePath].compactMap { $0 } }
+
+    var setup: ReplicaMachine.Setup {
+        ReplicaMachine.Setup(
+            places: places,
+            sharedDisks: node.disks.cataloguePath.map { [$0: catalogueDisk] } ?? [:],
+            ownPlace: ownPlace?.path, isStandalone: node.isStandalone,
+            mayGrow: node.settings[.node.replicateCatalogue])
+    }
+
+    func facts(of cluster: ClusterState) -> ReplicaMachine.ClusterFacts {
+        let coordinators: [ClusterState.Node] = cluster.nodes(of: .coordinator)
+        let others: [String] = coordinators.filter { $0.machine != node.machine && $0.isMember }
+            .map(\.address)
+        var facts = ReplicaMachine.ClusterFacts(
+            featureVersion: cluster.featureVersion, isOnHold: cluster.hold.isSet,
+            timeline: cluster.timeline,
+            machineCount: Set(others + ["\(node.advertiseAddress)"]).count,
+            leaving: Set(places.filter { isLeaving($0, in: cluster) }),
+            working: workingDisks(in: cluster))
+        for coordinator in coordinators {
+            let state: ReplicaMachine.ClusterFacts.Member.State =
+                switch cluster.liveness[coordinator.id]?.state {
+                case _ where coordinator.membership == .left: .removed
+                case .up?: .up
+                case .suspect?: .suspect
+                default: .down
+                }
+            facts.members[coordinator.id] = .init(
+                state: state, isLocal: coordinator.machine == node.machine,
+                joinedMilliseconds: coordinator.joinedMilliseconds)
+        }
+        return facts
+    }
+
     var placeCount: Int {
         disks.all.count { !$0.isRemoved && $0.run?.facts.fitsReplica != false }
             + (node.disks.cataloguePath != nil && catalogueDisk.isEmpty ? 1 : 0)
@@ -45,7 +81,7 @@ struct ReplicaSite: Sendable {
     }
 
     /// The disks that serve, have space and are not being drained, the largest first.
-    func workingDisks(in cluster: ClusterState) -> [String] {
+    private func workingDisks(in cluster: ClusterState) -> [String] {
         disks.all.filter { $0.isServing && $0.run?.facts.fitsReplica == true }.compactMap {
             $0.run?.node.flatMap { cluster.nodes[$0] }
         }
@@ -56,7 +92,7 @@ struct ReplicaSite: Sendable {
     }
 
     /// A separate `DATA_PATH` is not retired with a disk, unless it is on that disk.
-    func isLeaving(_ place: String, in cluster: ClusterState) -> Bool {
+    private func isLeaving(_ place: String, in cluster: ClusterState) -> Bool {
         guard let disk = disks.all.first(where: { $0.path == disk(of: place) }) else {
             return false
         }
@@ -103,15 +139,52 @@ struct ReplicaSite: Sendable {
         }
     }
 
-    /// Deletes a replica that the cluster has removed. Its identity goes first, so that a crash
-    /// leaves nothing that could start.
-    func erase(_ replica: ReplicaDirectory) throws {
-        try FileManager.default.removeItem(atPath: replica.path + "/node.json")
-        try FileManager.default.removeItem(atPath: replica.path)
+    func perform(_ job: ReplicaMachine.Job) -> ReplicaMachine.Outcome {
+        do {
+            switch job {
+            case .search(let place):
+                let layout: AllInOneLayout = AllInOneLayout(path: place)
+                return .found(
+                    PlaceContents(
+                        replicas: ReplicaDirectory.all(in: place),
+                        setAside: layout.paths(withPrefix: AllInOneLayout.setAsidePrefix),
+                        discarded: layout.paths(withPrefix: AllInOneLayout.discardedPrefix)))
+            case .readTimeline(let replica):
+                try Self.require(replica)
+                return .timeline(ReplicaContents.timeline(at: replica.path))
+            case .discard(let replica): try Self.rename(replica, to: replica.discardedPath)
+            case .setAside(let replica): try Self.rename(replica, to: replica.setAsidePath)
+            case .purge(let path): try FileManager.default.removeItem(atPath: path)
+            case .copyNodeFiles(let replica):
+                try Self.require(replica)
+                try copyNodeFiles(to: replica.place, replaces: false)
+                try Self.require(replica)
+            case .deleteNodeFiles(let place): try deleteNodeFiles(in: place)
+            }
+            return .done
+        } catch {
+            return .failed("\(error)")
+        }
     }
 
-    func moveNodeFiles(from place: String, to other: String) throws {
-        try copyNodeFiles(to: other, replaces: false)
+    private static func require(_ replica: ReplicaDirectory) throws {
+        guard let node = replica.identity?.node, try DataDirectory.read(replica.path)?.node == node
+        else { throw DiskProblem("\(replica.path) was unmounted or replaced") }
+    }
+
+    private static func rename(_ replica: ReplicaDirectory, to path: String) throws {
+        try require(replica)
+        try FileManager.default.moveItem(atPath: replica.path, toPath: path)
+        try DurableFile.syncDirectory(replica.place)
+    }
+
+    private func deleteNodeFiles(in place: String) throws {
+        // Another disk may have been mounted there, whose replica needs them.
+        let cluster: ClusterState? = shared.follower?.state
+        for replica in ReplicaDirectory.all(in: place)
+        where replica.identity.flatMap({ cluster?.nodes[$0.node] })?.membership != .left {
+            throw DiskProblem("\(replica.path) is still a member of a cluster")
+        }
         let (layout, files) = (AllInOneLayout(path: place), FileManager.default)
         let secrets: [String] = node.storedSecrets.keys.map(layout.path(of:))
         for path in secrets + secrets.map({ $0 + ShadowCopy.suffix }) + [layout.path(of: .gateway)]

@@ -35,6 +35,8 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
 
     package init(_ error: any Error) {
         switch error {
+        case let error as ExplainedError:
+            (kind, description) = (ExitReason(error.cause).kind, "\(error)")
         // A process that hangs on its disk ends with that, however often it is killed.
         case DataDirectoryError.locked: (kind, description) = (.passing, "\(error)")
         case let error as DataDirectoryError: (kind, description) = (.setUp, "\(error)")
