@@ -82,6 +82,9 @@ extension RangeRepair {
         if candidate.source != .backup, try isLeftToMigration(candidate.name) { return }
         if try adopt(candidate) {
             try note(.restored(candidate.name, from: candidate.source))
+            guard candidate.source == .ownerRecords else { return }
+            datedCounts[candidate.name, default: 0] += 1
+            if datedCounts[candidate.name] == 2 { try note(.orderedByDate(candidate.name)) }
         } else if candidate.source == .ownerRecords {
             try noteLoss(of: candidate.name, isCurrent: rescue.incomplete.contains("heads"))
         }

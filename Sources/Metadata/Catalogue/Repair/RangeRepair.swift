@@ -36,6 +36,8 @@ package final class RangeRepair {
     var guessedSettings: [UInt64: Bool] = [:]
     var lostTags: Set<ObjectName> = []
     var retagged: Set<ObjectName> = []
+    /// How many versions of each key were taken from owner records.
+    var datedCounts: [ObjectName: Int] = [:]
     private(set) var lostCount: Int64 = 0
     var findings: [RepairFinding] = []
     /// By the damaged file's counter.

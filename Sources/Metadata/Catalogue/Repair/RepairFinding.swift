@@ -28,6 +28,8 @@ package enum RepairFinding: Equatable, Sendable {
     /// Kept as it was read, although its rows contradict each other.
     case doubtful(ObjectName)
     case lostTags(ObjectName)
+    /// Several of its versions came from owner records, whose only order is that of their dates.
+    case orderedByDate(ObjectName)
     /// Its current version or delete marker was lost, so it has a new delete marker.
     case hidden(ObjectName)
     /// Objects whose keys are unknown.

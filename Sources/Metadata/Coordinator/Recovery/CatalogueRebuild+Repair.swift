@@ -30,9 +30,7 @@ extension CatalogueRebuild {
 
     /// Where the newest good backup was written, once the system range is staged.
     package func lastBackupTarget() throws -> String? {
-        try staged.backups().filter { $0.finishedMs > 0 && $0.failure.isEmpty }.max {
-            $0.startedMs < $1.startedMs
-        }?.target
+        try staged.backups().last { $0.finishedMs > 0 && $0.failure.isEmpty }?.target
     }
 
     /// Tries what loses nothing: an older state with the whole log since, or the file itself with

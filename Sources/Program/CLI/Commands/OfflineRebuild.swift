@@ -71,14 +71,14 @@ struct OfflineRebuild {
         for warning in loaded.warnings { Terminal.complain("warning: \(warning)") }
         do {
             try DataPathCheck.refuseMinIOData(loaded.configuration.dataPath)
-            let configuration = try coordinator(
+            let (configuration, choice) = try coordinator(
                 of: loaded.configuration, for: kind, replica: replica)
             try FirstProcess.checkVolume(configuration.dataPath)
             let lock = try OfflineLock(path: configuration.dataPath)
             defer { lock.release() }
             var core = CatalogueRebuild(
                 directory: configuration.dataPath, now: SystemClocks().wall, random: .system)
-            core.incarnationMin = options.incarnation ?? 0
+            core.incarnationMin = max(options.incarnation ?? 0, choice?.incarnationMin ?? 0)
             if try core.finishInterrupted() {
                 Terminal.complain("Completed the restore or recovery that was interrupted.")
             }
@@ -87,6 +87,7 @@ struct OfflineRebuild {
                     configuration: configuration, core: core,
                     storageDirectories: storageDirectories(of: loaded.configuration),
                     options: options, kind: kind))
+            try choice?.moveIntoPlace()
         } catch {
             throw CommandFailure(describe(error))
         }
@@ -94,11 +95,11 @@ struct OfflineRebuild {
 
     private static func coordinator(
         of node: NodeConfiguration, for kind: CatalogueRebuild.Origin.Kind, replica: String?
-    ) throws -> NodeConfiguration {
+    ) throws -> (NodeConfiguration, ReplicaChoice?) {
         guard replica == nil || !node.disks.paths.isEmpty else {
             throw CommandFailure("--replica is for a node with DATA_PATHS")
         }
-        if node.role == .coordinator { return node }
+        if node.role == .coordinator { return (node, nil) }
         guard node.isAllInOne else {
             throw CommandFailure(
                 "`dstnode \(kind)` runs on a coordinator, but NODE_TYPE is \(node.role.rawValue)")
@@ -111,9 +112,12 @@ struct OfflineRebuild {
                 "`dstnode \(kind)` needs the cluster's original secrets: set CLUSTER_SECRET and "
                     + "ENCRYPTION_KEY, or put their files back into \(layout.secretsPath)")
         }
-        return try ReplicaChoice.path(of: node, for: kind, wanted: replica).map(
-            node.configuration(ofReplica:))
-            ?? node.configuration(of: .coordinator)
+        guard let choice = try ReplicaChoice(of: node, for: kind, wanted: replica) else {
+            return (node.configuration(of: .coordinator), nil)
+        }
+        var configuration: NodeConfiguration = node.configuration(ofReplica: choice.finalPath)
+        configuration.dataPath = choice.path
+        return (configuration, choice)
     }
 
     private static func storageDirectories(of node: NodeConfiguration) -> [String] {

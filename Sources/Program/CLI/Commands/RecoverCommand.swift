@@ -11,9 +11,9 @@ struct RecoverCommand: AsyncParsableCommand {
         abstract: "Make a stopped coordinator the only voter, and repair its catalogue.",
         discussion: """
             Run it on one surviving coordinator, with the settings of `dstnode start`, while all \
-            coordinators are stopped. It first prints how far each range's log goes: among \
-            several survivors, choose the one with the highest incarnation, then term, then \
-            index. Without --yes and without a terminal it changes nothing. It needs free space \
+            coordinators are stopped. It first prints what the coordinator holds: among \
+            several survivors, choose the highest incarnation, and then the one that holds most. \
+            A higher term does not mean newer data. Without --yes and without a terminal it changes nothing. It needs free space \
             for a copy of the catalogue, and can be run again after an interruption.
 
             A damaged range is rebuilt from its readable pages, the Raft log, the newest backup \
@@ -34,7 +34,8 @@ struct RecoverCommand: AsyncParsableCommand {
     var acceptLoss = false
     @Option(
         help: ArgumentHelp(
-            "With DATA_PATHS, the replica to recover. Default: the newest.", valueName: "path"))
+            "With DATA_PATHS, the replica to recover. Default: the one that has all changes of "
+                + "the others.", valueName: "path"))
     var replica: String?
     @OptionGroup var keyOptions: BackupKeyOptions
 
@@ -46,7 +47,7 @@ struct RecoverCommand: AsyncParsableCommand {
             let survivor = try rebuild.core.survivor(discardsLog: discardLog)
             try rebuild.checkCluster(survivor.cluster, name: nil)
             let label = rebuild.configuration.label
-            rebuild.explain(summary(of: survivor, named: label))
+            rebuild.explain(summary(of: survivor, named: label, in: rebuild.configuration.dataPath))
             try rebuild.confirm()
             try await rebuild.commit(reason: "survivor \(label)") {
                 try await SurvivorStaging(
@@ -58,7 +59,11 @@ struct RecoverCommand: AsyncParsableCommand {
         }
     }
 
-    private func summary(of survivor: CatalogueRebuild.Survivor, named label: String) -> String {
+    private func summary(
+        of survivor: CatalogueRebuild.Survivor, named label: String, in path: String
+    )
+        -> String
+    {
         var table = TextTable(["RANGE", "TERM", "INDEX", "MEMBER"])
         for position in survivor.positions {
             table.append([
@@ -74,6 +79,7 @@ struct RecoverCommand: AsyncParsableCommand {
             Coordinator \(label.printable) of cluster \(survivor.cluster), incarnation \
             \(survivor.incarnation):
             \(log)
+            It holds \(ReplicaContents(at: path).summary).
 
             This makes it the only voter, and removes all other coordinators permanently. If a \
             majority of them can still be started, start them instead.

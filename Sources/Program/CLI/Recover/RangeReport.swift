@@ -22,6 +22,7 @@ struct RangeReport: Encodable {
         switch finding {
         case .lostTags:
             "a policy that denies access by tag would not cover objects until their tags are set again"
+        case .orderedByDate: "an older version would become current if a gateway's clock was wrong"
         case .needsResync, .lostConsumers:
             "replication and notifications would skip changes without reporting it"
         case .lostLocalChanges: "objects that were deleted during the migration would return"
@@ -44,6 +45,8 @@ struct RangeReport: Encodable {
         case .lostNoncurrent(let name): return "a noncurrent version is lost: \(path(name))"
         case .doubtful(let name): return "kept, but may be damaged: \(path(name))"
         case .lostTags(let name): return "tags lost or outdated: \(path(name))"
+        case .orderedByDate(let name):
+            return "versions ordered by their dates; check which is current: \(path(name))"
         case .hidden(let name):
             return "current version or delete marker lost, delete marker added: \(path(name))"
         case .unnamed(let count): return "lost: \(count) objects or versions whose keys are unknown"

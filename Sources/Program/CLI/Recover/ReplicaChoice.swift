@@ -1,37 +1,83 @@
 import Coordinator
 import Core
+import Foundation
 import NodeAssembly
 import NodeConfiguration
 
-/// Chooses among the catalogue replicas of a node with several disks. The node's next start leaves
-/// the others out, as superseded.
-enum ReplicaChoice {
-    /// An interrupted run first, then the incarnation, and the sums of the terms and the indexes.
-    private typealias Rank = (Int, UInt64, UInt64, UInt64)
+/// The catalogue replica of a node with several disks that a recovery uses. The node sets the others
+/// aside, as superseded.
+struct ReplicaChoice {
+    let path: String
+    /// Where the node looks for it: another path only for one that was set aside.
+    let finalPath: String
+    /// Above those of all replicas, whatever the clock says.
+    let incarnationMin: UInt64
 
-    /// - Returns: `nil` if it has no usable one.
-    static func path(
-        of node: NodeConfiguration, for kind: CatalogueRebuild.Origin.Kind, wanted: String?
-    ) throws -> String? {
+    /// - Returns: `nil` if the node has no usable one.
+    init?(of node: NodeConfiguration, for kind: CatalogueRebuild.Origin.Kind, wanted: String?)
+        throws
+    {
         guard !node.disks.paths.isEmpty else { return nil }
-        let usable: [ReplicaDirectory] = try DiskSurvey(node).replicas.filter(isUsable)
-        let list: String = usable.map(\.path).joined(separator: ", ").printable
-        if let wanted {
-            guard let found = usable.first(where: { [$0.path, $0.path + "/"].contains(wanted) })
-            else {
-                throw CommandFailure("--replica must be one of: \(list)")
-            }
-            return found.path
+        let replicas: [ReplicaDirectory] = DiskSurvey(node).replicas
+        let usable: [ReplicaDirectory] = try replicas.filter(Self.isUsable)
+        incarnationMin = (replicas.compactMap(\.incarnation).max() ?? 0) &+ 1
+        guard let wanted else {
+            guard let chosen = try Self.choose(among: usable, for: kind) else { return nil }
+            (path, finalPath) = (chosen, chosen)
+            return
         }
-        let newest: String? = usable.map { ($0.path, rank(of: $0)) }.max { $0.1 < $1.1 }?.0
-        guard usable.count > 1, let newest else { return newest }
+        var choices: [(path: String, finalPath: String)] = usable.map { ($0.path, $0.path) }
+        for layout in node.disks.responsivePlaces.map(AllInOneLayout.init) {
+            choices += layout.paths(withPrefix: AllInOneLayout.setAsidePrefix).map {
+                ($0, layout.newReplicaPath())
+            }
+        }
+        guard let found = choices.first(where: { [$0.path, $0.path + "/"].contains(wanted) }) else {
+            throw CommandFailure(
+                "--replica must be one of: \(choices.map(\.path).joined(separator: ", ").printable)"
+            )
+        }
+        (path, finalPath) = found
+    }
+
+    /// To be called once the recovery is committed.
+    func moveIntoPlace() throws {
+        guard path != finalPath else { return }
+        try FileManager.default.moveItem(atPath: path, toPath: finalPath)
+        try DurableFile.syncDirectory(finalPath + "/..")
+    }
+
+    private static func choose(
+        among usable: [ReplicaDirectory], for kind: CatalogueRebuild.Origin.Kind
+    ) throws -> String? {
+        guard usable.count > 1 else { return usable.first?.path }
+        let list: String = usable.map(\.path).joined(separator: ", ").printable
         guard kind == .recover else {
             throw CommandFailure(
                 "this node has catalogue replicas, which may be newer than the backup: run "
                     + "`dstnode recover`, or move all of them aside: \(list)")
         }
-        Terminal.complain("Using \(newest.printable). --replica chooses among: \(list)")
-        return newest
+        let interrupted: String? = usable.map(\.path).first { StagedDirectory(path: $0).exists }
+        let chosen: String = try interrupted ?? mostComplete(of: usable)
+        Terminal.complain("Using \(chosen.printable). --replica chooses among: \(list)")
+        return chosen
+    }
+
+    /// Of the last recovery's replicas, the one that has every change of the others.
+    private static func mostComplete(of usable: [ReplicaDirectory]) throws -> String {
+        let incarnation: UInt64? = usable.map { $0.incarnation ?? 0 }.max()
+        // One without a record of its incarnation may be of any.
+        let all: [ReplicaContents] = usable.filter { $0.incarnation ?? incarnation == incarnation }
+            .map { ReplicaContents(at: $0.path) }
+        let complete: [ReplicaContents] = all.filter {
+            $0.isReadable && all.allSatisfy($0.contains)
+        }
+        if let best = complete.first(where: \.hasLog) ?? complete.first { return best.path }
+        for replica in all { Terminal.complain("\(replica.path): \(replica.summary)".printable) }
+        throw CommandFailure(
+            "none of these catalogue replicas is certain to have all changes of the others, so "
+                + "nothing was changed: choose one with --replica. The others are set aside, and "
+                + "`dstnode salvage` finds objects that the chosen one lacks")
     }
 
     private static func isUsable(_ replica: ReplicaDirectory) throws -> Bool {
@@ -43,16 +89,5 @@ enum ReplicaChoice {
             Terminal.complain("warning: leaving out a catalogue replica: \(error)".printable)
             return false
         }
-    }
-
-    /// One whose log cannot be read comes last.
-    private static func rank(of replica: ReplicaDirectory) -> Rank {
-        let core = CatalogueRebuild(
-            directory: replica.path, now: SystemClocks().wall, random: .system)
-        let log: [CatalogueRebuild.Survivor.Position] = (try? core.survivor())?.positions ?? []
-        return (
-            core.directory.exists ? 1 : 0, replica.incarnation ?? 0, log.reduce(0) { $0 + $1.term },
-            log.reduce(0) { $0 + $1.index }
-        )
     }
 }

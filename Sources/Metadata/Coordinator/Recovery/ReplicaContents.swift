@@ -1,0 +1,134 @@
+import Catalogue
+import Core
+import Messages
+import Raft
+import RaftLog
+
+/// What the directory of a stopped coordinator holds, for a choice among replicas. Changes no data.
+///
+/// Terms say nothing here: outdated replicas that have held elections have the higher ones.
+package struct ReplicaContents: Sendable {
+    /// The end of one range's history.
+    struct History: Equatable, Sendable {
+        struct Entry: Equatable, Sendable {
+            var term: UInt64
+            /// A checksum; `nil` for an entry that changes no data, such as a leader's first.
+            var command: UInt32?
+        }
+
+        /// The last entry that only the catalogue's file has.
+        var baseIndex: UInt64
+        var baseTerm: UInt64
+        var entries: [Entry] = []
+
+        var lastIndex: UInt64 { baseIndex + UInt64(entries.count) }
+
+        private func entry(at index: UInt64) -> Entry? {
+            index > baseIndex && index <= lastIndex ? entries[Int(index - baseIndex - 1)] : nil
+        }
+
+        /// Whether this history certainly has every change of the other.
+        func contains(_ other: History) -> Bool {
+            if other.baseIndex == 0, other.entries.allSatisfy({ $0.command == nil }) { return true }
+            // The logs must meet, or nothing shows that they have the same past.
+            var shared: UInt64 = max(baseIndex, other.baseIndex)
+            guard shared <= min(lastIndex, other.lastIndex),
+                entry(at: shared)?.term ?? baseTerm == other.entry(at: shared)?.term
+                    ?? other.baseTerm
+            else { return false }
+            while let own = entry(at: shared + 1), own == other.entry(at: shared + 1) {
+                shared += 1
+            }
+            return other.entries.dropFirst(Int(shared - other.baseIndex))
+                .allSatisfy { $0.command == nil }
+        }
+    }
+
+    package let path: String
+    /// Whether its Raft log can be read.
+    package private(set) var hasLog: Bool = false
+    private(set) var histories: [RangeID: History] = [:]
+
+    /// Blocks.
+    package init(at path: String) {
+        self.path = path
+        if let fromLog = try? Self.histories(inLogAt: path), !fromLog.isEmpty {
+            histories = fromLog
+            hasLog = true
+            return
+        }
+        let ranges: [RangeID] = Self.system(at: path).map(CatalogueRebuild.ranges) ?? []
+        for range in ranges {
+            guard let file = try? CatalogueFiles.position(of: Self.file(of: range, at: path)),
+                let note = StoreNote(bytes: file.note)
+            else { continue }
+            histories[range] = History(baseIndex: file.appliedIndex, baseTerm: note.term.rawValue)
+        }
+    }
+
+    /// Whether anything of it can be read.
+    package var isReadable: Bool { !histories.isEmpty }
+
+    package func contains(_ other: ReplicaContents) -> Bool {
+        other.histories.allSatisfy { range, history in
+            (histories[range] ?? History(baseIndex: 0, baseTerm: 0)).contains(history)
+        }
+    }
+
+    /// Its buckets and objects, without the last changes that only its log has. Blocks.
+    package var summary: String {
+        let entries: String = "\(histories.values.reduce(0) { $0 + $1.lastIndex }) log entries"
+        guard let system = Self.system(at: path) else { return entries + "; its files are damaged" }
+        var objects: UInt64 = 0
+        var bytes: UInt64 = 0
+        var damaged: Int = 0
+        for range in CatalogueRebuild.ranges(of: system).dropFirst() {
+            do {
+                let file: RangeExport = try RangeExport(path: Self.file(of: range, at: path))
+                for usage in try system.buckets.map({ try file.bucket($0.id).usage }) {
+                    objects &+= usage.objectCount
+                    bytes &+= usage.objectBytes
+                }
+            } catch {
+                damaged += 1
+            }
+        }
+        return "\(system.buckets.count) buckets, \(objects) objects "
+            + "(\(ByteSize.format(Int(clamping: bytes)))), \(system.accessKeys.count) access keys, "
+            + entries + (damaged > 0 ? "; \(damaged) ranges cannot be counted" : "")
+    }
+
+    /// `nil` if the system range's file cannot be read. Blocks.
+    package static func timeline(at path: String) -> UInt64? { system(at: path)?.timeline }
+
+    private static func system(at path: String) -> ProtoChanges? {
+        try? SystemExport(path: file(of: .system, at: path)).state
+    }
+
+    private static func file(of range: RangeID, at path: String) -> String {
+        "\(path)/catalogue/\(range).sqlite"
+    }
+
+    private static func histories(inLogAt path: String) throws -> [RangeID: History] {
+        let log: RaftLog = try RaftLog(
+            disk: ReadOnlyLogDisk(real: FileDisk(directory: path + "/raft-log")), seed: 0)
+        defer { log.close() }
+        var histories: [RangeID: History] = [:]
+        for (range, group) in log.groups {
+            let base: LogPosition = group.mark.position
+            var history = History(baseIndex: base.index.rawValue, baseTerm: base.term.rawValue)
+            while history.lastIndex < group.last.index.rawValue {
+                let entries: [RaftEntry] = try log.entries(
+                    range, from: LogIndex(rawValue: history.lastIndex + 1), bytesMax: 4 << 20)
+                guard !entries.isEmpty else { throw RebuildError.logUnusable("it ends early") }
+                history.entries += entries.map {
+                    History.Entry(
+                        term: $0.term.rawValue,
+                        command: $0.command.isEmpty ? nil : CRC32C.of($0.command))
+                }
+            }
+            histories[range] = history
+        }
+        return histories
+    }
+}
