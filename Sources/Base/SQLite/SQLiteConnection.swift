@@ -1,4 +1,5 @@
 import CSQLite
+import Core
 
 /// One connection to one file, confined to whoever holds its lock: opened without SQLite's own
 /// mutexes.
@@ -41,7 +42,7 @@ package final class SQLiteConnection: @unchecked Sendable {
         // Two connections of this process meet at a checkpoint or a recovery only, and briefly.
         sqlite3_busy_timeout(handle, 10_000)
         if mode == .exclusive { try execute("PRAGMA locking_mode = EXCLUSIVE") }
-        try execute("PRAGMA cache_size = -\(cacheKiB)")
+        try execute("PRAGMA cache_size = -\(ProcessMemory.cache(cacheKiB, atLeast: 128))")
         try execute("PRAGMA temp_store = MEMORY")
     }
 

@@ -1,9 +1,11 @@
+import Core
+
 /// The limits of this module.
 enum AccessLimits {
     /// Parsed documents in memory, counted as a multiple of their text plus the compiled policy and
     /// a fixed amount for each bucket or key.
-    static let bucketDocumentCacheBytes = 48 << 20
-    static let keyPolicyCacheBytes = 16 << 20
+    static let bucketDocumentCacheBytes = ProcessMemory.cache(48 << 20, atLeast: 2 << 20)
+    static let keyPolicyCacheBytes = ProcessMemory.cache(16 << 20, atLeast: 2 << 20)
     static let parsedDocumentFactor = 8
     static let documentEntryBytes = 1 << 10
     /// Attempts at changing a bucket's documents while others change them too, and by how much the
@@ -13,15 +15,15 @@ enum AccessLimits {
     /// Access keys of one cluster that are kept unsealed.
     static let accessKeysMax = 100_000
     /// Decrypted session tokens with their policies, and what one takes besides these.
-    static let sessionCacheBytes = 8 << 20
+    static let sessionCacheBytes = ProcessMemory.cache(8 << 20, atLeast: 2 << 20)
     static let sessionEntryBytes = 512
     /// A role session's token, which shares a request's 16 KiB of headers.
     static let roleTokenBytesMax = 8 << 10
     /// Pages of IAM changes in one fetch: three times the largest directory.
     static let iamPagesMax = 256
     /// Compiled identity policies; the principals that refer to them, and one such reference.
-    static let identityPolicyCacheBytes = 32 << 20
-    static let rightsCacheBytes = 16 << 20
+    static let identityPolicyCacheBytes = ProcessMemory.cache(32 << 20, atLeast: 2 << 20)
+    static let rightsCacheBytes = ProcessMemory.cache(16 << 20, atLeast: 2 << 20)
     static let policyReferenceBytes = 256
     /// IAM changes of one account that wait for their turn on one gateway.
     static let iamChangesWaitingMax = 128

@@ -63,7 +63,8 @@ package final class MemoryBudget: Sendable {
         mutating func wait(_ waiter: Waiter) -> Bool {
             let isLarge = waiter.isLarge
             guard waiter.bytes <= (isLarge ? largeBytesMax : bytesMax),
-                (isLarge ? largeLine : smallLine).count < ObjectStoreLimits.memoryWaitersMax
+                (isLarge ? largeLine : smallLine).count < ObjectStoreLimits.memoryWaitersMax,
+                !isLarge || largeLine.count < ProcessMemory.current.waitingRequestsMax
             else { return false }
             if isLarge { largeLine.append(waiter) } else { smallLine.append(waiter) }
             return true

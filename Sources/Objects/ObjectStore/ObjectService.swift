@@ -117,7 +117,8 @@ package final class ObjectService: Sendable {
     package func reserveMemory(
         _ bytes: Int, isBrief: Bool = false
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
-        try await budget.reserve(bytes, isBrief: isBrief)
+        // Under a low memory limit, what exceeds the whole budget runs alone.
+        try await budget.reserve(min(bytes, budget.largeBytesMax), isBrief: isBrief)
     }
 
     /// What a body in `bucket` is read with.

@@ -20,3 +20,10 @@ void dst_allocator_configure(void) {
     (void)mallopt(M_TRIM_THRESHOLD, 16 << 20);
 #endif
 }
+
+void dst_allocator_limit(int arena_count) {
+#ifdef __GLIBC__
+    (void)mallopt(M_ARENA_MAX, arena_count);
+    (void)mallopt(M_TRIM_THRESHOLD, 4 << 20);
+#endif
+}

@@ -1,3 +1,4 @@
+import Core
 import Foundation
 import Logging
 import NIOPosix
@@ -10,12 +11,12 @@ import UnixSignals
 package enum NodeLauncher {
     package static func run(_ loaded: LoadedConfiguration, logger: Logger) async throws(ExitReason)
     {
-        let configuration = loaded.configuration
+        let configuration: NodeConfiguration = MemoryAssembly.apply(to: loaded, logger: logger)
         var process: any NodeProcess
         do {
-            process = try Self.open(loaded, logger: logger)
+            process = try Self.open(configuration, from: loaded, logger: logger)
         } catch {
-            throw end(error, logger)
+            throw end(error, configuration, logger)
         }
         let host = process.host
         let paths = configuration.disks.paths.joined(separator: ",")
@@ -44,14 +45,14 @@ package enum NodeLauncher {
         do {
             try await process.run()
         } catch {
-            throw end(error, host.logger)
+            throw end(error, configuration, host.logger)
         }
     }
 
-    private static func open(_ loaded: LoadedConfiguration, logger: Logger) throws
-        -> any NodeProcess
-    {
-        let (configuration, group) = (loaded.configuration, MultiThreadedEventLoopGroup.singleton)
+    private static func open(
+        _ configuration: NodeConfiguration, from loaded: LoadedConfiguration, logger: Logger
+    ) throws -> any NodeProcess {
+        let group: MultiThreadedEventLoopGroup = .singleton
         try UnsupportedLibrary.check()
         let volume = try TakeoverCheck.run(configuration, logger: logger)
         let disks = try DiskSurvey.forStart(configuration)
@@ -68,8 +69,16 @@ package enum NodeLauncher {
     }
 
     /// The log's last line says what is wrong and what to do.
-    private static func end(_ error: any Error, _ logger: Logger) -> ExitReason {
-        let reason = ExitReason(error)
+    private static func end(_ error: any Error, _ node: NodeConfiguration, _ logger: Logger)
+        -> ExitReason
+    {
+        // The disks of DATA_PATHS name their own faults.
+        let hasOwnDirectory: Bool = node.isAllInOne || node.disks.paths.isEmpty
+        let explained = hasOwnDirectory ? DirectoryFault.explain(error, in: node.dataPath) : error
+        if explained is ExplainedError {
+            logger.error("the data directory can't be used", metadata: ["error": "\(error)"])
+        }
+        let reason = ExitReason(explained)
         logger.critical("\(reason)")
         return reason
     }

@@ -69,7 +69,14 @@ package final class PortListener: Sendable {
         let open = OpenChannels(
             max: configuration.connectionsMax + WireLimits.nodeConnectionsMax
                 * configuration.diskCount)
-        let bootstrap = ServerBootstrap(group: configuration.group)
+        var server: ServerBootstrap = ServerBootstrap(group: configuration.group)
+        // Connections inherit both. Their buffers count against a cgroup's memory limit.
+        if let bytes = ProcessMemory.current.socketBytes.map({ SocketOptionValue($0) }) {
+            server = server.serverChannelOption(.socketOption(.so_rcvbuf), value: bytes)
+                .serverChannelOption(.socketOption(.so_sndbuf), value: bytes)
+        }
+        let bootstrap =
+            server
             .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in

@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 
 /// The limits of this module.
@@ -19,7 +20,7 @@ package enum HTTPLimits {
     package static let pacedBytesPerSecondMin = 16 << 10
     /// Parts of requests that wait for a connection's task: reading stops at the first number, and
     /// goes on at the second.
-    static let queuedPartsHigh = 10
+    static let queuedPartsHigh: Int = ProcessMemory.current.hasSmallBuffers ? 3 : 10
     static let queuedPartsLow = 2
     /// The first capacity of the buffer for a response's head.
     static let usualHeadBytes = 512

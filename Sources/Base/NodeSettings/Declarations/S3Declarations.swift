@@ -23,8 +23,8 @@ package struct S3Declarations: Sendable {
             + "none.")
     package let gatewayMemory = TypedSetting<Int>(
         "GATEWAY_MEMORY", .size(min: 96 << 20), default: "192MiB",
-        "A gateway's memory budget for requests: at least 96MiB, and at most half of the node's "
-            + "memory. A large upload or download takes 3 MiB; with erasure coding 3+2, an upload "
-            + "takes 5.5 MiB and a download up to 10 MiB. Requests over the budget wait briefly, "
-            + "then get SlowDown.")
+        "A gateway's memory budget for requests, at least 96MiB. Unless it is set, a node lowers "
+            + "it to fit its memory limit. A large upload or download takes 3 MiB; with erasure "
+            + "coding 3+2, an upload takes 5.5 MiB and a download up to 10 MiB. Requests over the "
+            + "budget wait briefly, then get SlowDown.")
 }

@@ -75,6 +75,7 @@ package final class RaftHost: Sendable {
             self.groups = groups
             self.seed = seed
             self.raft = RaftConfiguration(id: me)
+            raft.tailBytesMax = ProcessMemory.cache(raft.tailBytesMax, atLeast: raft.appendBytesMax)
             self.freeBytes = { DataDirectory.freeBytes(at: directory) }
         }
 

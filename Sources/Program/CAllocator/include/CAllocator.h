@@ -8,3 +8,7 @@ void dst_allocator_configure(void);
 
 /// Returns free pages of the heap to the kernel. Does nothing with another allocator.
 void dst_allocator_trim(void);
+
+/// Makes glibc keep less free memory, for a process with a memory limit. Call before the node's
+/// threads start. Does nothing with another allocator.
+void dst_allocator_limit(int arena_count);

@@ -19,6 +19,7 @@ package final class SharedProcess: Sendable {
     /// What the ``ReplicaSupervisor`` knows.
     struct Supervision: Equatable {
         var problems: [String] = []
+        var notes: [String] = []
         /// Whether the process goes on although none of its replicas runs.
         var lacksReplica = false
         var lowRedundancy: String?
@@ -131,6 +132,8 @@ package final class SharedProcess: Sendable {
                 + state.repairs.map { "\($0) waits to rejoin as a new member: \($1)" }.sorted()
         }
     }
+
+    var replicaNotes: [String] { state.withLock { $0.supervision.notes } }
 
     /// The addresses of coordinators in other processes.
     func peers() async -> [String] {
