@@ -330,8 +330,24 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
-              summary: A scheduled backup failed or is late, or its pin was released.
+              summary: The backup target is absent, emptied or replaced, or a backup is failed, late, damaged or unpinned.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
+
+  - name: one of two gateways finds the target absent, while the last backup is recent, until it is mounted again
+    interval: 1m
+    input_series:
+      - {series: 'dst_backup_problems{cluster="a",node="g1"}', values: '0x20'}
+      - {series: 'dst_backup_problems{cluster="a",node="g2"}', values: '0 1x14 0x4'}
+      - {series: 'dst_backup_age_seconds{cluster="a",node="g1"}', values: '60+60x20'}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: DstorageBackupFailing
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: warning}
+            exp_annotations:
+              summary: The backup target is absent, emptied or replaced, or a backup is failed, late, damaged or unpinned.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
+      - {eval_time: 17m, alertname: DstorageBackupFailing, exp_alerts: []}
 
   - name: an old backup, none at all, and a recent one
     interval: 1m
