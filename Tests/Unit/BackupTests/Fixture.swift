@@ -101,12 +101,14 @@ final class FakeSource: BackupSource {
         let key = BackupKey(Fixture.key)
         var manifest = BackupManifest(
             id: id, cluster: ClusterID(high: 0, low: options.cluster), clusterName: "test",
-            createdMilliseconds: options.createdMilliseconds, isScheduled: false, featureVersion: options.featureVersion,
+            createdMilliseconds: options.createdMilliseconds, isScheduled: false,
+            featureVersion: options.featureVersion,
             version: "9.9.9", incarnation: 2, timeline: 3, key: key)
         var events: [BackupEvent] = [.waiting]
         for (range, snapshot) in zip([RangeID(rawValue: 1), .system], snapshots) {
             var encryptor = SnapshotEncryptor(
-                key: key, range: range, appliedIndex: options.appliedIndex, bytes: snapshot.count, random: .system)
+                key: key, range: range, appliedIndex: options.appliedIndex, bytes: snapshot.count,
+                random: .system)
             events.append(.file(range, snapshotBytes: snapshot.count))
             for start in stride(from: 0, to: snapshot.count, by: 100_000) {
                 let piece = ByteBuffer(bytes: snapshot[start...].prefix(100_000))

@@ -26,11 +26,14 @@ struct OrderTests {
         #expect(!fixture.names.contains("\(last)"))
     }
 
-    @Test func `dates of an earlier release that contradict the catalogue need an ID`() async throws {
+    @Test func `dates of an earlier release that contradict the catalogue need an ID`() async throws
+    {
         let wrong = try await write(second: 9, index: 1, version: FeatureVersion.integrity)
         let last = try await write(second: 5, index: 2, version: FeatureVersion.integrity)
         let error = await #expect(throws: BackupError.self) { try await fixture.open() }
-        for part in ["\(wrong)", "\(last)", "--id"] { #expect(error?.description.contains(part) == true) }
+        for part in ["\(wrong)", "\(last)", "--id"] {
+            #expect(error?.description.contains(part) == true)
+        }
         #expect(try await fixture.open(last).manifest.id == last)
     }
 
@@ -46,7 +49,8 @@ struct OrderTests {
     @Test func `a sample detects a damaged block`() async throws {
         let id = try await write(second: 0, index: 1)
         func read() async throws {
-            try await BackupSample(try await fixture.open().authenticate(with: [Fixture.key])).read()
+            try await BackupSample(try await fixture.open().authenticate(with: [Fixture.key]))
+                .read()
         }
         try await read()
         try fixture.edit("\(id)/range-1.db.enc") { $0[50] ^= 1 }

@@ -29,7 +29,8 @@ private func stored(
     _ hours: Int64, index: UInt64? = nil, follows: Set<BackupID> = [], hasAllData: Bool = false
 ) -> BackupPlan.Stored {
     BackupPlan.Stored(
-        order: BackupOrder(id: id(hours), timeline: 0, index: index ?? UInt64(hours), follows: follows),
+        order: BackupOrder(
+            id: id(hours), timeline: 0, index: index ?? UInt64(hours), follows: follows),
         hasAllData: hasAllData)
 }
 
@@ -151,7 +152,9 @@ struct BackupSummaryTests {
 }
 
 struct TargetInspectionTests {
-    private func absence(_ records: [ProtoBackupRecord], marker: String?, present: [Int64]) -> String {
+    private func absence(_ records: [ProtoBackupRecord], marker: String?, present: [Int64])
+        -> String
+    {
         TargetInspection(
             of: "/b", records: records, marker: marker, present: Set(present.map { "\(id($0))" })
         ).absence ?? ""
@@ -183,6 +186,12 @@ struct TargetInspectionTests {
     @Test func `the target of an earlier release is known by its backups`() {
         #expect(absence([record(0), record(1)], marker: nil, present: [0]) == "")
         #expect(absence([record(0), record(1)], marker: nil, present: []).contains("is absent"))
+        // The first backup after the upgrade records the identity before it writes the marker.
+        for state in [ProtoBackupState.running, .failed] {
+            let records = [record(0), marked(1, state, in: "a")]
+            #expect(absence(records, marker: nil, present: [0]) == "")
+            #expect(absence(records, marker: nil, present: []).contains("is absent"))
+        }
     }
 
     @Test func `an accepted target stays accepted if its first backup fails`() {

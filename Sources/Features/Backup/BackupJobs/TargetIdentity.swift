@@ -12,21 +12,19 @@ struct TargetIdentity: Sendable {
 
     /// Throws if the target is absent, and otherwise gives it its marker.
     func establish() async throws {
-        if !isAccepted, let absence = try await monitor.inspect().absence {
-            throw BackupError.notFound(absence)
-        }
-        guard let marker, try await !isMarked(marker) else { return }
-        try await marker.write(to: target)
+        guard !isAccepted else { return try await confirm() }
+        let inspection: TargetInspection = try await monitor.inspect()
+        if let absence = inspection.absence { throw BackupError.notFound(absence) }
+        if let marker, inspection.marker != marker.id { try await marker.write(to: target) }
     }
 
-    /// Throws if the target was unmounted or replaced since ``establish()``.
+    /// Throws if the target was unmounted or replaced since it got its marker.
     func confirm() async throws {
-        guard let marker, try await !isMarked(marker) else { return }
+        guard let marker,
+            try await TargetMarker.read(of: marker.cluster, in: target.list(""), from: target)
+                != marker
+        else { return }
         throw BackupError.notFound(
             "\(target.location) was unmounted or replaced while the backup was written")
-    }
-
-    private func isMarked(_ marker: TargetMarker) async throws -> Bool {
-        try await TargetMarker.read(of: marker.cluster, in: target.list(""), from: target) == marker
     }
 }

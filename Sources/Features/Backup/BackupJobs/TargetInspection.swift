@@ -9,11 +9,12 @@ struct TargetInspection: Equatable, Sendable {
     private(set) var absence: String?
     /// The backups that are recorded as complete in this location, and are not there.
     let missing: Set<String>
+    /// The ID in the target's marker.
+    let marker: String?
 
-    /// - Parameters:
-    ///   - marker: The ID in the target's marker.
-    ///   - present: The finished backups that were found in it.
+    /// - Parameter present: The finished backups that were found in the target.
     init(of location: String, records: [ProtoBackupRecord], marker: String?, present: Set<String>) {
+        self.marker = marker
         let here: [ProtoBackupRecord] = records.filter { $0.target == location }
         let complete: [ProtoBackupRecord] = here.filter { $0.state == .complete }
         missing = Set(complete.map(\.id)).subtracting(present)
@@ -23,10 +24,11 @@ struct TargetInspection: Equatable, Sendable {
         }
         let expected: String? = Self.expectedID(of: location, in: records)
         id = expected ?? marker
-        // Earlier releases recorded no identity, so only their backups identify the target.
-        let own: [ProtoBackupRecord] = complete.filter {
+        var own: [ProtoBackupRecord] = complete.filter {
             $0.isByGateway && $0.targetID == expected ?? ""
         }
+        // Earlier releases wrote no marker, so their backups identify the target until it has one.
+        if own.isEmpty, marker == nil { own = complete.filter(\.isByGateway) }
         let finding: String
         if let expected, let marker, marker != expected {
             finding = "was replaced: it has the marker of another target"
