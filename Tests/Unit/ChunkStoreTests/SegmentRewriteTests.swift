@@ -68,7 +68,8 @@ struct SegmentRewriteTests {
             let after = try TestStore(test.disk.crashed(.random, using: &random))
             for id in chunks {
                 let expected = kept.contains(id) ? payload(id, bytes: 100_000) : nil
-                #expect((try? after.store.readAll(id)) == expected, "after \(operations) operations")
+                #expect(
+                    (try? after.store.readAll(id)) == expected, "after \(operations) operations")
             }
             await after.store.close()
         }

@@ -6,7 +6,7 @@ import Testing
 struct DiskMachineTests {
     @Test func `disks come, go, hang and are swapped, and the process crashes anywhere`() {
         var starts = 0
-        for seed in 1...supervisorSeeds ?? 150 {
+        for seed in 1...supervisorSeeds {
             var shelf = SimulatedShelf(seed: seed)
             for _ in 0..<400 {
                 shelf.injectFault()

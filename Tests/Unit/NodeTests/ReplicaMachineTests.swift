@@ -5,12 +5,13 @@ import Testing
 @testable import NodeAssembly
 
 /// How many seeded sequences each supervisor runs. `SUPERVISOR_SEEDS=10000` is the long form.
-let supervisorSeeds = ProcessInfo.processInfo.environment["SUPERVISOR_SEEDS"].flatMap(UInt64.init)
+let supervisorSeeds =
+    ProcessInfo.processInfo.environment["SUPERVISOR_SEEDS"].flatMap(UInt64.init) ?? 150
 
 struct ReplicaMachineTests {
     @Test func `disks come, go, hang and return older, and the process crashes anywhere`() {
         var counts: [String: Int] = [:]
-        for seed in 1...supervisorSeeds ?? 150 {
+        for seed in 1...supervisorSeeds {
             var machine = SimulatedMachine(seed: seed)
             for _ in 0..<600 {
                 machine.injectFault()

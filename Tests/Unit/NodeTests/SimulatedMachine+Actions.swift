@@ -183,7 +183,9 @@ extension SimulatedMachine {
     /// Ends all faults. Only a lost majority needs the operator; the rest must heal by itself.
     mutating func heal() {
         crashesOneIn = 0
-        for index in places.indices { (disks[index].isMounted, disks[index].hungSince) = (true, nil) }
+        for index in places.indices {
+            (disks[index].isMounted, disks[index].hungSince) = (true, nil)
+        }
         let stored = Set(disks.flatMap(\.replicas.values).map(\.node)).subtracting(removed)
         if voters.count(where: stored.contains) * 2 <= voters.count { recover() }
         isOnHold = false
@@ -194,7 +196,8 @@ extension SimulatedMachine {
             require(!nodes.contains(where: removed.contains), "a removed replica stays on \(index)")
             require(disk.discarded.isEmpty, "a discarded replica stays on \(index)")
             require(
-                index == draining ? nodes.isEmpty && !disk.hasSecrets : nodes.isEmpty || disk.hasSecrets,
+                index == draining
+                    ? nodes.isEmpty && !disk.hasSecrets : nodes.isEmpty || disk.hasSecrets,
                 "the secrets or replicas of disk \(index) are wrong")
         }
     }

@@ -165,7 +165,8 @@ struct SimulatedMachine {
             case .none, .promotePair: return
             case .addLearner(let node): learners.insert(node)
             case .promote(let node): voters.append(learners.remove(node) ?? node)
-            case .remove(let node): (voters, _) = (voters.filter { $0 != node }, learners.remove(node))
+            case .remove(let node):
+                (voters, _) = (voters.filter { $0 != node }, learners.remove(node))
             }
         }
     }

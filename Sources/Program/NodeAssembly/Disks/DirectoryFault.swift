@@ -67,7 +67,10 @@ enum DirectoryFault: Equatable, Sendable, CustomStringConvertible {
         let probe: String = directory + "/node.json.map"
         let file: Int32 = open(probe, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else {
-            return errno == EROFS ? .readOnly(directory: directory) : foreignFile(in: directory)
+            guard errno == EROFS else { return foreignFile(in: directory) }
+            // An empty directory has nothing to rescue.
+            let names: [String] = (try? DataDirectory.files(in: directory)) ?? []
+            return names.allSatisfy { $0 == "lost+found" } ? nil : .readOnly(directory: directory)
         }
         defer {
             close(file)

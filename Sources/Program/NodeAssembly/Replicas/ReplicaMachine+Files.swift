@@ -8,7 +8,7 @@ extension ReplicaMachine {
         fileprivate var searches: [String: (at: UInt64, servingSince: UInt64?)] = [:]
         /// Retired places whose secrets are being taken, or have been.
         fileprivate var vacated: Set<String> = []
-        /// Those of them that wait for the copy beside a replica that stays.
+        /// Retired places that wait for the copy beside a replica that stays.
         fileprivate var awaitingCopy: Set<String> = []
         /// A job that has failed is not repeated before then.
         fileprivate var retryAt: UInt64 = 0
@@ -37,8 +37,11 @@ extension ReplicaMachine {
             let last = files.searches[place]
             let since: UInt64? = seen.servingSince[place]
             let age: UInt64 = last.map { seen.now - $0.at } ?? .max
+            let hasChanged: Bool = last == nil || since != nil && since != last?.servingSince
+            // A retired disk that returns may still have the secrets.
+            if hasChanged { files.vacated.remove(place) }
             let isDue: Bool =
-                last == nil || since != nil && since != last?.servingSince
+                hasChanged
                 || lacksReplicas && !runningPlaces.contains(place)
                     && age >= Self.searchPauseMilliseconds
                 || files.setAside[place] != nil && age >= Self.setAsidePauseMilliseconds
@@ -75,11 +78,12 @@ extension ReplicaMachine {
         let keeper: Slot? = slots.sorted { $0.key < $1.key }.map(\.value).first {
             $0.isCurrent && !cluster.leaving.contains($0.directory.place)
         }
-        guard let keeper, files.awaitingCopy.isEmpty, seen.now >= files.retryAt,
-            !retired.isSubset(of: files.vacated)
+        let due: Set<String> = retired.subtracting(files.vacated).filter {
+            !files.isDeletingNodeFiles(in: $0)
+        }
+        guard let keeper, files.awaitingCopy.isEmpty, seen.now >= files.retryAt, !due.isEmpty
         else { return }
-        files.awaitingCopy = retired.subtracting(files.vacated)
-        files.vacated = retired
+        files.awaitingCopy = due
         begin(.copyNodeFiles(beside: keeper.identified))
     }
 
@@ -111,7 +115,6 @@ extension ReplicaMachine {
             files.searches[replica.place] = nil
         case (.copyNodeFiles, _):
             let places: Set<String> = exchange(&files.awaitingCopy, with: [])
-            files.vacated.subtract(places)
             guard case .done = outcome, let cluster = seen.cluster else { return }
             for place in places.sorted() where isRetired(place, in: cluster) {
                 files.vacated.insert(place)
