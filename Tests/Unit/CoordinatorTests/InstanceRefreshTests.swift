@@ -48,6 +48,7 @@ import Testing
                 let before = plan.voters.count
                 switch plan.next {
                 case .none: return
+                case .promotePair: Issue.record("only the last voter gains two at once")
                 case .addLearner(let node): plan.learners[node] = true
                 case .promote(let node):
                     plan.learners[node] = nil

@@ -28,6 +28,21 @@ import Testing
         ).next
     }
 
+    @Test func `the only voter gains two voters at once, and none that does not respond`() {
+        func step(third: VoterPlan.Health) -> VoterPlan.Step {
+            let healthy = VoterPlan.Coordinator(.healthy, zone: "", joinedMilliseconds: 0)
+            var other = healthy
+            other.health = third
+            return VoterPlan(
+                voters: [node(1)], learners: [node(2): true, node(3): true],
+                coordinators: [node(1): healthy, node(2): healthy, node(3): other], expectedCount: 1
+            ).nextWithoutTwoVoters
+        }
+        #expect(step(third: .healthy) == .promotePair(node(3), node(2)))
+        #expect(step(third: .silent) == .none)
+        #expect(step(third: .down) == .remove(node(3)))
+    }
+
     @Test func `three healthy voters stay as they are`() {
         #expect(plan(voters: [1, 2, 3], healthy: [1, 2, 3]) == .none)
     }

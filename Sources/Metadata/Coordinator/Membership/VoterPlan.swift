@@ -86,7 +86,7 @@ package struct VoterPlan: Equatable, Sendable {
     /// ``next``, except that the only voter gains two at once. A learner that goes down while it
     /// waits for that is removed, so that the members show which replicas exist. It is added again
     /// when it responds.
-    var nextWithoutTwoVoters: Step {
+    package var nextWithoutTwoVoters: Step {
         let step: Step = next
         if step == .none, voters.count == 1, learners.count > 1,
             let down = learners.keys.sorted().first(where: { health($0) == .down })
