@@ -93,9 +93,14 @@ package struct ReplicaContents: Sendable {
                 damaged += 1
             }
         }
-        return "\(system.buckets.count) buckets, \(objects) objects "
-            + "(\(ByteSize.format(Int(clamping: bytes)))), \(system.accessKeys.count) access keys, "
-            + entries + (damaged > 0 ? "; \(damaged) ranges cannot be counted" : "")
+        let size: String = ByteSize.format(Int(clamping: bytes))
+        return "\(Self.count(system.buckets.count, "bucket")), \(Self.count(objects, "object")) "
+            + "(\(size)), \(Self.count(system.accessKeys.count, "access key")), \(entries)"
+            + (damaged > 0 ? "; \(Self.count(damaged, "range")) cannot be counted" : "")
+    }
+
+    private static func count(_ number: some BinaryInteger, _ noun: String) -> String {
+        "\(number) \(noun)\(number == 1 ? "" : "s")"
     }
 
     /// `nil` if the system range's file cannot be read. Blocks.
