@@ -101,7 +101,11 @@ struct MemoryPlan: Equatable, Sendable {
             let counted: Int = Self.countedBytes(for: roles)
             // Half as many writes again are still being finished after their upload had its quorum.
             let streamBytes: Int = counted * 3 / 2 + Self.width(for: roles) * writeBytes * 3 / 2
-            let derived: Int = (share - used) / streamBytes * counted / 7 * 8 / Self.mib * Self.mib
+            let besideLeastWrites: Int =
+                share - used - roles.diskCount * Self.writesMin * writeBytes
+            let streams: Int = min(
+                (share - used) / streamBytes, besideLeastWrites / (counted * 3 / 2))
+            let derived: Int = streams * counted / 7 * 8 / Self.mib * Self.mib
             gatewayBytes =
                 roles.gatewayBytes
                 ?? min(Self.usualGatewayBytes, max(Self.gatewayBytesMin, derived))
