@@ -370,9 +370,11 @@ class ScheduledBackupTests(BackupCase):
             self.cluster.start()
 
         restart(f"{gateways[0].log}/below-a-file")
-        wait_until("the failure is reported", lambda: "not a directory" in self.problems(), 120)
+        # One problem is the failed backup, and the other the gateway's own check of the target.
+        wait_until("the failure is reported", lambda: self.problems().count("not a directory") == 2, 120)
+        self.assertRegex(self.problems(), "last scheduled backup failed.*target cannot be read")
         self.assertEqual(self.cluster.status_code(), 2)
-        self.assertEqual(self.metric("dst_backup_problems"), 1)
+        self.assertEqual(self.metric("dst_backup_problems"), 2)
         restart("")
         self.assertIn("end-schedule", self.problems())
         self.backup("end-schedule")

@@ -20,7 +20,8 @@ import features_v3
 import features_v4
 import stored_v4
 import stored_v5
-from cluster import DSTNODE, Cluster, http_get, wait_until
+from all_in_one import AllInOneCluster
+from cluster import DSTNODE, Cluster, clock_ahead, http_get, wait_until
 from content import KIB, MIB, content
 from event_receivers import Webhook
 from first_release import FirstReleaseChecks
@@ -519,3 +520,78 @@ class OneMachine(UpgradeCase):
         for binary in (OLD, NEW):
             report = subprocess.check_output([binary, "backup", "verify", target], env=environment, text=True, timeout=120)
             self.assertIn("every block", report)
+
+
+@unittest.skipUnless(HAS_VERSION_4, "needs a release with complete backups")
+class ReleasedTarget(UpgradeCase):
+    def run_schedule(self, binary, count=1, seconds_ahead=0):
+        """Adds at least `count` backups, and leaves the node running with its schedule."""
+        (node,) = self.cluster.nodes
+        self.assertEqual(node.terminate(), 0, node.tail())
+        offset = node.log.stat().st_size
+        node.environment.update(clock_ahead(self.cluster.directory, seconds_ahead), BACKUP_TARGET=str(self.target))
+        self.restart(node, binary)
+
+        def has_enough():
+            return node.log.read_bytes()[offset:].count(b"scheduled backup complete") >= count
+
+        wait_until("scheduled backups", has_enough, 120)
+
+    def backups(self):
+        return sorted(path.parent.name for path in self.target.glob("*/manifest"))
+
+    def version_6_files(self):
+        return {path.name for pattern in ("target-*", "*/follows") for path in self.target.glob(pattern)}
+
+    def restore(self, name, *flags):
+        command = [NEW, "backup", "restore", self.target, "--bucket", "data", "--as", name, *flags]
+        environment = {**self.cluster.client_environment(), **self.cluster.secrets()}
+        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=180, check=False)
+
+    def assert_restores(self, name, keys, *flags):
+        done = self.restore(name, *flags)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertTrue(contents(self.cluster.s3(), name) == {key: content(key, 20 * KIB) for key in keys})
+
+    def test_adoption(self):
+        """a released target keeps its format until finalization, then gets a marker, and its backups restore"""
+        cluster = self.cluster = AllInOneCluster(
+            "released-target", METADATA_RANGES=1, UPGRADE_FINALIZE_AFTER="off", BACKUP_INTERVAL="4s",
+            BACKUP_KEEP=48, BACKUP_WITH_DATA="true",
+        )
+        self.addCleanup(cluster.close)
+        (node,), self.target = cluster.nodes, cluster.directory / "nas"
+        node.command = [OLD, "start"]
+        s3 = cluster.start(seconds=120).s3()
+        s3.create_bucket(Bucket="data")
+        s3.put_object(Bucket="data", Key="old", Body=content("old", 20 * KIB))
+        self.run_schedule(OLD)
+        self.run_schedule(OLD, seconds_ahead=86400)
+        released = self.backups()
+
+        # The first of the two is read back before the second begins.
+        self.run_schedule(NEW, count=2)
+        self.assertEqual(self.version_6_files(), set())
+        status = cluster.status()["backup"]
+        self.assertEqual((status["problems"], "readBackAgeSeconds" in status), ([], False))
+        self.assertIn("select one with --id", self.restore("guessed").stderr)
+        # The previous release can apply every command that was logged meanwhile.
+        self.run_schedule(OLD)
+        self.assertEqual(node.terminate(), 0)
+
+        self.target.rename(cluster.directory / "share")
+        self.restart(node, NEW)
+        wait_until("the problem", lambda: "is absent" in "".join(cluster.status()["backup"]["problems"]))
+        s3.put_object(Bucket="data", Key="new", Body=content("new", 20 * KIB))
+        wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
+        self.assertFalse(self.target.exists())
+        offset = node.log.stat().st_size
+        (cluster.directory / "share").rename(self.target)
+
+        wait_until("a read-back", lambda: "readBackAgeSeconds" in cluster.status()["backup"], 120)
+        self.assertNotIn(b"scheduled backup failed", node.log.read_bytes()[offset:])
+        self.assertEqual(cluster.status()["backup"]["problems"], [])
+        self.assertEqual(len(self.version_6_files()), 2, self.version_6_files())
+        self.assert_restores("newest", ["old", "new"])
+        self.assert_restores("first", ["old"], "--id", released[0])
+        self.assert_restores("future", ["old"], "--id", released[-1])
