@@ -4,9 +4,12 @@ import os
 import shutil
 
 import pytest
+from botocore.exceptions import ClientError
 
+from all_in_one import AllInOneCluster
 from cluster import wait_until
-from disk_case import DiskCase, body, metric, segments
+from cluster_case import OwnClusterCase
+from disk_case import SIZE, DiskCase, body, metric, segments
 
 
 class DamageCase(DiskCase):
@@ -91,3 +94,53 @@ class StoppedNodes(DamageCase):
         self.wait_healthy()
         for node in self.storage:
             self.assertEqual(metric(node, "dst_disk_damage_found_total"), 0)
+
+
+class OnlyCopy(OwnClusterCase):
+    def readable(self, keys):
+        client, found = self.cluster.s3(attempts=1), []
+        for key in keys:
+            try:
+                self.assertEqual(client.get_object(Bucket="data", Key=key)["Body"].read(), body(key))
+                found.append(key)
+            except ClientError as error:
+                self.assertGreaterEqual(error.response["ResponseMetadata"]["HTTPStatusCode"], 500)
+        return found
+
+    def test_a_segment_that_is_whole_again_gives_its_chunks_back(self):
+        """as when the node is started twice on a copy of its directory that is still in progress"""
+        self.cluster = AllInOneCluster("segment", GARBAGE_GRACE="1s").start()
+        node, client = self.cluster.nodes[0], self.cluster.s3()
+        client.create_bucket(Bucket="data")
+        keys = [f"key-{number}" for number in range(6)]
+        for key in keys:
+            client.put_object(Bucket="data", Key=key, Body=body(key))
+        self.assertEqual(node.terminate(), 0)
+        (segment,) = (node.data / "storage/chunks/segments").glob("segment-*")
+        size = segment.stat().st_size
+        with segment.open("rb") as file:
+            written = file.read(2 * len(keys) * SIZE)
+
+        def start_with(length):
+            self.assertEqual(node.terminate(), 0)
+            segment.write_bytes(written[:length])
+            os.truncate(segment, length)
+            self.cluster.start()
+
+        start_with(2 * SIZE + SIZE // 2)
+        self.assertEqual(self.readable(keys), keys[:2])
+        start_with(4 * SIZE + SIZE // 2)
+        self.assertEqual(self.readable(keys), keys[:4])
+        client.put_object(Bucket="data", Key="newer", Body=body("newer"))
+        keys.append("newer")
+        # A chunk that was taken back and then deleted must not return with the others.
+        client.delete_object(Bucket="data", Key=keys.pop(2))
+        wait_until("the chunk is deleted", lambda: metric(node, "dst_chunks_stored") == 4)
+        start_with(size)
+        self.assertEqual(self.readable(keys), keys)
+        self.assertEqual(metric(node, "dst_chunks_stored"), len(keys))
+        node.kill()
+        self.cluster.start()
+        self.assertEqual(self.readable(keys), keys)
+        check = self.cluster.dstnode("fsck", "--deep")
+        self.assertEqual(check.returncode, 0, check.stdout + check.stderr)
