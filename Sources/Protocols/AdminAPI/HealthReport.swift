@@ -64,6 +64,13 @@ package struct HealthReport: Codable, Sendable, Equatable {
                 add("\(node.label) is \(node.state)", remedy: remedy(forAbsent: node))
             }
             for problem in node.problems {
+                if report.backup?.problems.contains(problem) == true {
+                    // It is the cluster's problem, and includes its remedy.
+                    if !problems.contains(where: { $0.text == problem }) {
+                        problems.append(Problem(text: problem))
+                    }
+                    continue
+                }
                 if node.concernsAnotherDisk(problem) {
                     let remedy = "Mount or replace the disk: see docs/operate/disks.md."
                     problems.append(Problem(text: problem, remedy: remedy, node: node.machine))

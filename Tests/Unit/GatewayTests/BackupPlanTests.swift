@@ -140,6 +140,10 @@ struct BackupSummaryTests {
         records[1].readBack.failure = "damaged"
         #expect(status(missing: []).lastGood?.id == "\(id(0))")
         #expect(status(missing: []).problems.joined().contains("cannot be read back"))
+        // Backups with data share the damaged pack.
+        for index in records.indices { records[index].data = ProtoBackupData() }
+        #expect(status(missing: []).lastGood == nil && status(missing: []).dataAgeSeconds == nil)
+        #expect(status(missing: []).summary == "backup: no good one")
     }
 
     @Test func `the summary gives the age and what the oldest pin holds`() {

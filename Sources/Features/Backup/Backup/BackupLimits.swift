@@ -45,7 +45,8 @@ package enum BackupLimits {
     static let reportedDamageMax = 20
     static let candidatesShownMax: Int = 10
     /// What the schedule reads back of each backup: blocks of the catalogue, and chunks of so many
-    /// packs, up to a count and a size for each. Together at most 64 MiB and one chunk for each pack.
+    /// packs, up to a count and a size for each. Together at most 64 MiB, and one further chunk
+    /// for each pack.
     static let sampleBlocks: Int = 128
     static let samplePacks: Int = 8
     static let sampleChunksPerPack: Int = 32

@@ -14,15 +14,28 @@ package struct BackupSummary: Sendable {
     private var running: ProtoBackupRecord? { records.first { $0.state == .running } }
     var reports: [BackupReport] { records.map(report) }
 
-    func status(at now: WallTime, target: TargetFindings = TargetFindings()) -> BackupStatus {
-        let good: [ProtoBackupRecord] = records.filter {
-            $0.state == .complete && !$0.hasFailedReadBack && !target.missing.contains($0.id)
+    /// The complete backups that no read-back casts doubt on. Those with data share their packs, so
+    /// damage in one may also be in the earlier ones of its target.
+    private var undamaged: [ProtoBackupRecord] {
+        var kept: [ProtoBackupRecord] = []
+        for record in records where record.state == .complete {
+            if !record.hasFailedReadBack {
+                kept.append(record)
+            } else if record.hasData {
+                kept.removeAll { $0.hasData && $0.target == record.target }
+            }
         }
+        return kept
+    }
+
+    func status(at now: WallTime, target: TargetFindings = TargetFindings()) -> BackupStatus {
+        let good: [ProtoBackupRecord] = undamaged.filter { !target.missing.contains($0.id) }
         let last = good.last
         let age = last.map { max(0, now.milliseconds - $0.startedMs) }
         // The oldest pin holds all that the others do.
         let pinned = pinnedBytes.values.max() ?? 0
-        var parts = ["backup: none"]
+        let hasAny: Bool = records.contains { $0.state == .complete }
+        var parts = [hasAny ? "backup: no good one" : "backup: none"]
         if let last, let age {
             parts = ["backup: last good one \(Self.text(age)) ago, to \(last.target)"]
             if last.pin == .expired, !last.hasData { parts.append("its pin has expired") }

@@ -191,7 +191,8 @@ extension MetricDescriptions {
                 "dst_backup_problems",
                 help: """
                     Backup problems: an absent target, a failed or overdue schedule, a missing or \
-                    damaged last backup, omitted chunks, or the last backup's pin released for space.
+                    damaged last backup, omitted chunks, or the last backup's pin released for \
+                    space.
                     """),
             .gauge(
                 "dst_conversion_remaining_bytes",
