@@ -6,7 +6,7 @@ import Testing
 struct DiskMachineTests {
     @Test func `disks come, go, hang and are swapped, and the process crashes anywhere`() {
         var starts = 0
-        for seed in 1...supervisorSeeds {
+        for seed in 1...max(supervisorSeeds, 1_000) {
             var shelf = SimulatedShelf(seed: seed)
             for _ in 0..<400 {
                 shelf.injectFault()

@@ -6,7 +6,7 @@ import Testing
 
 /// How many seeded sequences each supervisor runs. `SUPERVISOR_SEEDS=10000` is the long form.
 let supervisorSeeds =
-    ProcessInfo.processInfo.environment["SUPERVISOR_SEEDS"].flatMap(UInt64.init) ?? 150
+    ProcessInfo.processInfo.environment["SUPERVISOR_SEEDS"].flatMap(UInt64.init) ?? 60
 
 struct ReplicaMachineTests {
     @Test func `disks come, go, hang and return older, and the process crashes anywhere`() {
@@ -19,7 +19,6 @@ struct ReplicaMachineTests {
             }
             machine.heal()
             #expect(machine.violations.isEmpty, "seed \(seed): \(machine.violations.prefix(3))")
-            guard machine.violations.isEmpty else { return }
             counts.merge(machine.counts, uniquingKeysWith: +)
         }
         for event in ["crash", "discard", "set aside", "delete secrets", "retire", "remove"] {

@@ -5,7 +5,8 @@ import Foundation
 import NodeConfiguration
 import StorageNode
 
-/// A condition of a data directory that shows as an I/O error or a full disk, and has another remedy.
+/// A condition of a data directory that shows as an I/O error or a full disk, but has its own
+/// remedy.
 ///
 /// It is looked for only after a failure, and by trying the directory itself.
 enum DirectoryFault: Equatable, Sendable, CustomStringConvertible {
@@ -62,7 +63,9 @@ enum DirectoryFault: Equatable, Sendable, CustomStringConvertible {
 
     /// Blocks, on a hung disk indefinitely.
     static func find(in directory: String) -> DirectoryFault? {
-        if FileSystem.lacksInodes(at: directory) { return .noInodes(directory: directory) }
+        if FileSystem.lacksInodes(at: Container.nearestExisting(directory)) {
+            return .noInodes(directory: directory)
+        }
         // A leftover with this prefix does not keep a node from starting.
         let probe: String = directory + "/node.json.map"
         let file: Int32 = open(probe, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)

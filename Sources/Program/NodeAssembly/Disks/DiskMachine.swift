@@ -147,8 +147,9 @@ struct DiskMachine: Sendable {
 
     private func problem(with facts: DiskFacts) -> DiskProblem? {
         let others: [DiskFacts] = entries.compactMap(\.run?.facts)
+        let expected: ClusterID? = cluster ?? surveyed.lazy.compactMap(\.identity?.cluster).first
         return rules.mountProblem(of: facts, among: others + surveyed)
-            ?? rules.clusterProblem(of: facts, in: cluster)
+            ?? rules.clusterProblem(of: facts, in: expected)
             ?? others.compactMap { rules.conflict($0, facts) }.first
     }
 

@@ -12,6 +12,8 @@ extension ReplicaMachine {
         fileprivate var awaitingCopy: Set<String> = []
         /// A job that has failed is not repeated before then.
         fileprivate var retryAt: UInt64 = 0
+        /// The places that had a discarded replica at their last search.
+        fileprivate var unpurged: Set<String> = []
         /// By place: the replicas that a recovery did not use.
         fileprivate(set) var setAside: [String: [String]] = [:]
 
@@ -21,8 +23,8 @@ extension ReplicaMachine {
     }
 
     private static let searchPauseMilliseconds: UInt64 = 2_000
-    /// An operator may have deleted a replica that was set aside.
-    private static let setAsidePauseMilliseconds: UInt64 = 10_000
+    /// An operator may have deleted a replica that was set aside, and a purge may have failed.
+    private static let leftoverPauseMilliseconds: UInt64 = 10_000
     private static let retryPauseMilliseconds: UInt64 = 30_000
 
     private mutating func begin(_ job: Job) {
@@ -44,7 +46,8 @@ extension ReplicaMachine {
                 hasChanged
                 || lacksReplicas && !runningPlaces.contains(place)
                     && age >= Self.searchPauseMilliseconds
-                || files.setAside[place] != nil && age >= Self.setAsidePauseMilliseconds
+                || (files.setAside[place] != nil || files.unpurged.contains(place))
+                    && age >= Self.leftoverPauseMilliseconds
             guard isDue else { continue }
             files.searches[place] = (seen.now, since)
             begin(.search(place: place))
@@ -134,6 +137,8 @@ extension ReplicaMachine {
             add(replica)
         }
         files.setAside[place] = contents.setAside.isEmpty ? nil : contents.setAside
+        files.unpurged.remove(place)
+        if !contents.discarded.isEmpty { files.unpurged.insert(place) }
         for path in contents.discarded where seen.now >= files.retryAt { begin(.purge(path: path)) }
     }
 }

@@ -1,9 +1,9 @@
 import Core
 
 /// Decides which catalogue replicas of an `all` node with `DATA_PATHS` run, and carries out the
-/// ``ReplicaPlan`` (decision 63). Pure: each step takes what the ``ReplicaSupervisor`` has observed,
-/// and returns what it is to do. It keeps nothing that a crash could not do without. Times are
-/// monotonic milliseconds.
+/// ``ReplicaPlan`` (decision 63). Pure: each step takes what the ``ReplicaSupervisor`` has
+/// observed, and returns what it is to do. A crash may lose all of its state. Times are monotonic
+/// milliseconds.
 struct ReplicaMachine: Sendable {
     /// One replica's directory.
     struct Slot: Sendable {
