@@ -2,8 +2,8 @@ import Core
 import Foundation
 import NodeSettings
 
-/// The env files of Docker and systemd keep a trailing `# comment` in a value. In a path, that names
-/// another directory, which is created without any error.
+/// The env files of Docker and systemd keep a trailing `# comment` in a value. In a path, that
+/// names another directory, which is created without any error.
 extension NodeConfiguration {
     /// A number is no comment: `/mnt/disk #1`.
     static func hasComment(_ text: String) -> Bool {
@@ -17,7 +17,9 @@ extension NodeConfiguration {
     /// using the value, and reports it.
     mutating func checkComments(_ reader: inout SettingReader) {
         let suspects: [(setting: Setting, path: String)] = Setting.all.compactMap { setting in
-            guard let path = reader.files[setting] ?? reader.values[setting]?.text,
+            // `DATA_PATH` is refused unless a node lives at that very path.
+            guard setting != .node.dataPath || Self.hasComment(dataPath),
+                let path = reader.files[setting] ?? reader.values[setting]?.text,
                 reader.files[setting] != nil || Self.isPath(path, in: setting),
                 Self.hasComment(path)
             else { return nil }
