@@ -1,7 +1,7 @@
 import Synchronization
 
-/// How far the buffers and caches of this process shrink to fit its memory limit. The default values
-/// shrink nothing.
+/// How far the buffers and caches of this process shrink to fit its memory limit. The default
+/// values shrink nothing.
 package struct ProcessMemory: Equatable, Sendable {
     /// Divides the size of every cache.
     package var cacheDivisor: Int = 1

@@ -13,8 +13,9 @@ struct RecoverCommand: AsyncParsableCommand {
             Run it on one surviving coordinator, with the settings of `dstnode start`, while all \
             coordinators are stopped. It first prints what the coordinator holds: among \
             several survivors, choose the highest incarnation, and then the one that holds most. \
-            A higher term does not mean newer data. Without --yes and without a terminal it changes nothing. It needs free space \
-            for a copy of the catalogue, and can be run again after an interruption.
+            A higher term does not mean newer data. Without --yes and without a terminal it \
+            changes nothing. It needs free space for a copy of the catalogue, and can be run \
+            again after an interruption.
 
             A damaged range is rebuilt from its readable pages, the Raft log, the newest backup \
             and the owner records of this machine's chunks. The command names what is lost, \

@@ -4,8 +4,8 @@ import Foundation
 import NodeAssembly
 import NodeConfiguration
 
-/// The catalogue replica of a node with several disks that a recovery uses. The node sets the others
-/// aside, as superseded.
+/// The catalogue replica of a node with several disks that a recovery uses. The node sets the
+/// others aside, as superseded.
 struct ReplicaChoice {
     let path: String
     /// Where the node looks for it: another path only for one that was set aside.

@@ -14,7 +14,7 @@ struct MemoryLimit: Equatable, Sendable {
         }
     }
 
-    /// - Parameter read: A file's content; `nil` if it is absent, as the other cgroup version's are.
+    /// - Parameter read: A file's content; `nil` if it is absent.
     static func find(physicalBytes: Int, read: (String) -> String?) -> MemoryLimit {
         // The kernel and the system's services need their part of a machine.
         var lowest: MemoryLimit = MemoryLimit(bytes: physicalBytes / 8 * 7)

@@ -8,7 +8,7 @@ import Testing
 nonisolated(unsafe) private var duringCheckpoint: (() -> Void)?
 
 extension DiskTests {
-    /// SQLite's WAL-reset bug. Without our VFS's guard, this loses rows with a library before 3.51.3.
+    /// SQLite's WAL-reset bug. Without our guard, a library before 3.51.3 loses rows here.
     struct LogResetTests {
         @Test func `a commit at the start of a checkpoint loses nothing`() throws {
             let directory = try ScratchDirectory()
