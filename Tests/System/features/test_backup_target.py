@@ -131,7 +131,9 @@ class AbsentTarget(TargetCase):
 
         self.assert_schedule_waits("is absent")
         self.assertEqual(list(self.target.iterdir()), [])
-        self.assertNotIn("lastGood", self.cluster.status()["backup"])
+        report = self.cluster.dstnode("status").stdout
+        self.assertIn("backup: no good one", report)
+        self.assertNotIn("Read the node's log", report)
         kept = [record for record in self.complete() if record["id"] in finished(share)]
         self.assertGreaterEqual(len(kept), 2)
         self.assertEqual({(record["pin"], record["pinnedBytes"]) for record in kept}, {("held", SIZE)})
@@ -236,7 +238,8 @@ class ReadBack(TargetCase):
         flip_bit(pack, SIZE // 2)
         damaged = self.start_backup()
         self.wait_for_problem(f"backup {damaged} cannot be read back")
-        self.assertNotEqual(self.cluster.status()["backup"].get("lastGood", {}).get("id"), damaged)
+        # The earlier backup has the same pack.
+        self.assertNotIn("lastGood", self.cluster.status()["backup"])
         self.wait_until_good(self.start_backup())
         self.assert_restores(self.target, bucket, ["kept"])
 
@@ -244,7 +247,7 @@ class ReadBack(TargetCase):
         self.wait_until_good(missing)
         (self.target / missing / "system.db.enc").unlink()
         self.wait_for_problem(f"backup {missing}")
-        self.assertNotEqual(self.cluster.status()["backup"]["lastGood"]["id"], missing)
+        self.assertNotEqual(self.cluster.status()["backup"].get("lastGood", {}).get("id"), missing)
 
         self.target.rename(self.cluster.directory / "elsewhere")
         self.wait_for_problem("is absent")
