@@ -95,7 +95,7 @@ install_sources() {
 prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/System/support:Tests/Deploy/compose:Tests/$1" "$PYTHON" -c "$2"; }
 
 integration_setup() {
-    install_packages gcc libargon2-1 libc6-dev prometheus valgrind
+    install_packages btrfs-progs gcc libargon2-1 libc6-dev mergerfs prometheus valgrind
     install_brokers
     install_sources
     install_chromium

@@ -56,6 +56,14 @@ class DisksCase(OwnClusterCase):
     def disks(self, *name):
         return json.loads(self.ok("disk", "list", "--json", *name))["nodes"]
 
+    def directories(self, pattern):
+        """What matches on the equipped disks, by the paths that the node uses."""
+        return [
+            self.mounts.path(disk) / found.relative_to(self.mounts.seen(disk))
+            for disk in self.shelves
+            for found in sorted(self.mounts.seen(disk).glob(pattern))
+        ]
+
     def is_up(self, disk):
         return Scrape(self.node).values("dst_disk_up", disk=str(self.mounts.path(disk))) == [1]
 
@@ -283,9 +291,13 @@ class OneMachine(DisksCase):
         self.assertEqual(self.node.start().process.wait(60), 0, self.node.tail())
         self.node.command = start
         self.cluster.start()
+        unused = self.directories("coordinator*")
+        self.assertEqual(len(unused), 2)
         self.ok("hold", "release")
         self.wait_healthy()
-        wait_until("the others are deleted", lambda: not any(any(self.mounts.seen(d).glob("coordinator*")) for d in FOUR))
+        wait_until("the others are set aside", lambda: not self.directories("coordinator*"))
+        kept = self.directories("superseded-*/catalogue/system.sqlite")
+        self.assertEqual([file.parents[2] for file in kept], [replica.parent for replica in unused])
         self.read()
 
     def test_wrong_lists(self):

@@ -107,6 +107,7 @@ class OnlyCopy(OwnClusterCase):
                 self.assertGreaterEqual(error.response["ResponseMetadata"]["HTTPStatusCode"], 500)
         return found
 
+    @pytest.mark.core("single-node")
     def test_a_segment_that_is_whole_again_gives_its_chunks_back(self):
         """as when the node is started twice on a copy of its directory that is still in progress"""
         self.cluster = AllInOneCluster("segment", GARBAGE_GRACE="1s").start()

@@ -10,7 +10,7 @@ import unittest
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster import Node
+from cluster import Node, wait_until
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2
@@ -52,17 +52,41 @@ class Mounts:
         self.count += 1
         shelf = f"shelf{self.count}"
         if ext4:
-            if not (shutil.which("mkfs.ext4") and os.access("/dev/loop-control", os.W_OK)):
-                raise unittest.SkipTest("needs mkfs.ext4 and loop devices")
-            image = self.directory / f"{shelf}.img"
-            with image.open("wb") as file:
-                file.truncate(megabytes << 20)
-            self.run("mkfs.ext4", "-q", image)
-            self.run("mount", "-o", "loop", image, self.path(shelf))
+            self.format(shelf, "ext4", megabytes)
         else:
             self.run("mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "disk", self.path(shelf))
         self.plug(shelf, name)
         return shelf
+
+    def format(self, name: str, kind: str, megabytes: int) -> None:
+        """Mounts a new file system of this kind from a loop device."""
+        if not (shutil.which(f"mkfs.{kind}") and os.access("/dev/loop-control", os.W_OK)):
+            raise unittest.SkipTest(f"needs mkfs.{kind} and loop devices")
+        image = self.directory / f"{name}.img"
+        with image.open("wb") as file:
+            file.truncate(megabytes << 20)
+        self.run(f"mkfs.{kind}", "-q", image)
+        try:
+            self.run("mount", "-o", "loop", image, self.path(name))
+        except subprocess.CalledProcessError:
+            # Only the attempt loads the kernel's module.
+            if kind not in Path("/proc/filesystems").read_text().split():
+                raise unittest.SkipTest(f"needs a kernel with {kind}") from None
+            raise
+
+    @contextlib.contextmanager
+    def pooled(self, branch: str, name: str, options: str) -> Iterator[None]:
+        """Mounts a mergerfs pool of one branch."""
+        if not (shutil.which("mergerfs") and os.access("/dev/fuse", os.W_OK)):
+            raise unittest.SkipTest("needs mergerfs and a kernel with FUSE")
+        command = ["mergerfs", "-f", "-o", f"minfreespace=1M,{options}", self.path(branch), self.path(name)]
+        with subprocess.Popen([*self.inside, *command]) as server:
+            try:
+                wait_until("the pool is mounted", lambda: self.require_own(name) is None)
+                yield
+            finally:
+                self.unmount(name)
+                server.kill()
 
     def plug(self, shelf: str, name: str) -> None:
         self.run("mount", "--bind", self.path(shelf), self.path(name))
@@ -87,6 +111,17 @@ class Mounts:
         finally:
             os.close(descriptor)
 
+    def turn_read_only(self, name: str) -> None:
+        """The kernel finds an error on this ext4 disk, and stops all writes to it."""
+        self.require_own(name)
+        self.run("mount", "-o", "remount,errors=remount-ro", self.path(name))
+        number = self.seen(name).stat().st_dev
+        device = Path(f"/sys/dev/block/{os.major(number)}:{os.minor(number)}").resolve().name
+        trigger = Path(f"/sys/fs/ext4/{device}/trigger_fs_error")
+        if not os.access(trigger, os.W_OK):
+            raise unittest.SkipTest("needs a writable /sys/fs/ext4")
+        trigger.write_text("injected by a test")
+
     @contextlib.contextmanager
     def hung(self, name: str) -> Iterator[None]:
         """Writes to this ext4 disk block in the kernel."""
@@ -97,10 +132,14 @@ class Mounts:
         finally:
             self.run("fsfreeze", "--unfreeze", self.path(name))
 
-    def give(self, node: Node, *names: str) -> Node:
-        """Sets the node's DATA_PATHS."""
+    def enter(self, node: Node) -> None:
+        """The node sees these mounts from its next start on."""
         if node.command[0] != self.inside[0]:
             node.command = self.inside + node.command
+
+    def give(self, node: Node, *names: str) -> Node:
+        """Sets the node's DATA_PATHS."""
+        self.enter(node)
         node.environment["DATA_PATHS"] = ",".join(str(self.path(name)) for name in names)
         node.environment.pop("CAPACITY_GB", None)
         return node
