@@ -13,6 +13,8 @@ package final class SQLiteConnection: @unchecked Sendable {
         case exclusive
         /// Read-only, for ``copyAddingChecksums(of:to:until:)``.
         case copySource
+        /// Read-only, for the file of a stopped process. Not even its shared memory file changes.
+        case untouched
     }
 
     let handle: OpaquePointer
@@ -29,7 +31,9 @@ package final class SQLiteConnection: @unchecked Sendable {
             mode == .readWrite || mode == .exclusive
             ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY
         let vfs = dst_checksum_vfs(mode == .copySource)
-        let code = sqlite3_open_v2(path, &handle, flags | SQLITE_OPEN_NOMUTEX, vfs)
+        let name: String = mode == .untouched ? Self.untouchedURI(of: path) : path
+        let uri: Int32 = mode == .untouched ? SQLITE_OPEN_URI : 0
+        let code = sqlite3_open_v2(name, &handle, flags | uri | SQLITE_OPEN_NOMUTEX, vfs)
         guard code == SQLITE_OK, let handle else {
             let message = handle.map { String(cString: sqlite3_errmsg($0)) } ?? "out of memory"
             sqlite3_close_v2(handle)
@@ -44,6 +48,13 @@ package final class SQLiteConnection: @unchecked Sendable {
         if mode == .exclusive { try execute("PRAGMA locking_mode = EXCLUSIVE") }
         try execute("PRAGMA cache_size = -\(ProcessMemory.cache(cacheKiB, atLeast: 128))")
         try execute("PRAGMA temp_store = MEMORY")
+    }
+
+    /// A log without a shared memory file cannot be read unless SQLite creates one.
+    private static func untouchedURI(of path: String) -> String {
+        let escaped: String = path.utf8.map { "%" + Hex.encode([$0]) }.joined()
+        guard FileSync.size(path + "-wal") != nil else { return "file:\(escaped)?immutable=1" }
+        return "file:\(escaped)?readonly_shm=\(FileSync.size(path + "-shm") == nil ? 0 : 1)"
     }
 
     deinit {

@@ -9,9 +9,11 @@ package struct SystemExport {
     private let connection: SQLiteConnection
     package let state: ProtoChanges
 
-    package init(path: String) throws {
+    /// - Parameter isStopped: It is a stopped coordinator's own file, and must not change.
+    package init(path: String, isStopped: Bool = false) throws {
         connection = try SQLiteConnection(
-            path: path, mode: .readOnly, cacheKiB: CatalogueLimits.readerCacheKiB)
+            path: path, mode: isStopped ? .untouched : .readOnly,
+            cacheKiB: CatalogueLimits.readerCacheKiB)
         state = try Self.ask(.getChanges(.init()), connection).changes
     }
 
@@ -87,9 +89,11 @@ package struct RangeExport {
 
     private let connection: SQLiteConnection
 
-    package init(path: String) throws {
+    /// - Parameter isStopped: It is a stopped coordinator's own file, and must not change.
+    package init(path: String, isStopped: Bool = false) throws {
         connection = try SQLiteConnection(
-            path: path, mode: .readOnly, cacheKiB: CatalogueLimits.writerCacheKiB)
+            path: path, mode: isStopped ? .untouched : .readOnly,
+            cacheKiB: CatalogueLimits.writerCacheKiB)
         // One transaction for all statements, which would otherwise each lock the file.
         try connection.execute("BEGIN")
     }

@@ -27,7 +27,7 @@ package struct RestoreRun {
         requestsMax: Int, bytesPerSecond: Int?, allowsDamage: Bool
     ) async throws {
         (self.plan, self.source, self.allowsDamage) = (plan, source, allowsDamage)
-        system = try await source.snapshot(of: .system, open: SystemExport.init)
+        system = try await source.snapshot(of: .system) { try SystemExport(path: $0) }
         client = RestoreSession(transport)
         pace = ChunkTransfer.Pace(requestsMax: requestsMax, bytesPerSecond: bytesPerSecond)
         report = RestoreReport(backup: source.id)
@@ -156,7 +156,7 @@ package struct RestoreRun {
             byRange[range, default: []].append((old, new))
         }
         for (range, pairs) in byRange.sorted(by: { $0.key < $1.key }) {
-            let snapshot = try await source.snapshot(of: range, open: RangeExport.init)
+            let snapshot = try await source.snapshot(of: range) { try RangeExport(path: $0) }
             let chunks = try await source.reader.chunks(of: range)
             let transfer = ChunkTransfer(client: client, pace: pace, chunks: chunks)
             for (old, new) in pairs {

@@ -20,6 +20,8 @@ package struct ReplicaContents: Sendable {
         var baseIndex: UInt64
         var baseTerm: UInt64
         var entries: [Entry] = []
+        /// The catalogue's; `nil` if its file cannot be read.
+        var timeline: UInt64?
 
         var lastIndex: UInt64 { baseIndex + UInt64(entries.count) }
 
@@ -30,6 +32,8 @@ package struct ReplicaContents: Sendable {
         /// Whether this history certainly has every change of the other.
         func contains(_ other: History) -> Bool {
             if other.baseIndex == 0, other.entries.allSatisfy({ $0.command == nil }) { return true }
+            // After a rollback, both sides go on from the same term, so equal terms prove nothing.
+            if let timeline, let others = other.timeline, timeline != others { return false }
             // The logs must meet, or nothing shows that they have the same past.
             var shared: UInt64 = max(baseIndex, other.baseIndex)
             guard shared <= min(lastIndex, other.lastIndex),
@@ -52,17 +56,20 @@ package struct ReplicaContents: Sendable {
     /// Blocks.
     package init(at path: String) {
         self.path = path
-        if let fromLog = try? Self.histories(inLogAt: path), !fromLog.isEmpty {
+        let system: ProtoChanges? = Self.system(at: path)
+        if let fromLog = try? Self.histories(inLogAt: path, on: system?.timeline), !fromLog.isEmpty
+        {
             histories = fromLog
             hasLog = true
             return
         }
-        let ranges: [RangeID] = Self.system(at: path).map(CatalogueRebuild.ranges) ?? []
-        for range in ranges {
+        for range in system.map(CatalogueRebuild.ranges) ?? [] {
             guard let file = try? CatalogueFiles.position(of: Self.file(of: range, at: path)),
                 let note = StoreNote(bytes: file.note)
             else { continue }
-            histories[range] = History(baseIndex: file.appliedIndex, baseTerm: note.term.rawValue)
+            histories[range] = History(
+                baseIndex: file.appliedIndex, baseTerm: note.term.rawValue,
+                timeline: system?.timeline)
         }
     }
 
@@ -84,7 +91,8 @@ package struct ReplicaContents: Sendable {
         var damaged: Int = 0
         for range in CatalogueRebuild.ranges(of: system).dropFirst() {
             do {
-                let file: RangeExport = try RangeExport(path: Self.file(of: range, at: path))
+                let file: RangeExport = try RangeExport(
+                    path: Self.file(of: range, at: path), isStopped: true)
                 for usage in try system.buckets.map({ try file.bucket($0.id).usage }) {
                     objects &+= usage.objectCount
                     bytes &+= usage.objectBytes
@@ -107,21 +115,41 @@ package struct ReplicaContents: Sendable {
     package static func timeline(at path: String) -> UInt64? { system(at: path)?.timeline }
 
     private static func system(at path: String) -> ProtoChanges? {
-        try? SystemExport(path: file(of: .system, at: path)).state
+        try? SystemExport(path: file(of: .system, at: path), isStopped: true).state
     }
 
     private static func file(of range: RangeID, at path: String) -> String {
         "\(path)/catalogue/\(range).sqlite"
     }
 
-    private static func histories(inLogAt path: String) throws -> [RangeID: History] {
+    /// Any leader, even an outdated one that refuses all requests, records what the nodes report
+    /// and what it has counted. The next leader derives that again, so it is no loss.
+    private static func isChange(_ command: [UInt8], in range: RangeID) -> Bool {
+        guard !command.isEmpty else { return false }
+        guard range == .system else {
+            switch (try? ProtoRangeCommand(serializedBytes: command))?.kind {
+            case .raiseSweepFence, .digestSpan, .countUsage, .saveCensus, .finishCensus:
+                return false
+            default: return true
+            }
+        }
+        switch (try? ProtoSystemCommand(serializedBytes: command))?.kind {
+        case .putNode, .raiseDiskMarks, .digestSpan, .requestCensus: return false
+        default: return true
+        }
+    }
+
+    private static func histories(inLogAt path: String, on timeline: UInt64?) throws
+        -> [RangeID: History]
+    {
         let log: RaftLog = try RaftLog(
             disk: ReadOnlyLogDisk(real: FileDisk(directory: path + "/raft-log")), seed: 0)
         defer { log.close() }
         var histories: [RangeID: History] = [:]
         for (range, group) in log.groups {
             let base: LogPosition = group.mark.position
-            var history = History(baseIndex: base.index.rawValue, baseTerm: base.term.rawValue)
+            var history = History(
+                baseIndex: base.index.rawValue, baseTerm: base.term.rawValue, timeline: timeline)
             while history.lastIndex < group.last.index.rawValue {
                 let entries: [RaftEntry] = try log.entries(
                     range, from: LogIndex(rawValue: history.lastIndex + 1), bytesMax: 4 << 20)
@@ -129,7 +157,7 @@ package struct ReplicaContents: Sendable {
                 history.entries += entries.map {
                     History.Entry(
                         term: $0.term.rawValue,
-                        command: $0.command.isEmpty ? nil : CRC32C.of($0.command))
+                        command: isChange($0.command, in: range) ? CRC32C.of($0.command) : nil)
                 }
             }
             histories[range] = history
