@@ -21,6 +21,12 @@ void dst_allocator_configure(void) {
 #endif
 }
 
+void dst_allocator_map_buffers(void) {
+#ifdef __GLIBC__
+    (void)mallopt(M_MMAP_THRESHOLD, 256 << 10);
+#endif
+}
+
 void dst_allocator_limit(int arena_count) {
 #ifdef __GLIBC__
     (void)mallopt(M_ARENA_MAX, arena_count);

@@ -17,11 +17,12 @@ from content import MIB, content
 from disk_case import metric
 
 CLIENTS = 128
-BODY = content("limit", 8 * MIB)
 BUCKET = "limit"
 
 
 class MemoryLimit(OwnClusterCase):
+    body = content("limit", 8 * MIB)
+
     def start(self, limit_mib, disks=1, **settings):
         self.cgroup = MemoryCgroup(limit_mib * MIB)
         self.addCleanup(self.cgroup.close)
@@ -39,7 +40,7 @@ class MemoryLimit(OwnClusterCase):
         """Returns the outcome. A server that refuses an upload may close the connection before the body is sent."""
         connection = http.client.HTTPConnection(self.node.address, timeout=120)
         try:
-            connection.request(method, url, BODY if method == "PUT" else None)
+            connection.request(method, url, self.body if method == "PUT" else None)
             response = connection.getresponse()
             body = response.read()
         except ConnectionError:
@@ -48,18 +49,18 @@ class MemoryLimit(OwnClusterCase):
         finally:
             connection.close()
         if response.status == 200:
-            self.assertTrue(method == "PUT" or body == BODY, "a download has other bytes")
+            self.assertTrue(method == "PUT" or body == self.body, "a download has other bytes")
         else:
             self.assertEqual(response.status, 503, body)
             self.assertIn(b"SlowDown", body)
         return response.status
 
-    def overload(self, seconds):
-        """Each client uploads and downloads in turn; half of them begin with a download."""
+    def overload(self, seconds, methods=("PUT", "GET")):
+        """Each client uses the methods in turn, and neighbours begin with different ones."""
         s3 = self.cluster.s3(attempts=10, signature_version="s3v4")
         wait_until("a healthy status", lambda: self.cluster.status_code() == 0, 120, 0.3)
         s3.create_bucket(Bucket=BUCKET)
-        s3.put_object(Bucket=BUCKET, Key="read", Body=BODY)
+        s3.put_object(Bucket=BUCKET, Key="read", Body=self.body)
 
         def path(operation, key):
             url = urlsplit(s3.generate_presigned_url(operation, {"Bucket": BUCKET, "Key": key}))
@@ -72,8 +73,8 @@ class MemoryLimit(OwnClusterCase):
         def client(number):
             outcomes = Counter()
             while time.monotonic() < end and self.node.is_running:
-                method, url = (("PUT", uploads[number]), ("GET", download))[(number + outcomes.total()) % 2]
-                outcomes[method, self.request(url, method)] += 1
+                method = methods[(number + outcomes.total()) % len(methods)]
+                outcomes[method, self.request(uploads[number] if method == "PUT" else download, method)] += 1
             return outcomes
 
         try:
@@ -83,9 +84,9 @@ class MemoryLimit(OwnClusterCase):
             self.assertEqual(self.cgroup.kills(), 0, "the node was killed for lack of memory")
         outcomes = sum(by_client, Counter())
         print(dict(outcomes))
-        self.assertTrue(outcomes["PUT", 200] and outcomes["GET", 200], outcomes)
+        self.assertTrue(all(outcomes[method, 200] for method in methods), outcomes)
         for number in [number for number, found in enumerate(by_client) if found["PUT", 200]][::8]:
-            self.assertTrue(s3.get_object(Bucket=BUCKET, Key=f"k{number}")["Body"].read() == BODY, number)
+            self.assertTrue(s3.get_object(Bucket=BUCKET, Key=f"k{number}")["Body"].read() == self.body, number)
 
     def logged(self, message, name):
         [line] = [line for line in self.node.wait_for_log(message).splitlines() if message in line]
@@ -98,6 +99,14 @@ class MemoryLimit(OwnClusterCase):
     def test_four_disks_in_512_mib(self):
         self.start(512, disks=4, ERASURE_CODING="2+2")
         self.overload(10)
+
+    def test_long_transfers_in_the_least_limit(self):
+        """They keep all their buffers full, and fragment the heap."""
+        self.body = content("long", 64 * MIB)
+        self.start(160)
+        self.overload(10, ["PUT"])
+        self.overload(3, ["GET"])
+        self.assertNotIn("the memory limit is below", self.node.log.read_text())
 
     @pytest.mark.long
     def test_one_disk_in_256_mib_for_two_minutes(self):

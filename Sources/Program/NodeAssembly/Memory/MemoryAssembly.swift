@@ -14,6 +14,7 @@ enum MemoryAssembly {
         let plan: MemoryPlan = MemoryPlan(limitBytes: limit.bytes, for: roles)
         ProcessMemory.current = plan.process
         if let count = plan.arenaCount { dst_allocator_limit(Int32(count)) }
+        if plan.process.hasSmallBuffers { dst_allocator_map_buffers() }
         var metadata: Logger.Metadata = [
             "limit": "\(ByteSize.format(limit.bytes))",
             "source": "\(limit.source ?? "the machine")",
