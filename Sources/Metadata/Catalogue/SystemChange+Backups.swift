@@ -107,9 +107,10 @@ extension SystemChange {
         }
     }
 
-    /// A manual backup reports its failure to the operator who started it, and leaves no record.
+    /// `backup create` reports its failure to the operator who ran it, and leaves no record. Only a
+    /// gateway's backups have a target ID, from feature version 6 on.
     private func fail(_ record: ProtoBackupRecord, _ reason: String) throws(SQLiteError) {
-        guard record.isScheduled else { return try remove(record) }
+        guard record.isScheduled || !record.targetID.isEmpty else { return try remove(record) }
         var record = record
         record.state = .failed
         record.failure = reason

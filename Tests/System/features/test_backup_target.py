@@ -253,6 +253,44 @@ class ReadBack(TargetCase):
         self.wait_for_problem("is absent")
 
 
+class ReportedByOthers(TargetCase):
+    """The schedule itself would notice none of this until its next backup, in a day."""
+
+    @classmethod
+    def make_cluster(cls):
+        return one_node("backup-reported", BACKUP_WITH_DATA="true")
+
+    def test_a_new_target_a_failed_verify_and_a_failed_start(self):
+        bucket, mounts = self.bucket("data"), self.mounts()
+        self.put(bucket, "kept")
+        self.restart(BACKUP_TARGET=self.target)
+        wait_until("a backup", self.complete, 120)
+        mounts.blank("new", 20)
+        target = mounts.seen("new")
+        self.restart(BACKUP_TARGET=mounts.path("new"))
+        (backup,) = wait_until("a backup in the new target", lambda: finished(target), 120)
+        wait_until("its read-back", lambda: len(self.complete()) == 2 and "read back" in self.report())
+        self.assertNotIn("not checked", self.report())
+
+        (pack,) = packs(target)
+        flip_bit(pack, SIZE // 2)
+        self.verify(target, code=1)
+        self.wait_for_problem(f"backup {backup}")
+        self.assertIn("failed `backup verify`", self.problems())
+        self.assertIn("that is not BACKUP_TARGET, so it is not checked", self.report())
+        flip_bit(pack, SIZE // 2)
+        self.verify(target)
+        self.wait_for_health()
+
+        self.put(bucket, "large", 24 * MIB)
+        failed = json.loads(self.backup("start", "--json"))["id"]
+        wait_until("the failure", lambda: "the one that was started last has failed" in self.report())
+        self.assertRegex(self.backup("list"), rf"{failed}: .*is full")
+
+    def report(self):
+        return self.cluster.dstnode("status").stdout
+
+
 class Placement(TargetCase):
     @classmethod
     def make_cluster(cls):

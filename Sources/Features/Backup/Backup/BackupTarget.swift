@@ -76,11 +76,14 @@ extension BackupTarget {
     @discardableResult
     package func removeBackup(_ id: BackupID) async throws -> Bool {
         let names = try await list("\(id)").files.keys
+        let extras: [String] = [BackupOrder.fileName, StoredBackup.damageMark].flatMap {
+            [$0, $0 + ".new"]
+        }
         let own =
             names.filter { $0 == ManifestFile.name || $0 == ManifestFile.name + ".new" }
             + names.filter {
                 $0.hasSuffix(BackupManifest.File.suffix) || BackupData.isOwn($0)
-                    || [BackupOrder.fileName, BackupOrder.fileName + ".new"].contains($0)
+                    || extras.contains($0)
             }
         for name in own { try await remove("\(id)/\(name)") }
         try await removeDirectory("\(id)")

@@ -70,6 +70,20 @@ package struct StoredBackup: Sendable {
         }
     }
 
+    /// An empty file in its directory, by which the gateways learn what `backup verify` has found.
+    static let damageMark: String = "damaged"
+
+    package var isMarkedDamaged: Bool { sizes[Self.damageMark] != nil }
+
+    /// Leaves the backups of earlier feature versions alone, whose releases would not delete it.
+    package func setDamageMark(_ isDamaged: Bool) async throws {
+        guard manifest.featureVersion >= FeatureVersion.upkeep, isDamaged != isMarkedDamaged else {
+            return
+        }
+        let mark: String = name(of: Self.damageMark)
+        if isDamaged { try await target.write(mark, []) } else { try await target.remove(mark) }
+    }
+
     package func checkUsable() throws(BackupError) {
         guard manifest.featureVersion <= FeatureVersion.current else {
             throw .newerFeatureVersion(found: manifest.featureVersion, writtenBy: manifest.version)

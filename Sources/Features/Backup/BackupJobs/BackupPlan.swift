@@ -14,14 +14,19 @@ struct BackupPlan: Sendable {
     /// Pins outlive a schedule that was removed, or gateways that are down, by at most this long.
     var pinMilliseconds: Int64 { max(Self.pinMillisecondsMin, 2 * intervalMilliseconds) }
 
-    /// - Parameter rotatedMilliseconds: When `ENCRYPTION_KEY` was last rotated. A backup follows at
-    ///   once, because the new value decrypts earlier backups only through a later one's key ring.
+    /// - Parameters:
+    ///   - rotatedMilliseconds: When `ENCRYPTION_KEY` was last rotated. A backup follows at once,
+    ///     because the new value decrypts earlier backups only through a later one's key ring.
+    ///   - newTarget: `BACKUP_TARGET`, until this gateway has seen a scheduled backup to it. Only
+    ///     until then, or gateways with different targets would take turns without a pause.
     func isDue(
-        _ records: [ProtoBackupRecord], at now: WallTime, rotatedMilliseconds: Int64 = 0
+        _ records: [ProtoBackupRecord], at now: WallTime, rotatedMilliseconds: Int64 = 0,
+        newTarget: String? = nil
     ) -> Bool {
         if records.contains(where: { $0.state == .running }) { return false }
         let scheduled = records.filter(\.isScheduled)
         guard let last = scheduled.last else { return true }
+        if let newTarget, last.target != newTarget { return true }
         // A date from a wrong clock delays nothing.
         if last.startedMs > now.milliseconds + BackupOrder.skewMillisecondsMax { return true }
         let failures = scheduled.reversed().prefix { $0.state == .failed }.count

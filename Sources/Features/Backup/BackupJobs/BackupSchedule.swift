@@ -1,5 +1,6 @@
 import Backup
 import Core
+import Messages
 import Synchronization
 
 /// The schedule of a gateway: its `BACKUP_…` settings, and the state of its target.
@@ -12,6 +13,7 @@ package final class BackupSchedule: Sendable {
     let incremental: IncrementalPlan.Policy?
     /// Why a directory on this file system is a poor target; `nil` if it is not.
     let warning: @Sendable (FileSystem) -> String?
+    private let hasSeenBackup: Mutex<Bool> = Mutex(false)
     private let lastFindings: Mutex<TargetFindings> = Mutex(TargetFindings())
 
     package init(
@@ -30,6 +32,15 @@ package final class BackupSchedule: Sendable {
 
     /// For the gateway's heartbeats, so that every gateway's status shows it.
     package var targetProblem: String? { findings.problem }
+
+    /// - Returns: The target, unless it has had the last scheduled backup since this process began.
+    func newTarget(after records: [ProtoBackupRecord]) -> String? {
+        let location: String = "\(target.location)"
+        return hasSeenBackup.withLock { hasSeen in
+            hasSeen = hasSeen || records.last(where: \.isScheduled)?.target == location
+            return hasSeen ? nil : location
+        }
+    }
 
     /// - Returns: The previous ones.
     func replaceFindings(with new: TargetFindings) -> TargetFindings {

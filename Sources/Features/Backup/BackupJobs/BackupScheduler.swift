@@ -56,9 +56,12 @@ package struct BackupScheduler: Worker, LeaseCandidate {
             try await records.change(id, .extendPinMs(now.milliseconds + plan.pinMilliseconds))
         }
         let rotated = context.follower.state.keyRing.rotatedMs
-        guard plan.isDue(known, at: now, rotatedMilliseconds: rotated), !schedule.findings.isAbsent,
-            var producer = try await begin(after: known)
+        let newTarget: String? = schedule.newTarget(after: known)
+        guard plan.isDue(known, at: now, rotatedMilliseconds: rotated, newTarget: newTarget),
+            !schedule.findings.isAbsent, var producer = try await begin(after: known)
         else { return nil }
+        // Another gateway's backup may be the last one again by the next attempt.
+        _ = schedule.newTarget(after: [producer.record])
         if context.follower.state.featureVersion >= FeatureVersion.integrity {
             producer.incremental = schedule.incremental
         }
@@ -126,7 +129,7 @@ package struct BackupScheduler: Worker, LeaseCandidate {
             .filter { $0.manifest.isScheduled && $0.manifest.cluster == newest.cluster }
         let candidates: [BackupPlan.Stored] = stored.map {
             BackupPlan.Stored(
-                order: $0.order, isUsable: (try? $0.checkUsable()) != nil,
+                order: $0.order, isUsable: (try? $0.checkUsable()) != nil && !$0.isMarkedDamaged,
                 hasAllData: $0.manifest.data != nil && $0.omittedCount == 0)
         }
         let pruned: [BackupID] = plan.pruned(known, stored: candidates, newest: newest.id)

@@ -38,6 +38,9 @@ package struct BackupSummary: Sendable {
         var parts = [hasAny ? "backup: no good one" : "backup: none"]
         if let last, let age {
             parts = ["backup: last good one \(Self.text(age)) ago, to \(last.target)"]
+            if last.isByGateway, target.location ?? last.target != last.target {
+                parts.append("that is not BACKUP_TARGET, so it is not checked")
+            }
             if last.pin == .expired, !last.hasData { parts.append("its pin has expired") }
         }
         let withData = good.filter(\.hasData)
@@ -62,6 +65,9 @@ package struct BackupSummary: Sendable {
                 return " (\($0.progressText) copied\(left))"
             }
             parts.append("one is in progress" + (progress ?? ""))
+        }
+        if let newest = records.last, newest.state == .failed, !newest.isScheduled {
+            parts.append("the one that was started last has failed: \(newest.failure)")
         }
         if pinned > 0 {
             parts.append("pins hold \(ByteSize.format(Int(clamping: pinned))) of deleted data")
@@ -101,7 +107,9 @@ package struct BackupSummary: Sendable {
             return "backup \(last.id) cannot be read back (\(last.readBack.failure)): \(remedy)"
         }
         guard missing.contains(last.id) else { return nil }
-        return "backup \(last.id) is missing from \(last.target), or lacks files: \(remedy)"
+        return
+            "backup \(last.id) is missing from \(last.target), lacks files, or failed `backup verify`: "
+            + "\(remedy)"
     }
 
     /// A single failure may only mean that another backup was running.
@@ -145,6 +153,9 @@ package struct BackupSummary: Sendable {
             id: record.id, target: record.target, isScheduled: record.isScheduled, state: state,
             createdMilliseconds: record.startedMs)
         report.failure = record.state == .failed ? record.failure : nil
+        if record.hasFailedReadBack {
+            report.failure = "it cannot be read back: \(record.readBack.failure)"
+        }
         report.bytes = record.bytes
         report.data = record.hasData ? BackupDataReport(record.data) : nil
         switch record.pin {

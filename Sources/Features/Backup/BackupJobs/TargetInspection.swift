@@ -7,17 +7,22 @@ struct TargetInspection: Equatable, Sendable {
     private(set) var id: String?
     /// Why nothing may be written or deleted there.
     private(set) var absence: String?
-    /// The backups that are recorded as complete in this location, and are not there.
+    /// The backups that are recorded as complete in this location, and are not there or damaged.
     let missing: Set<String>
     /// The ID in the target's marker.
     let marker: String?
 
-    /// - Parameter present: The finished backups that were found in the target.
-    init(of location: String, records: [ProtoBackupRecord], marker: String?, present: Set<String>) {
+    /// - Parameters:
+    ///   - present: The finished backups that were found in the target.
+    ///   - damaged: Those of them that are not whole. They still identify the target.
+    init(
+        of location: String, records: [ProtoBackupRecord], marker: String?, present: Set<String>,
+        damaged: Set<String> = []
+    ) {
         self.marker = marker
         let here: [ProtoBackupRecord] = records.filter { $0.target == location }
         let complete: [ProtoBackupRecord] = here.filter { $0.state == .complete }
-        missing = Set(complete.map(\.id)).subtracting(present)
+        missing = Set(complete.map(\.id)).subtracting(present).union(damaged)
         guard complete.contains(where: \.isByGateway) else {
             id = marker
             return

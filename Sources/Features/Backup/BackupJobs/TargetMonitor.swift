@@ -6,6 +6,8 @@ import Synchronization
 
 /// What a gateway last found in its `BACKUP_TARGET`.
 struct TargetFindings: Sendable {
+    /// `nil` on a gateway without a target, and until it has looked.
+    var location: String?
     /// The recorded backups that are not there, or not whole.
     var missing: Set<String> = []
     /// Why the target is absent, or cannot be read.
@@ -99,8 +101,8 @@ final class TargetMonitor: Sendable {
             }
             publish(
                 TargetFindings(
-                    missing: inspection.missing, problem: inspection.absence,
-                    isAbsent: inspection.absence != nil,
+                    location: "\(target.location)", missing: inspection.missing,
+                    problem: inspection.absence, isAbsent: inspection.absence != nil,
                     warning: try await target.fileSystem().flatMap(schedule.warning)))
             return inspection
         } catch let error as BackupError {
@@ -122,9 +124,16 @@ final class TargetMonitor: Sendable {
             $0.target == location && $0.state == .complete && present.contains($0.id)
         }
         var hasFoundOne: Bool = false
+        var damaged: Set<String> = []
         for record in candidates where !hasFoundOne || record.hasAllData {
-            guard try await isWhole(record) else {
+            guard let id = BackupID(record.id),
+                let backup = try await BackupInventory(of: target, only: id).entries.first?.backup
+            else {
                 present.remove(record.id)
+                continue
+            }
+            guard try await isWhole(backup) else {
+                damaged.insert(record.id)
                 continue
             }
             if record.hasAllData { break }
@@ -133,16 +142,13 @@ final class TargetMonitor: Sendable {
         return TargetInspection(
             of: location, records: known,
             marker: try await TargetMarker.read(of: cluster, in: root, from: target)?.id,
-            present: present)
+            present: present, damaged: damaged)
     }
 
-    private func isWhole(_ record: ProtoBackupRecord) async throws -> Bool {
-        guard let id = BackupID(record.id),
-            let backup = try await BackupInventory(of: target, only: id).entries.first?.backup
-        else { return false }
+    private func isWhole(_ backup: StoredBackup) async throws -> Bool {
         do {
             try await backup.checkPresent()
-            return true
+            return !backup.isMarkedDamaged
         } catch let error as BackupError where error.isDamage {
             return false
         }

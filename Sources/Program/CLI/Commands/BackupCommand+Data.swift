@@ -52,6 +52,12 @@ extension BackupCommand {
         ByteSize.format(bytes) + (omitted > 0 ? " (chunks omitted: \(omitted))" : "")
     }
 
+    static func setDamageMark(_ isDamaged: Bool, on backup: StoredBackup) async {
+        do { try await backup.setDamageMark(isDamaged) } catch {
+            Terminal.complain("warning: `dstnode status` will not show this: \(error)".printable)
+        }
+    }
+
     /// Reads every chunk, and throws unless all are intact.
     static func verifyData(of backup: StoredBackup, reader: BackupReader?) async throws {
         let progress = BackupProgress("verifying")
@@ -60,6 +66,7 @@ extension BackupCommand {
         }
         Terminal.endProgress()
         guard findings.lostCount > 0 || findings.damagedPackCount > 0 else { return }
+        if findings.lostCount > backup.omittedCount { await setDamageMark(true, on: backup) }
         for damage in findings.damage { Terminal.complain("\(damage)".printable) }
         var text =
             "backup \(backup.manifest.id) lacks \(findings.lostCount) of its "

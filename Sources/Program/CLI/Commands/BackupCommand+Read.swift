@@ -176,18 +176,16 @@ extension BackupCommand {
                 throw CommandFailure("--key-ring needs ENCRYPTION_KEY or Vault, which decrypts it")
             }
             let isAuthenticated = reader == nil ? try await isAuthenticByGateway(backup) : true
-            let (manifest, progress) = (backup.manifest, BackupProgress("verifying"))
-            for file in manifest.files {
-                let show: StoredBackup.Progress = {
-                    progress.show(RangeID(rawValue: file.range), $0, of: $1)
-                }
-                if let reader {
-                    try await reader.verify(file, progress: show)
-                } else {
-                    try await backup.verifyChecksum(of: file, progress: show)
-                }
+            let manifest: BackupManifest = backup.manifest
+            do {
+                try await Self.verifyCatalogue(of: backup, reader: reader)
+            } catch let error as BackupError where error.isDamage {
+                await setDamageMark(true, on: backup)
+                throw error
             }
             try await verifyData(of: backup, reader: reader)
+            // Checksums alone do not refute a failed authentication.
+            if reader != nil { await setDamageMark(false, on: backup) }
             let verified = Verified(
                 id: manifest.id, location: backup.location, bytes: manifest.bytes,
                 createdMilliseconds: manifest.createdMilliseconds,
@@ -200,6 +198,22 @@ extension BackupCommand {
                 ? ring?.transitCiphertexts.isEmpty == false : access.vault?.ringKey != nil
             Terminal.say(
                 Self.text(verified, key: usesVault ? "the KMS_VAULT_ settings" : "ENCRYPTION_KEY"))
+        }
+
+        private static func verifyCatalogue(of backup: StoredBackup, reader: BackupReader?)
+            async throws
+        {
+            let progress: BackupProgress = BackupProgress("verifying")
+            for file in backup.manifest.files {
+                let show: StoredBackup.Progress = {
+                    progress.show(RangeID(rawValue: file.range), $0, of: $1)
+                }
+                if let reader {
+                    try await reader.verify(file, progress: show)
+                } else {
+                    try await backup.verifyChecksum(of: file, progress: show)
+                }
+            }
         }
 
         private static func text(_ verified: Verified, key: String) -> String {
