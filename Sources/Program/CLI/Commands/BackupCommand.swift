@@ -123,7 +123,8 @@ struct BackupCommand: AsyncParsableCommand {
             await warnOfMigration(client)
             await warnOfPlace(target, client)
             let progress = BackupProgress("writing")
-            let phase = BackupDataPhase(source: source, packsAtOnce: Self.packsAtOnce) {
+            let packsAtOnce: Int = MemoryAssembly.fitCommand() ? 1 : Self.packsAtOnce
+            let phase = BackupDataPhase(source: source, packsAtOnce: packsAtOnce) {
                 if $0.newBytes > 0 {
                     progress.show("data", Int($0.copiedBytes), of: Int($0.newBytes))
                 }

@@ -1,3 +1,4 @@
+import NodeAssembly
 import AdminAPI
 import ArgumentParser
 import Backup
@@ -43,8 +44,11 @@ extension BackupCommand {
         var allowDamaged = false
         @Option(help: "Limit the chunk data sent per second, such as 100MiB.")
         var rate: String?
-        @Option(help: "Concurrent requests of up to 8 MiB, from 1 to 8.")
-        var parallel = 4
+        @Option(
+            help: ArgumentHelp(
+                "Concurrent requests of up to 8 MiB, from 1 to 8. Default: 4, or 1 under a memory "
+                    + "limit below 1 GiB."))
+        var parallel: Int?
         @Option(help: "Holds one range of the catalogue at a time. Default: TMPDIR, or /tmp.")
         var workDir: String?
         @OptionGroup var keyOptions: BackupKeyOptions
@@ -62,7 +66,7 @@ extension BackupCommand {
             if let owner, !UserName.isValid(owner) {
                 throw ValidationError("--owner: \(owner.printable) is not a valid user name")
             }
-            guard (1...8).contains(parallel) else {
+            guard (1...8).contains(parallel ?? 1) else {
                 throw ValidationError("--parallel takes 1 to 8")
             }
             if rate != nil, bytesPerSecond ?? 0 < 1 << 20 {
@@ -79,13 +83,14 @@ extension BackupCommand {
         }
 
         private func restore(from location: BackupLocation) async throws {
+            let isTight: Bool = MemoryAssembly.fitCommand()
             let client = try await RestoreClient(try options.client())
             let source = try await open(location)
             let created = time(source.reader.manifest.createdMilliseconds)
             ProgressLine.note("restoring from backup \(source.id), created \(created)")
             var run = try await RestoreRun(
                 RestorePlan(bucket: bucket, newName: newName, newOwner: owner, omissions: without),
-                from: source, through: client, requestsMax: parallel,
+                from: source, through: client, requestsMax: parallel ?? (isTight ? 1 : 4),
                 bytesPerSecond: bytesPerSecond, allowsDamage: allowDamaged)
             do { try await run.run() } catch {
                 run.report.notes.forEach(ProgressLine.note)

@@ -5,7 +5,16 @@ import NodeConfiguration
 import NodeSettings
 
 /// Fits a node's budgets to its memory limit, before any role starts.
-enum MemoryAssembly {
+package enum MemoryAssembly {
+    /// For a command that moves data. In a container, it shares the node's limit.
+    ///
+    /// - Returns: Whether the limit is so low that it should keep one transfer in flight.
+    package static func fitCommand() -> Bool {
+        guard MemoryLimit.current().bytes < 1 << 30 else { return false }
+        dst_allocator_map_buffers()
+        return true
+    }
+
     /// - Returns: The configuration with the derived `GATEWAY_MEMORY`.
     static func apply(to loaded: LoadedConfiguration, logger: Logger) -> NodeConfiguration {
         var node: NodeConfiguration = loaded.configuration
