@@ -133,12 +133,13 @@ groups:
           summary: "No scrub has completed on {{ $labels.node }} for twice SCRUB_INTERVAL."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
 
+      # Each gateway checks its own mount of the target, so one that reports a problem is enough.
       - alert: DstorageBackupFailing
         expr: max by (cluster) (dst_backup_problems) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A scheduled backup failed or is late, or its pin was released."
+          summary: "The backup target is absent, emptied or replaced, or a backup is failed, late, damaged or unpinned."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
 
       - alert: DstorageNoRecentBackup
