@@ -50,10 +50,15 @@ package struct AllInOneLayout: Sendable {
     /// The directories of the catalogue replicas here: `coordinator`, and those that a node with
     /// several disks has added. Their names are unique, as those of its storage directories are.
     package var replicaPaths: [String] {
+        replicaDirectories.filter { FileManager.default.fileExists(atPath: $0 + "/node.json") }
+    }
+
+    /// The same, with those that have no identity.
+    package var replicaDirectories: [String] {
         let added: [String] = ((try? DataDirectory.files(in: path)) ?? []).filter(
             Self.isAddedReplica)
         return ([NodeRole.coordinator.rawValue] + added).map { "\(path)/\($0)" }
-            .filter { FileManager.default.fileExists(atPath: $0 + "/node.json") }
+            .filter { FileManager.default.fileExists(atPath: $0) }
     }
 
     package func newReplicaPath() -> String {

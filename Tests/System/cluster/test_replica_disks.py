@@ -1,6 +1,7 @@
 """The catalogue replicas of one machine, on disks that are mounted late, hang, or return as older copies."""
 
 import hashlib
+import json
 import os
 import re
 import subprocess
@@ -89,7 +90,37 @@ class HungDisk(ReplicasCase):
         self.read()
 
 
-class OlderCopies(ReplicasCase):
+class RecoveryCase(ReplicasCase):
+    def recover(self, *options):
+        """Without --yes, it only prints what it would do."""
+        return subprocess.run(
+            [*self.node.command[:-1], "recover", *options],
+            env={**os.environ, **self.node.environment},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=120,
+            check=False,
+        )
+
+    def checksums(self):
+        files = [file for disk in THREE for file in self.mounts.seen(disk).glob("coordinator*/*/*")]
+        data = [file for file in files if file.suffix in (".log", ".sqlite")]
+        self.assertTrue(data)
+        return {file: hashlib.sha256(file.read_bytes()).digest() for file in data}
+
+    def recover_and_start(self, *options):
+        done = self.recover("--yes", *options)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.cluster.start()
+        listed = self.cluster.s3().list_objects_v2(Bucket="disks")["Contents"]
+        self.assertCountEqual([entry["Key"] for entry in listed], self.objects)
+        self.read()
+        return done.stdout
+
+
+class OlderCopies(RecoveryCase):
     """The replicas on d1 and d2 are older copies, and the one on d3 is current."""
 
     def setUp(self):
@@ -127,28 +158,6 @@ class OlderCopies(ReplicasCase):
 
         wait_until("a newer mark", has_changed_twice, pause=0.5)
 
-    def recover(self, *options):
-        """Without --yes, it only prints what it would do."""
-        return subprocess.run(
-            [*self.node.command[:-1], "recover", *options],
-            env={**os.environ, **self.node.environment},
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=120,
-            check=False,
-        )
-
-    def recover_and_start(self, *options):
-        done = self.recover("--yes", *options)
-        self.assertEqual(done.returncode, 0, done.stdout)
-        self.cluster.start()
-        listed = self.cluster.s3().list_objects_v2(Bucket="disks")["Contents"]
-        self.assertCountEqual([entry["Key"] for entry in listed], self.objects)
-        self.read()
-        return done.stdout
-
     def start_without_current(self):
         self.mounts.unplug("d3")
         before = self.node.log.read_text().count("rollback detected")
@@ -158,12 +167,6 @@ class OlderCopies(ReplicasCase):
     def term(self, replica):
         """Of the last entry in its log of the system range."""
         return int(re.search(r"(?m)^system +(\d+) ", self.recover("--replica", replica).stdout)[1])
-
-    def checksums(self):
-        files = [file for disk in THREE for file in self.mounts.seen(disk).glob("coordinator*/*/*")]
-        data = [file for file in files if file.suffix in (".log", ".sqlite")]
-        self.assertTrue(data)
-        return {file: hashlib.sha256(file.read_bytes()).digest() for file in data}
 
     def test_recover_takes_the_replica_with_all_changes(self):
         def hold_elections():
@@ -195,6 +198,7 @@ class OlderCopies(ReplicasCase):
         self.objects["diverged"] = content("diverged", 20_000)
         self.cluster.s3().put_object(Bucket="disks", Key="diverged", Body=self.objects["diverged"])
         self.stop()
+        self.assertIn(f"a newer catalogue replica may be on disk {self.mounts.path('d3')}", self.recover().stdout)
         self.mounts.plug(self.shelves["d3"], "d3")
 
         before = self.checksums()
@@ -206,6 +210,8 @@ class OlderCopies(ReplicasCase):
         self.assertEqual(self.checksums(), before)
 
         self.recover_and_start("--replica", self.outdated[0])
+        note = f"{self.current} is a catalogue replica that a recovery did not use"
+        wait_until("a note before the release", lambda: note in self.cluster.dstnode("status").stdout, pause=0.5)
         self.ok("hold", "release")
         wait_until("the unused replicas", lambda: len(self.directories("superseded-*")) == 2, 120)
         kept = self.directories("superseded-*")[-1]
@@ -220,3 +226,65 @@ class OlderCopies(ReplicasCase):
         self.node.kill()
         self.cluster.start()
         self.read()
+
+
+class OlderDisks(RecoveryCase):
+    """d1 and d2 are older copies as a whole, so only d3 can reveal that."""
+
+    def setUp(self):
+        super().setUp()
+        self.equip(*THREE)
+        self.start()
+        self.wait_healthy()
+        self.stop()
+        *self.outdated, self.current = self.directories("coordinator*")
+        copies = self.mounts.path("copies")
+        self.mounts.run("cp", "-a", "--sparse=always", self.mounts.path("d1"), self.mounts.path("d2"), copies)
+        self.cluster.start()
+        self.wait_healthy()
+        # Small, so that only the catalogue has it.
+        self.objects["inline"] = b"inline"
+        self.cluster.s3().put_object(Bucket="disks", Key="inline", Body=b"inline")
+        self.wait_for_round(self.current, copies / "d1" / self.outdated[0].name)
+        self.stop()
+        for disk in ("d1", "d2"):
+            self.mounts.run("find", self.mounts.path(disk), "-mindepth", "1", "-delete")
+            self.mounts.run("cp", "-a", f"{copies / disk}/.", self.mounts.path(disk))
+
+    def wait_for_round(self, replica, older):
+        """Until the replica has confirmed a round that the older one has not heard of."""
+
+        def lineage(path):
+            done = subprocess.run([*self.mounts.inside, "cat", path / "lineage"], capture_output=True, check=False)
+            return json.loads(done.stdout[5:] or "{}")
+
+        wait_until("a round", lambda: lineage(replica).get("confirmed") not in [None, *lineage(older).get("known", [])])
+
+    def test_a_late_current_replica_is_not_overwritten(self):
+        self.mounts.unplug("d3")
+        self.cluster.start()
+        # They get beyond the indexes of the lost entries.
+        for number in range(30):
+            self.cluster.s3().create_bucket(Bucket=f"diverged-{number}")
+            self.cluster.s3().put_object(Bucket="disks", Key=f"diverged-{number}", Body=b"")
+        self.wait_for_round(self.outdated[0], self.mounts.path(self.shelves["d3"]) / self.current.name)
+        self.mounts.plug(self.shelves["d3"], "d3")
+        wait_until("the node exits", lambda: not self.node.is_running)
+        self.assertIn("have diverged", self.node.tail())
+        self.refused("have diverged")
+
+        refusal = self.recover("--yes")
+        self.assertEqual(refusal.returncode, 1, refusal.stdout)
+        self.assertIn(f"{self.current}: 1 bucket, ", refusal.stdout)
+        self.assertIn(f"{self.outdated[0]}: 31 buckets, ", refusal.stdout)
+        self.recover_and_start("--replica", self.current)
+
+    def test_recover_does_not_pass_over_a_newer_replica_that_it_cannot_use(self):
+        self.mounts.run("mv", self.current / "node.json", self.current / "elsewhere")
+        before = self.checksums()
+        refusal = self.recover("--yes")
+        self.assertEqual(refusal.returncode, 1, refusal.stdout)
+        self.assertIn(f"{self.current} has no node.json", refusal.stdout)
+        self.assertEqual(self.checksums(), before)
+        self.mounts.run("mv", self.current / "elsewhere", self.current / "node.json")
+        self.assertIn(f"Using {self.current}.", self.recover_and_start())

@@ -16,6 +16,7 @@ extension SimulatedMachine {
         case .readTimeline(let replica), .discard(let replica), .setAside(let replica),
             .copyNodeFiles(let replica):
             disk(at: replica.place)
+        case .recordRound(let quorum, _): disk(at: quorum[0].place)
         }
     }
 
@@ -86,6 +87,7 @@ extension SimulatedMachine {
                 stored.node == replica.identity?.node
             else { return .failed("it was unmounted or replaced") }
             return finish(job, on: replica, stored)
+        case .recordRound: break
         }
         return .done
     }

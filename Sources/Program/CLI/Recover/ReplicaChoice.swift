@@ -18,11 +18,23 @@ struct ReplicaChoice {
         throws
     {
         guard !node.disks.paths.isEmpty else { return nil }
-        let replicas: [ReplicaDirectory] = DiskSurvey(node).replicas
+        let survey: DiskSurvey = DiskSurvey(node)
+        for problem in survey.problems {
+            Terminal.complain(
+                "warning: a newer catalogue replica may be on \(problem)".printable)
+        }
+        let replicas: [ReplicaDirectory] = survey.replicas
         let usable: [ReplicaDirectory] = try replicas.filter(Self.isUsable)
         incarnationMin = (replicas.compactMap(\.incarnation).max() ?? 0) &+ 1
         guard let wanted else {
-            guard let chosen = try Self.choose(among: usable, for: kind) else { return nil }
+            let unidentified: [ReplicaDirectory] = ReplicaDirectory.unidentified(of: node)
+            for replica in unidentified {
+                Terminal.complain("warning: \(replica.path) has no node.json".printable)
+            }
+            let all: [ReplicaDirectory] = replicas + unidentified
+            guard let chosen = try Self.choose(among: usable, of: all, for: kind) else {
+                return nil
+            }
             (path, finalPath) = (chosen, chosen)
             return
         }
@@ -48,9 +60,12 @@ struct ReplicaChoice {
     }
 
     private static func choose(
-        among usable: [ReplicaDirectory], for kind: CatalogueRebuild.Origin.Kind
+        among usable: [ReplicaDirectory], of all: [ReplicaDirectory],
+        for kind: CatalogueRebuild.Origin.Kind
     ) throws -> String? {
-        guard usable.count > 1 else { return usable.first?.path }
+        guard !usable.isEmpty, (kind == .recover ? all : usable).count > 1 else {
+            return usable.first?.path
+        }
         let list: String = usable.map(\.path).joined(separator: ", ").printable
         guard kind == .recover else {
             throw CommandFailure(
@@ -58,26 +73,36 @@ struct ReplicaChoice {
                     + "`dstnode recover`, or move all of them aside: \(list)")
         }
         let interrupted: String? = usable.map(\.path).first { StagedDirectory(path: $0).exists }
-        let chosen: String = try interrupted ?? mostComplete(of: usable)
+        let chosen: String = try interrupted ?? mostComplete(among: usable, of: all)
         Terminal.complain("Using \(chosen.printable). --replica chooses among: \(list)")
         return chosen
     }
 
-    /// Of the last recovery's replicas, the one that has every change of the others.
-    private static func mostComplete(of usable: [ReplicaDirectory]) throws -> String {
-        let incarnation: UInt64? = usable.map { $0.incarnation ?? 0 }.max()
+    /// Of the last recovery's replicas, the one that has every change of the others, including
+    /// those that cannot be used.
+    private static func mostComplete(among usable: [ReplicaDirectory], of all: [ReplicaDirectory])
+        throws -> String
+    {
+        let incarnation: UInt64? = all.map { $0.incarnation ?? 0 }.max()
         // One without a record of its incarnation may be of any.
-        let all: [ReplicaContents] = usable.filter { $0.incarnation ?? incarnation == incarnation }
-            .map { ReplicaContents(at: $0.path) }
-        let complete: [ReplicaContents] = all.filter {
-            $0.isReadable && all.allSatisfy($0.contains)
+        let paths: [String] = all.filter { $0.incarnation ?? incarnation == incarnation }.map(
+            \.path)
+        let contents: [ReplicaContents] = paths.map(ReplicaContents.init)
+        let lineages: [ReplicaLineage] = paths.map(ReplicaLineage.init)
+        let haveDiverged: Bool = lineages.contains { lineages.contains(where: $0.hasDiverged) }
+        let complete: [ReplicaContents] = contents.filter { replica in
+            !haveDiverged && replica.isReadable && contents.allSatisfy(replica.contains)
+                && usable.contains { $0.path == replica.path }
         }
         if let best = complete.first(where: \.hasLog) ?? complete.first { return best.path }
-        for replica in all { Terminal.complain("\(replica.path): \(replica.summary)".printable) }
+        for replica in contents {
+            Terminal.complain("\(replica.path): \(replica.summary)".printable)
+        }
         throw CommandFailure(
-            "none of these catalogue replicas is certain to have all changes of the others, so "
-                + "nothing was changed: choose one with --replica. The others are set aside, and "
-                + "`dstnode salvage` finds objects that the chosen one lacks")
+            "no usable catalogue replica is certain to have all changes of the others, so nothing "
+                + "was changed: choose one with --replica. The others are kept. `dstnode salvage` "
+                + "finds the objects that the chosen one lacks, except those that were stored inline"
+        )
     }
 
     private static func isUsable(_ replica: ReplicaDirectory) throws -> Bool {

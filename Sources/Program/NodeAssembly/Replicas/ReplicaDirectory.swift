@@ -47,6 +47,17 @@ package struct ReplicaDirectory: Hashable, Sendable {
         }.sorted { rank($0) > rank($1) }
     }
 
+    /// Those that have lost their `node.json`, and therefore never start. Blocks.
+    package static func unidentified(of node: NodeConfiguration) -> [ReplicaDirectory] {
+        node.disks.responsivePlaces.flatMap { place in
+            let layout: AllInOneLayout = AllInOneLayout(path: place)
+            return layout.replicaDirectories.filter { !layout.replicaPaths.contains($0) }.map {
+                ReplicaDirectory(
+                    place: place, path: $0, identity: nil, incarnation: Rejoin.incarnation(at: $0))
+            }
+        }
+    }
+
     /// Whether it is not the node's original coordinator, of which there is one.
     var isAdded: Bool { path != AllInOneLayout(path: place).path(of: .coordinator) }
 }

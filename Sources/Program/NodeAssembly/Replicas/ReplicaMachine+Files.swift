@@ -14,6 +14,8 @@ extension ReplicaMachine {
         fileprivate var retryAt: UInt64 = 0
         /// The places that had a discarded replica at their last search.
         fileprivate var unpurged: Set<String> = []
+        /// The last one that was begun.
+        fileprivate var round: (job: Job, repeatAt: UInt64)?
         /// By place: the replicas that a recovery did not use.
         fileprivate(set) var setAside: [String: [String]] = [:]
 
@@ -26,6 +28,8 @@ extension ReplicaMachine {
     /// An operator may have deleted a replica that was set aside, and a purge may have failed.
     private static let leftoverPauseMilliseconds: UInt64 = 10_000
     private static let retryPauseMilliseconds: UInt64 = 30_000
+    /// A copy of a running machine has all rounds up to then, so they must go on.
+    private static let roundPauseMilliseconds: UInt64 = 600_000
 
     private mutating func begin(_ job: Job) {
         if files.jobs.insert(job).inserted { actions.append(.begin(job)) }
@@ -72,6 +76,20 @@ extension ReplicaMachine {
         let replica: ReplicaDirectory = slot.identified
         slots[replica.path]?.isDisposing = true
         begin(isSuperseded(slot) ? .setAside(replica) : .readTimeline(replica))
+    }
+
+    /// After each start, whenever the quorum changes, and regularly.
+    mutating func recordRound(in cluster: ClusterFacts) {
+        let current: [Slot] = slots.sorted { $0.key < $1.key }.map(\.value).filter(\.isCurrent)
+        let nodes: Set<NodeID> = Set(current.compactMap(\.node))
+        guard cluster.featureVersion >= FeatureVersion.upkeep, current.count > 1,
+            let ranges = current[0].run?.voters,
+            ranges.allSatisfy({ 2 * $0.count(where: nodes.contains) > $0.count })
+        else { return }
+        let job: Job = .recordRound(quorum: current.map(\.identified), timeline: cluster.timeline)
+        guard files.round?.job != job || seen.now >= files.round?.repeatAt ?? 0 else { return }
+        files.round = (job, seen.now + Self.roundPauseMilliseconds)
+        begin(job)
     }
 
     /// A disk may have kept the secrets after its replica was deleted.
@@ -123,7 +141,8 @@ extension ReplicaMachine {
                 files.vacated.insert(place)
                 begin(.deleteNodeFiles(place: place))
             }
-        case (.search, _), (.purge, _), (.deleteNodeFiles, _): break
+        case (.recordRound, .failed): files.round?.repeatAt = files.retryAt
+        case (.search, _), (.purge, _), (.deleteNodeFiles, _), (.recordRound, _): break
         }
     }
 

@@ -77,6 +77,8 @@ extension ReplicaMachine {
         /// Writes the secrets and the gateway's identity beside a replica.
         case copyNodeFiles(beside: ReplicaDirectory)
         case deleteNodeFiles(place: String)
+        /// Adds a round to the ``ReplicaLineage`` of each.
+        case recordRound(quorum: [ReplicaDirectory], timeline: UInt64)
     }
 
     enum Outcome: Sendable {

@@ -85,6 +85,7 @@ struct ReplicaMachine: Sendable {
             lacksRedundancy = plan.lacksRedundancy
             hasUnwantedVoters = !plan.mayGrow && plan.wantedCount > 1
             if !lacksRedundancy { vacate(in: cluster) }
+            recordRound(in: cluster)
             // A replica that is being opened is not in the plan yet.
             if !slots.values.contains(where: { $0.isRunning && $0.node == nil }) {
                 for step in plan.steps { perform(step) }

@@ -80,6 +80,7 @@ final class ReplicaRun: Sendable {
                 if base.directory.identity.cluster != nil, Rejoin.incarnation(at: path) == nil {
                     try await adopt(base)
                 }
+                try site.lineages.admit(path, incarnation: Rejoin.incarnation(at: path))
                 try await CoordinatorRestarts.run(base)
             } catch {
                 await base.pool.shutdown()

@@ -12,6 +12,7 @@ struct ReplicaSite: Sendable {
     let host: NodeHost
     let shared: SharedProcess
     let disks: DiskSet
+    let lineages: OpenedLineages = OpenedLineages()
     /// The entry of `DATA_PATHS` that shares the disk of a separate `DATA_PATH`; may be empty.
     private let catalogueDisk: String
     /// A separate `DATA_PATH`, if it had a mounted disk to itself at the start.
@@ -152,7 +153,10 @@ struct ReplicaSite: Sendable {
             case .readTimeline(let replica):
                 try Self.require(replica)
                 return .timeline(ReplicaContents.timeline(at: replica.path))
-            case .discard(let replica): try Self.rename(replica, to: replica.discardedPath)
+            case .discard(let replica):
+                // The others were older copies when they replaced it, if it has diverged from them.
+                let isKept: Bool = lineages.hasDiverged(replica)
+                try Self.rename(replica, to: isKept ? replica.setAsidePath : replica.discardedPath)
             case .setAside(let replica): try Self.rename(replica, to: replica.setAsidePath)
             case .purge(let path): try FileManager.default.removeItem(atPath: path)
             case .copyNodeFiles(let replica):
@@ -160,6 +164,8 @@ struct ReplicaSite: Sendable {
                 try copyNodeFiles(to: replica.place, replaces: false)
                 try Self.require(replica)
             case .deleteNodeFiles(let place): try deleteNodeFiles(in: place)
+            case .recordRound(let quorum, let timeline):
+                try lineages.recordRound(of: quorum, timeline: timeline, check: Self.require)
             }
             return .done
         } catch {

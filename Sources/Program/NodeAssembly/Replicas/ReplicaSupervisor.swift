@@ -103,7 +103,7 @@ actor ReplicaSupervisor: Service {
         let kind: ReplicaMachine.Failure.Kind =
             switch error {
             case is DuplicateNode, RaftHostError.catalogue(_, .unknownRules),
-                RaftHostError.aheadOfLeader:
+                RaftHostError.aheadOfLeader, is OpenedLineages.Divergence:
                 .fatal
             case let refusal as HeartbeatRefused where refusal.isFinal: .removed
             case is HeartbeatRefused, is CoordinatorSuperseded: .refused
@@ -121,6 +121,10 @@ actor ReplicaSupervisor: Service {
         case (.copyNodeFiles, .failed(let error)), (.deleteNodeFiles, .failed(let error)):
             logger.warning(
                 "cannot delete the secrets on a retired disk", metadata: ["error": "\(error)"])
+        case (.recordRound, .failed(let error)):
+            logger.warning(
+                "cannot record the lineage of the catalogue replicas",
+                metadata: ["error": "\(error)"])
         case (_, .failed(let error)):
             logger.warning(
                 "cannot delete a removed catalogue replica", metadata: ["error": "\(error)"])
@@ -142,7 +146,9 @@ actor ReplicaSupervisor: Service {
                     + "`dstnode recover --replica` on the one to keep")
         }
         let lowRedundancy: String? = machine.lacksRedundancy ? ReplicaMachine.lowRedundancy : nil
-        let notes: [String] = machine.files.setAside.values.joined().sorted().map {
+        let superseded: [String] = machine.slots.values.filter(machine.isSuperseded).map(
+            \.directory.path)
+        let notes: [String] = (superseded + machine.files.setAside.values.joined()).sorted().map {
             "\($0) is a catalogue replica that a recovery did not use: delete it once you have "
                 + "checked your objects, or go back to it with `dstnode recover --replica`"
         }
@@ -184,6 +190,12 @@ actor ReplicaSupervisor: Service {
                 metadata: ["path": "\(path)", "reason": "\(reason)"])
         case .exit(let path):
             guard let error = errors[path] else { preconditionFailure("it has just failed") }
+            if let divergence = error as? OpenedLineages.Divergence {
+                throw DiskProblem(
+                    "the catalogue replicas in \(path) and \(divergence.other) have diverged: one "
+                        + "is an older copy that was in use while the other was absent. Keep all "
+                        + "disks, and run `dstnode recover`: it shows what each holds")
+            }
             guard case RaftHostError.aheadOfLeader = error else { throw error }
             throw DiskProblem(
                 "the catalogue replica in \(path) has changes that the others lack, because they "
