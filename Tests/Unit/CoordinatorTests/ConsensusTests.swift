@@ -159,6 +159,24 @@ struct ConsensusTests {
         }
     }
 
+    @Test func `a graceful stop tries another successor if the first has failed`() async throws {
+        try await withCluster(TestCluster()) { cluster in
+            try await cluster.startAll()
+            let leader = try #require(await cluster.leader())
+            #expect(await cluster.add("x", id: "1") == 1)
+            let isReplicated = await TestCluster.wait {
+                let matches = await leader.state(of: testRange)?.matches ?? [:]
+                return Set(matches.values).count == 1
+            }
+            #expect(isReplicated)
+            // Of equal followers, the one with the lowest id is the first choice.
+            let successor = try #require(cluster.founders.filter { $0 != leader.me }.min())
+            cluster.shared.state.withLock { $0.cut = [successor] }
+            await leader.handOver(.stop)
+            #expect(!leader.isLeader(testRange))
+        }
+    }
+
     @Test func `who departs and finds no successor goes on serving`() async throws {
         try await withCluster(TestCluster(count: 1, founderCount: 1)) { cluster in
             try await cluster.startAll()

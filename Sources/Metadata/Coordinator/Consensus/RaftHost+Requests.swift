@@ -131,16 +131,29 @@ extension RaftHost: Consensus {
 
     /// Hands all groups over and waits, not for long, until others lead them.
     package func handOver(_ reason: HandOverReason) async {
-        let end = clocks.monotonic.milliseconds + RaftHostLimits.handOverMilliseconds
-        let time = clocks.monotonic
-        let isAny = await onLoop(or: false) { loop in
+        let start: UInt64 = clocks.monotonic.milliseconds
+        let limit: UInt64 = RaftHostLimits.handOverMilliseconds
+        guard await beginHandOver(reason), await leads(until: start + limit / 2) else { return }
+        // Raft sends TimeoutNow only once, and a successor that has just restarted misses it.
+        _ = await beginHandOver(reason)
+        _ = await leads(until: start + limit)
+    }
+
+    /// - Returns: Whether any leadership transfer has begun.
+    private func beginHandOver(_ reason: HandOverReason) async -> Bool {
+        let time: MonotonicTime = clocks.monotonic
+        return await onLoop(or: false) { loop in
             loop.groups.reduce(false) { $1.beginHandOver(reason, now: time) || $0 }
         }
-        guard isAny else { return }
-        while clocks.monotonic.milliseconds < end, ranges.contains(where: isLeader) {
-            // Cancelled: nobody waits any more, and to look again at once would never end.
-            guard (try? await clocks.sleep(for: .milliseconds(10))) != nil else { return }
+    }
+
+    /// - Returns: `false` as soon as this node leads no group, or the task is cancelled.
+    private func leads(until end: UInt64) async -> Bool {
+        while ranges.contains(where: isLeader) {
+            guard clocks.monotonic.milliseconds < end else { return true }
+            guard (try? await clocks.sleep(for: .milliseconds(10))) != nil else { break }
         }
+        return false
     }
 
     /// Runs `body` on the loop; answers `fallback` once the host has ended.
