@@ -54,6 +54,8 @@ class Metrics(ClusterCase):
     def make_cluster(cls):
         cluster = Cluster("metrics", storage=3, gateways=1, METADATA_RANGES=2, https=True)
         cls.gateway = cluster.node("g1")
+        # Only the schedule reads backups back, which has a metric.
+        cls.gateway.environment["BACKUP_TARGET"] = str(cluster.directory / "scheduled")
         return cluster
 
     def coordinators(self):

@@ -1,6 +1,8 @@
 """Real responses of every admin route match docs/reference/openapi.json."""
 
 import base64
+import os
+import shutil
 import tempfile
 
 from cluster import Cluster, wait_until
@@ -67,6 +69,12 @@ class OpenAPI(ClusterCase):
         call("backups_authenticate", {"keyID": "0", "digest": "", "tag": ""}, "BadDigest")
         call("backups_start", {"withData": True})
         wait_until("the backup", is_idle)
+        call("backups_acceptTarget", error="InvalidRequest")
+        target = self.cluster.of("gateway")[0].environment["BACKUP_TARGET"]
+        shutil.rmtree(target)
+        os.mkdir(target)
+        call("backups_acceptTarget")
+        wait_until("the backup to the accepted target", is_idle)
         call("backups_endSchedule")
         call("restore_cluster")
         for name in ("restore_bucket", "restore_chunks"):

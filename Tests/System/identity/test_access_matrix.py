@@ -198,7 +198,7 @@ ADMIN_OPERATIONS = """
     GET /hold, POST /hold, POST /hold/accept-rollback, DELETE /hold
     GET /backups, POST /backups, POST /backups/{id}/stream, POST /backups/{id}/renew
     POST /backups/{id}/finish, DELETE /backups/{id}, POST /backups/authenticate
-    DELETE /backups/schedule, POST /backups/start, POST /backups/{id}/chunks
+    DELETE /backups/schedule, POST /backups/start, POST /backups/{id}/chunks, POST /backups/accept-target
     POST /salvage, POST /salvage/poll, POST /restore/cluster, POST /restore/bucket, POST /restore/chunks
     POST /fsck, GET /fsck, POST /fsck/deep, POST /fsck/damaged
     GET /scrub, GET /scrub/{id}, POST /scrub, POST /scrub/{id}, GET /repair
