@@ -173,6 +173,8 @@ class OlderCopies(RecoveryCase):
             self.start_without_current()
             self.stop()
             self.mounts.plug(self.shelves["d3"], "d3")
+            # If they recorded a round before they noticed the rollback, it would refuse without reading their logs.
+            self.mounts.run("rm", "-f", *(replica / "lineage" for replica in self.outdated))
 
         hold_elections()
         self.assertIn(f"Using {self.current}.", self.recover().stdout)
