@@ -289,6 +289,11 @@ package final class ClusterFollower: Sendable {
                 // A refusal ends the view at once: a write acknowledged now could be lost.
                 shared.withLock { $0.heardAt = nil }
                 return .failed("\(error)")
+            case .refused:
+                // A seed's name may lead elsewhere by now. Its old connection would go on reporting
+                // this node at the wrong address.
+                if let address = addresses.address(of: node) { pool.redial(address: address) }
+                return .failed("\(error)")
             default: return .failed("\(error)")
             }
         }

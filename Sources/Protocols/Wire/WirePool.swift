@@ -100,6 +100,11 @@ package final class WirePool: Sendable {
         directLinks.receiver(from: node, in: self)
     }
 
+    /// Makes the next call to this address dial again, which looks up its name again.
+    package func redial(address: String) {
+        for link in state.withLock({ $0.links[.address(address)]?.all }) ?? [] { link.retire() }
+    }
+
     /// Cancels the calls in flight that were made with this tag.
     package func cancelCalls(to node: NodeID, tagged tag: UInt32) {
         for link in state.withLock({ $0.links[.node(node)]?.all }) ?? [] {
