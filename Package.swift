@@ -39,7 +39,7 @@ let groups: KeyValuePairs<String, [Target]> = [
             "NIOPosix"),
         module(
             "HTTPTransport", .unoptimized, uses: "Core", "S3Base", "AsyncHTTPClient", "NIOCore",
-            "NIOHTTP1", "NIOPosix", "NIOSSL"),
+            "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "X509"),
         module(
             "S3Client", uses: "Cloud", "Core", "HTTPTransport", "S3Base", "AsyncHTTPClient",
             "NIOCore", "NIOHTTP1", "NIOSSL"),

@@ -20,6 +20,7 @@ package enum ConnectionFailure {
     package static func reason(_ error: any Error) -> String {
         switch error {
         case let error as ProxySettings.Invalid: error.description
+        case let error as CertificateName.Mismatch: error.description
         case let error as NIOConnectionError:
             error.connectionErrors.last.map { reason($0.error) } ?? "the host name does not resolve"
         case let error as IOError: String(cString: strerror(error.errnoCode)).lowercased()

@@ -40,7 +40,7 @@ package struct HTTPSender: Sendable {
         outgoing.tlsConfiguration = tls
         var isReceiving = false
         do {
-            let response = try await clients.client(for: request.endpoint).execute(
+            let response = try await clients.client(for: request.endpoint, tls: tls).execute(
                 outgoing, timeout: TimeAmount(limit))
             var reply = CloudReply(status: Int(response.status.code))
             for (name, value) in response.headers where reply.headers[name.lowercased()] == nil {

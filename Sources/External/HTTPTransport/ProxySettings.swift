@@ -4,7 +4,7 @@ import S3Base
 
 /// `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, in either case. Pure, but for ``current``.
 package struct ProxySettings: Sendable {
-    package struct Server: Sendable, Equatable {
+    package struct Server: Sendable, Hashable {
         package let address: HostPort
         /// Base64 of `USER:PASSWORD`.
         package let credentials: String?

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import NIOCore
 import NIOPosix
 import NIOSSL
@@ -7,6 +8,8 @@ import Wire
 /// The connections of one event loop, each with one request under way. Confined to the loop, so
 /// that nothing between two requests takes a lock or a hop.
 final class BenchLane {
+    typealias TLS = (context: NIOSSLContext, verifiesName: Bool)
+
     /// Reconnects in a row after which a phase is given up.
     static let failuresInRowMax = 100
 
@@ -15,7 +18,7 @@ final class BenchLane {
 
     let loop: any EventLoop
     private let address: HostPort
-    private let tls: NIOSSLContext?
+    private let tls: TLS?
     private var work: BenchWork
     private var phase: BenchPhase?
     private var tally = BenchTally()
@@ -26,7 +29,7 @@ final class BenchLane {
     private var failuresInRow = 0
     private var promise: EventLoopPromise<BenchTally>?
 
-    init(loop: any EventLoop, address: HostPort, tls: NIOSSLContext?, work: BenchWork) {
+    init(loop: any EventLoop, address: HostPort, tls: TLS?, work: BenchWork) {
         self.loop = loop
         self.address = address
         self.tls = tls
@@ -85,9 +88,8 @@ final class BenchLane {
 
     private func addHandlers(to pipeline: ChannelPipeline.SynchronousOperations) throws {
         if let tls {
-            // An IP address is no valid server name; it is verified as the peer's address.
-            let name = IPAddress(address.host) == nil ? address.host : nil
-            try pipeline.addHandler(NIOSSLClientHandler(context: tls, serverHostname: name))
+            try CertificateName(host: address.host).startTLS(
+                on: pipeline, context: tls.context, verifiesName: tls.verifiesName)
         }
         try pipeline.addHandler(BenchConnection(lane: self))
     }

@@ -20,7 +20,12 @@ package struct BenchRunner: Sendable {
         addresses: [HostPort], tls: ClientTLS?, bucket: String, signer: SigV4Signer, laneCount: Int,
         serverPIDs: [Int32], run: UInt64
     ) async throws {
-        let context = try tls.map { try NIOSSLContext(configuration: $0.configuration) }
+        let context = try tls.map {
+            (
+                try NIOSSLContext(configuration: $0.configuration),
+                $0.verifiesName && $0.verifiesCertificate
+            )
+        }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: laneCount)
         self.group = group
         self.serverPIDs = serverPIDs

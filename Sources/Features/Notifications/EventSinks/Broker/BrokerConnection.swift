@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import NIOCore
 import NIOPosix
 import NIOSSL
@@ -59,12 +60,9 @@ struct BrokerConnection: Sendable {
         guard buffer.readableBytes == 0 else {
             throw SinkFailure("the server sent unexpected data before the TLS handshake")
         }
-        // Without a name, the certificate is checked against the peer's address.
-        let isAddress = (try? SocketAddress(ipAddress: server.host, port: server.port)) != nil
-        let name = isAddress ? nil : server.host
+        let name = CertificateName(host: server.host)
         try await channel.eventLoop.submit { [channel] in
-            try channel.pipeline.syncOperations.addHandler(
-                NIOSSLClientHandler(context: context, serverHostname: name), position: .first)
+            try name.startTLS(on: channel.pipeline.syncOperations, context: context)
         }.get()
     }
 
