@@ -60,6 +60,8 @@ package struct ProvisionSpec: Sendable, Equatable {
 
     package init() {}
 
+    package var secrets: [String] { keys.map(\.secret) + entities.compactMap(\.clientSecret) }
+
     package var isEmpty: Bool {
         buckets.isEmpty && users.isEmpty && keys.isEmpty && entities.isEmpty
     }

@@ -28,7 +28,11 @@ package struct AllInOneLayout: Sendable {
 
     /// A derived secret counts only once the node has joined with it: the password may be wrong.
     func isProvisional(_ secret: [UInt8]) -> Bool {
-        guard !holdsData, let marks = FileManager.default.contents(atPath: derivedMarkPath) else {
+        !holdsData && isMarkedDerived(secret)
+    }
+
+    package func isMarkedDerived(_ secret: [UInt8]) -> Bool {
+        guard let marks = FileManager.default.contents(atPath: derivedMarkPath) else {
             return false
         }
         return String(decoding: marks, as: UTF8.self).contains(Self.derivedMark(of: secret))
@@ -81,7 +85,7 @@ package struct AllInOneLayout: Sendable {
     }
 
     /// Whether this is an entry of `DATA_PATHS` that has been used.
-    var hasDiskDirectory: Bool {
+    package var hasDiskDirectory: Bool {
         ((try? DataDirectory.files(in: path)) ?? []).contains { Self.isUnique($0, of: .storage) }
     }
 

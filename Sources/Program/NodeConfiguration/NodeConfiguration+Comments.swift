@@ -27,9 +27,7 @@ extension NodeConfiguration {
             return (setting, path.hasPrefix("/") ? "'\(path)'" : "its value")
         }
         guard !suspects.isEmpty else { return }
-        let calls = (disks.paths + [dataPath]).map { path in BlockingCall { Self.holdsNode(path) } }
-        let isExisting: Bool = BlockingCall.values(of: calls, within: DiskSettings.responseSeconds)
-            .contains(true)
+        let isExisting: Bool = hasStartedBefore
         for (setting, path) in suspects {
             guard isExisting else {
                 reader.refuse(setting, "\(path) contains a comment", "put it on a line of its own")

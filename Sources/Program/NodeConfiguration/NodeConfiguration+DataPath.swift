@@ -51,4 +51,10 @@ extension NodeConfiguration {
             && (FileManager.default.fileExists(atPath: path + "/node.json") || layout.exists
                 || layout.hasDiskDirectory)
     }
+
+    /// Whether any of its directories holds a node.
+    var hasStartedBefore: Bool {
+        let calls = (disks.paths + [dataPath]).map { path in BlockingCall { Self.holdsNode(path) } }
+        return BlockingCall.values(of: calls, within: DiskSettings.responseSeconds).contains(true)
+    }
 }

@@ -72,6 +72,7 @@ extension NodeConfiguration {
             if type == .all { configuration.completeAllInOne(&reader) }
             configuration.check(role, &reader)
             configuration.checkComments(&reader)
+            configuration.checkPlaceholders(&reader)
         }
         return configuration
     }

@@ -57,6 +57,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var minio = MinIOService()
     /// Mistakes that do not stop an existing node, for `dstnode status`.
     package var problems: [String] = []
+    /// What `dstnode status` shows without counting it as a problem.
+    package var notes: [String] = []
 
     package var listenAddress: HostPort { settings[.node.listenAddress] }
     package var clusterName: String { settings[.node.clusterName] }

@@ -23,6 +23,8 @@ struct SettingReader {
     private(set) var files: [Setting: String] = [:]
     /// The typed settings that have been read. One that was refused keeps its default.
     private(set) var settings = NodeSettings()
+    /// The secrets whose value is the name of a variable.
+    private(set) var placeholders: Set<Setting> = []
     private var visited: Set<Setting> = []
 
     init(_ sources: ConfigurationSources, locatesData: Bool = false) {
@@ -120,6 +122,7 @@ struct SettingReader {
     }
 
     private mutating func note(_ setting: Setting, _ text: String, _ origin: Origin) {
+        if setting.isSecret, Placeholder.isUnexpanded(text) { placeholders.insert(setting) }
         values[setting] = EffectiveValue(
             setting: setting, text: setting.isSecret ? nil : text, origin: origin)
     }

@@ -20,9 +20,7 @@ enum DerivedSecrets {
         let master = try stretch(root)
         let secrets = missing.map { HMACSHA256.derive(from: master, info: $0.name) }
         let layout = AllInOneLayout(path: configuration.dataPath)
-        try DurableFile.replace(
-            layout.derivedMarkPath,
-            with: Array(secrets.map(AllInOneLayout.derivedMark).joined().utf8))
+        try mark(secrets, in: layout)
         var complete = configuration
         for (setting, secret) in zip(missing, secrets) {
             try GeneratedSecrets.store(secret, as: setting, in: layout)
@@ -45,6 +43,46 @@ enum DerivedSecrets {
                 "path": "\(layout.secretsPath)",
             ])
         return complete
+    }
+
+    /// A note for `dstnode status` while the node accepts a secret that an earlier root password
+    /// yields. Each drive gets the marks, so that they outlive the first one.
+    static func formerPasswordNote(_ configuration: NodeConfiguration, logger: Logger) throws
+        -> String?
+    {
+        let layouts: [AllInOneLayout] = ([configuration.dataPath] + configuration.places)
+            .map(AllInOneLayout.init)
+        let used: [(setting: Setting, secret: [UInt8])] =
+            configuration.clusterSecrets.map { (.node.clusterSecret, $0.value) }
+            + configuration.encryptionKeys.map { (.keys.encryptionKey, $0.value) }
+        let derived = used.filter { own in layouts.contains { $0.isMarkedDerived(own.secret) } }
+        guard !derived.isEmpty else { return nil }
+        for layout in layouts
+        where (layout.exists || layout.hasDiskDirectory)
+            && !derived.allSatisfy({ layout.isMarkedDerived($0.secret) })
+        {
+            do { try mark(derived.map(\.secret), in: layout) } catch {
+                logger.warning(
+                    "cannot record which secrets are derived", metadata: ["error": "\(error)"])
+            }
+        }
+        let master: [UInt8]? = try configuration.rootKey.map(stretch)
+        let names: [String] = derived.filter { own in
+            master.map { HMACSHA256.derive(from: $0, info: own.setting.name) } != own.secret
+        }.map(\.setting.name)
+        guard !names.isEmpty else { return nil }
+        logger.warning(
+            "a former root password still yields secrets that are in use: rotate them",
+            metadata: ["settings": "\(names.joined(separator: ", "))"])
+        return "a former root password still yields \(names.joined(separator: " and ")), so anyone "
+            + "who knows it can join a server or decrypt the disks: see \"After a change of the "
+            + "root password\" in docs/reference/minio-clusters.md"
+    }
+
+    private static func mark(_ secrets: [[UInt8]], in layout: AllInOneLayout) throws {
+        try DurableFile.replace(
+            layout.derivedMarkPath,
+            with: Array(secrets.map(AllInOneLayout.derivedMark).joined().utf8))
     }
 
     private typealias Scrypt =

@@ -45,6 +45,7 @@ enum GatewayAssembly {
             base.problems() + (base.shared?.replicaProblems ?? [])
                 + [schedule?.targetProblem].compactMap { $0 }
         }
+        foundation.notes = configuration.notes
         foundation.savesMark = configuration.disks.paths.isEmpty
         let gateway = Gateway(settings, on: foundation)
         base.shared?.follow(gateway.follower)
