@@ -41,14 +41,20 @@ package final class AccessStore: Sendable {
     /// - Parameter barrier: Returns once no gateway serves by an older revision.
     init(
         catalogue: any CatalogueDoor, clocks: any Clocks, logger: Logger, rootKeyID: String? = nil,
+        corrections: (any PolicyCorrections)? = nil,
+        owner: @escaping @Sendable (_ keyID: String) -> (account: String, user: String)? = { _ in
+            nil
+        },
         waitUntil: @escaping Wait,
         barrier: @escaping @Sendable (UInt64) async throws -> Void
     ) {
         let loader = DocumentLoader(
-            system: AdminCatalogue(catalogue: catalogue, clocks: clocks), logger: logger)
+            system: AdminCatalogue(catalogue: catalogue, clocks: clocks), logger: logger,
+            corrections: corrections)
         self.loader = loader
         self.rootKeyID = rootKeyID
-        iam = IAMReplica(loader: loader)
+        let iam = IAMReplica(loader: loader)
+        self.iam = iam
         rightsCache = RightsCache(loader: loader)
         self.waitUntil = waitUntil
         self.barrier = barrier
@@ -56,18 +62,32 @@ package final class AccessStore: Sendable {
             id throws(S3Error) in try await loader.documents(ofBucket: id)
         }
         keyPolicies = DocumentCache(bytesMax: AccessLimits.keyPolicyCacheBytes) {
-            id throws(S3Error) in try await loader.policy(ofKey: id)
+            id throws(S3Error) in
+            guard let (account, user) = owner(id) else {
+                return try await loader.policy(ofKey: id, user: nil)
+            }
+            return try await loader.policy(
+                ofKey: id, user: iam.directory()[account: account][id: user])
         }
     }
 
     package convenience init(
-        follower: ClusterFollower, catalogue: any CatalogueDoor, logger: Logger, rootKeyID: String?
+        follower: ClusterFollower, catalogue: any CatalogueDoor, logger: Logger, rootKeyID: String?,
+        corrections: (any PolicyCorrections)? = nil
     ) {
         self.init(
             catalogue: catalogue, clocks: follower.clocks, logger: logger, rootKeyID: rootKeyID,
+            corrections: corrections,
+            owner: { id in
+                follower.state.accessKeys[id].flatMap {
+                    $0.iamUser.isEmpty ? nil : (UserName.user(ofOwner: $0.user), $0.iamUser)
+                }
+            },
             waitUntil: { await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0) },
             barrier: { try await follower.waitForGateways(toApply: $0) })
     }
+
+    package var corrections: (any PolicyCorrections)? { loader.corrections }
 
     /// Called by ``ClusterFollower`` for each change.
     package func update(_ cluster: ClusterState) {

@@ -10,6 +10,8 @@ package struct KeyPolicy: Sendable {
     package let policy: Policy
     /// As it was given.
     package let text: [UInt8]
+    /// It is not compiled from `text`, but from the result of ``PolicyCorrections``.
+    package let isCorrected: Bool
 }
 
 /// Reads buckets and documents from the catalogue and parses them. Every failure is a 503, so a
@@ -17,6 +19,7 @@ package struct KeyPolicy: Sendable {
 struct DocumentLoader: Sendable {
     let system: AdminCatalogue
     let logger: Logger
+    let corrections: (any PolicyCorrections)?
     let unreadableDocuments = UnreadableDocuments()
 
     func bucket(named name: String) async throws(S3Error) -> ProtoBucket? {
@@ -41,7 +44,7 @@ struct DocumentLoader: Sendable {
     }
 
     func policy(
-        ofKey id: String
+        ofKey id: String, user: IAMEntity?
     ) async throws(S3Error) -> DocumentCache<String, KeyPolicy>.Loaded? {
         let query = ProtoGetDocuments.with { $0.accessKey = id }
         guard let list = try await ask(.getDocuments(query), absence: .noSuchAccessKey)?.documents
@@ -49,9 +52,11 @@ struct DocumentLoader: Sendable {
         // A missing document is empty, and so does not parse.
         let text = Array(list.documents.first { $0.kind == .policy }?.content ?? .init())
         do {
-            let policy = try Policy(text, kind: .key)
+            let corrected = corrections?.document(forKeyPolicy: text, of: user)
+            let policy = try Policy(corrected ?? text, kind: .key)
             return .init(
-                value: KeyPolicy(policy: policy, text: text), version: Self.version(list),
+                value: KeyPolicy(policy: policy, text: text, isCorrected: corrected != nil),
+                version: Self.version(list),
                 bytes: Self.bytes(list) + policy.memoryBytes)
         } catch {
             unreadableDocuments.add(.policy, of: .accessKey(id), at: Self.version(list))

@@ -36,7 +36,11 @@ package enum BuiltInPolicies {
         .setAccountLimits, .revokeJoinToken, .controlDelivery, .serviceRestart,
     ]
 
+    /// Those that grant rights to the cluster.
+    static let clusterNames: Set<String> = ["viewer", "operator", "administrator"]
+
     static let byID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })
+    static let byARN = Dictionary(uniqueKeysWithValues: all.map { ($0.arn, $0) })
 
     package static func named(_ name: String) -> IAMEntity? { byID[id(of: name)] }
 

@@ -31,13 +31,19 @@ extension IAMAccount {
         return found
     }
 
-    /// After an import, a name means what it meant in MinIO, or else a policy that was created
-    /// here. It selects neither a built-in policy, nor an imported one by its name here.
+    /// A name selects MinIO's policy, or else one that was created here, but never an imported one
+    /// by its name here. Other programs choose such names, so a built-in policy that could be
+    /// mistaken for another, or that grants cluster rights, must be named by its ARN.
     func policies(claimedAs claim: String) -> [IAMEntity] {
+        if let builtIn = BuiltInPolicies.byARN[claim] { return [builtIn] }
         let imported: [IAMEntity] = importedPolicies(named: claim)
         guard imported.isEmpty, claim.allSatisfy(\.isASCII), let local = policy(named: claim)
         else { return imported }
-        return local.isImported || hasImportedPolicies && local.isBuiltIn ? [] : [local]
+        guard local.isBuiltIn else { return local.isImported ? [] : [local] }
+        let isAmbiguous: Bool =
+            hasImportedPolicies || hasRetired(local.name)
+            || !importedPolicies(named: local.name).isEmpty
+        return isAmbiguous || BuiltInPolicies.clusterNames.contains(local.name) ? [] : [local]
     }
 }
 
@@ -46,7 +52,7 @@ extension IAMDirectory {
     /// registration in the built-in account sees the same tokens.
     func policies(claimedAs claim: String, in account: IAMAccount) -> [IAMEntity] {
         account.policies(claimedAs: claim).filter { policy in
-            !policy.isBuiltIn
+            !policy.isBuiltIn || policy.arn == claim
                 || accounts.values.allSatisfy {
                     !$0.hasImportedPolicies || $0.importedPolicies(named: claim).isEmpty
                 }

@@ -65,7 +65,7 @@ package struct IAMAccount: Sendable {
         for entity in change.put {
             if entity.kind == .policy, entity.isFromArchive { importedPolicyCount += 1 }
             entities[entity.id] = entity
-            ids[Name(entity.kind, entity.name)] = entity.id
+            if !Self.isRetirement(id: entity.id) { ids[Name(entity.kind, entity.name)] = entity.id }
         }
     }
 }

@@ -38,6 +38,11 @@ extension IAMEntity {
     package var defaultDocument: String? {
         versions.first { $0.number == defaultVersion }?.document
     }
+
+    /// What that document is translated from; empty if it is not, and in all parts but the first.
+    package var minIOSource: String {
+        versions.first { $0.number == defaultVersion }?.minioSource ?? ""
+    }
 }
 
 extension ProtoEntityKind {

@@ -23,12 +23,16 @@ package struct IAMRights: Sendable {
 }
 
 extension IAMDirectory {
-    /// - Parameter compile: Parses an identity policy.
+    /// - Parameters:
+    ///   - corrected: The documents to enforce in place of a managed policy's own, if any.
+    ///   - compile: Parses an identity policy.
     /// - Returns: `nil` if the user, the role or the provider no longer exists.
     package func rights(
-        of subject: IAMSubject, compile: (String) throws(S3Error) -> Policy
+        of subject: IAMSubject, corrected: @escaping (IAMEntity, IAMAccount) -> [String]?,
+        compile: (String) throws(S3Error) -> Policy
     ) throws(S3Error) -> IAMRights? {
         var documents = PolicyDocuments(account: self[account: subject.account])
+        documents.corrected = corrected
         guard let principal = principal(subject, adding: &documents) else { return nil }
         var policies: [(source: String, policy: Policy)] = []
         for (source, text) in documents.list { policies.append((source, try compile(text))) }
@@ -101,6 +105,7 @@ private struct PolicyDocuments {
     let account: IAMAccount
     private(set) var list: [(source: String, text: String)] = []
     private var seen: Set<String> = []
+    var corrected: (IAMEntity, IAMAccount) -> [String]? = { _, _ in nil }
 
     init(account: IAMAccount) { self.account = account }
 
@@ -140,6 +145,8 @@ private struct PolicyDocuments {
     private mutating func add(_ policy: IAMEntity?, of origin: String) {
         guard let policy, seen.insert(policy.id).inserted else { return }
         // An empty document does not parse, so a lost `Deny` allows nothing.
-        list.append(("policy \(policy.name) of \(origin)", policy.defaultDocument ?? ""))
+        for text in corrected(policy, account) ?? [policy.defaultDocument ?? ""] {
+            list.append(("policy \(policy.name) of \(origin)", text))
+        }
     }
 }

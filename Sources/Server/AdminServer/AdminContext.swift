@@ -25,7 +25,7 @@ package struct AdminContext: JobContext {
     /// Warns that a restore needs secrets from this node's data directory.
     let secretsWarning: String?
     let startupFiles: StartupFiles
-    /// A budget of one: key derivations queue here, so that only one holds or waits for memory.
+    /// A budget of one: key derivations queue here, so that only one holds memory.
     let derivationTurn: MemoryBudget
 
     package init(
@@ -116,6 +116,7 @@ extension AdminRouter {
             AdminProvision(provisioner: provisioner),
         ])
         minIOMetrics = MinIOMetrics(context)
+        let changedPolicies = ChangedPolicies(context: context)
         on(adminAPI.cluster.status) { _ in
             var report = await StatusReport.ask(context.pool, follower)
             StatusReport.add(localProblems(), of: traffic.current.id, to: &report)
@@ -127,6 +128,7 @@ extension AdminRouter {
             await jobs.conversion.describe(in: &report)
             await monitor.describe(in: &report)
             jobs.migration.describe(in: &report)
+            await changedPolicies.describe(in: &report)
             let remedies = WriteObstacles.spaceRemedies(
                 in: follower.state, backup: report.backup)
             if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }

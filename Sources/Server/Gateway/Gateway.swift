@@ -82,6 +82,8 @@ package final class Gateway: Service {
         package var seeds: @Sendable () async -> [String]
         /// What is wrong now with discovery or the certificate: told with every heartbeat.
         package var problems: @Sendable () -> [String] = { [] }
+        /// For `dstnode status`, which does not count them as problems.
+        package var notes: [String] = []
         /// `nil` until the node knows its cluster.
         package var cluster: @Sendable () -> ClusterID?
         /// The cluster was found: to be kept on disk.
@@ -218,7 +220,8 @@ package final class Gateway: Service {
     ) -> AccessStore {
         AccessStore(
             follower: follower, catalogue: catalogue, logger: base.logger,
-            rootKeyID: configuration.rootKey?.id)
+            rootKeyID: configuration.rootKey?.id,
+            corrections: MinIOCorrections(rootName: configuration.rootKey?.id))
     }
 
     private static func follower(on base: Foundation) -> ClusterFollower {
@@ -288,7 +291,7 @@ package final class Gateway: Service {
             node: node, pool: base.pool, follower: follower, logger: base.logger,
             report: {
                 var report = report(base, keyRing.check.ring, keyRing, refusals)
-                report.notes += notes(onSlow: objects.slowNodes, in: follower.state)
+                report.notes += base.notes + notes(onSlow: objects.slowNodes, in: follower.state)
                 return report
             },
             heard: { _ in refusals.heartbeatWasAccepted() }, answered: { keyRing.note($0, $1) })

@@ -49,7 +49,8 @@ extension AccessStore {
             for attempt in 0..<AccessLimits.documentChangeAttemptsMax {
                 guard clocks.monotonic.milliseconds < deadline else { break }
                 let directory = try await iam.directory()
-                let change = try await plan(directory)
+                let change = directory[account: account].retiringNames(
+                    in: try await plan(directory), now: clocks.wall)
                 // Another request may have made the same change and still wait for its barrier.
                 if change.isEmpty { return directory.revision }
                 if let revision = try await commit(change, of: account, on: directory) {

@@ -28,7 +28,9 @@ final class RightsCache: Sendable {
             return cached
         }
         if let reason = suspension() { throw S3Error(.accessDenied, reason, reason: .userDisabled) }
-        let found = try directory.rights(of: subject) { text throws(S3Error) in
+        let found = try directory.rights(
+            of: subject, corrected: { [loader] in loader.corrections?.documents(for: $0, in: $1) }
+        ) { text throws(S3Error) in
             try policy(text, of: subject.account)
         }
         guard let rights = found else {

@@ -67,6 +67,9 @@ extension Authorizer {
         AdminAction.ofAdministrator.allSatisfy { decide($0).isAllowed }
     }
 
+    /// Whether the caller may end the access of others. A gateway keeps capacity for such callers.
+    package var mayRevoke: Bool { decide(.disableAccess).isAllowed }
+
     /// - Parameter account: The name of the role's account.
     package func decide(
         assumingRole arn: String, of account: String, trust: Policy, keys: [String: [String]] = [:],

@@ -29,7 +29,7 @@ extension PolicyAction {
 
     /// Whether it has `s3:ExistingObjectTag`. As in AWS, writing and deleting a key do not, and
     /// so a bypass, which goes with a deletion, does not either.
-    var seesExistingTags: Bool {
+    package var seesExistingTags: Bool {
         switch self {
         case .putObject, .deleteObject, .deleteObjectVersion, .abortMultipartUpload,
             .listMultipartUploadParts, .bypassGovernanceRetention, .replicateObject,

@@ -1,5 +1,5 @@
 /// The `admin:` names that a policy may use: those of ``AdminAction``, and MinIO's.
-enum AdminActionNames {
+package enum AdminActionNames {
     /// The actions that a value of `Action` or `NotAction` stands for.
     ///
     /// - Parameter withholds: It is in a `Deny`, or an exception to an `Allow`.
@@ -45,7 +45,7 @@ enum AdminActionNames {
         (.listBuckets, ["GetBucketQuota"]),
     ]
 
-    private static let minio = """
+    package static let minio = """
         AddUserToGroup AttachUserOrGroupPolicy BandwidthMonitor CancelBatchJob ClusterInfo
         ConfigUpdate ConsoleLog CreatePolicy CreateServiceAccount CreateUser DataUsageInfo
         Decommission DeletePolicy DeleteUser DeltaSharing DeltaSharingCreateShare

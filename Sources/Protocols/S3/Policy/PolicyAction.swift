@@ -66,7 +66,7 @@ package enum PolicyAction: UInt8, CaseIterable, Sendable {
     private static let lowercaseNames = names.map { Array($0.lowercased().utf8) }
 
     /// The actions that a value of `Action` names, such as `s3:Get*`.
-    static func matching(_ pattern: String) -> [PolicyAction] {
+    package static func matching(_ pattern: String) -> [PolicyAction] {
         let wildcard = Wildcard(pattern.lowercased())
         var budget = MatchBudget()
         return allCases.filter {

@@ -19,6 +19,8 @@ struct PolicyCondition: Sendable {
     /// A value that matches gives the caller access, or exempts it from a `Deny`.
     private let favorsMatch: Bool
     private var operands: [Operand] = []
+    /// Of `s3:x-amz-copy-source`, with their leading slashes, as MinIO compares them.
+    private var verbatimOperands: [Operand] = []
     /// Feature version 3 cannot parse its key or one of its values.
     private(set) var needsVersion4: Bool
 
@@ -84,6 +86,10 @@ struct PolicyCondition: Sendable {
             operand =
                 isValid ? .pattern(try PolicyPattern(pattern, syntax: syntax, offset: offset)) : nil
             expected = "an ARN"
+            if key == .copySource {
+                verbatimOperands.append(
+                    .pattern(try PolicyPattern(text, syntax: syntax, offset: offset)))
+            }
         case .numeric: (operand, expected) = (Self.number(text).map { .number($0) }, "a number")
         case .date:
             operand = Self.seconds(text).map { .number($0) }
@@ -220,7 +226,8 @@ struct PolicyCondition: Sendable {
         budget: inout MatchBudget
     ) -> Bool {
         let text = Array((test.family == .stringIgnoringCase ? value.lowercased() : value).utf8)
-        return operands.contains {
+        let isVerbatim = context.readsAsMinIO && !verbatimOperands.isEmpty
+        return (isVerbatim ? verbatimOperands : operands).contains {
             switch $0 {
             case .pattern(let pattern):
                 (anchor.isEmpty || pattern.starts(withLiteral: anchor))

@@ -77,6 +77,8 @@ package struct PolicyContext: Sendable {
     /// Keys whose values for `s3:PutObject` are not known. A condition on one of them is assumed to
     /// hold in an `Allow` and to fail in a `Deny`, so this must never authorize a write.
     package var unknownKeys: Set<ConditionKey> = []
+    /// See ``MinIOReading``.
+    var readsAsMinIO: Bool = false
 
     package init(principal: PolicyPrincipal, now: WallTime) {
         self.principal = principal
@@ -89,6 +91,7 @@ package struct PolicyContext: Sendable {
         of key: ConditionKey, tag: String? = nil, for action: PolicyAction?,
         inResourcePolicy: Bool = false
     ) -> String? {
+        if readsAsMinIO, MinIOReading.keys.contains(key) { return minIOValue(of: key, tag: tag) }
         if !overrides.isEmpty, let value = overrides[key] { return value }
         switch key {
         case .foreign: return variable(named: tag ?? "", hidesForeign: inResourcePolicy)
@@ -167,7 +170,9 @@ package struct PolicyContext: Sendable {
 
     /// The `aws:` keys see the tags of a bucket, and the `s3:` keys those of an object.
     func requestTags(seenBy key: ConditionKey, for action: PolicyAction?) -> TagSet? {
-        (key == .requestTag || key == .tagKeys) == (action?.scope == .bucket) ? requestTags : nil
+        if readsAsMinIO { return minIORequestTags }
+        return (key == .requestTag || key == .tagKeys) == (action?.scope == .bucket)
+            ? requestTags : nil
     }
 
     /// `aws:SourceIp`, without the detour through text.

@@ -80,6 +80,7 @@ struct PolicyParser {
         var statement = PolicyStatement(
             label: StatementLabel(index: index, sid: sid == "" ? nil : sid),
             isDeny: effect.text == "Deny")
+        statement.hasMinIOReading = sid?.hasPrefix(MinIOReading.sidPrefix) == true
         if kind.hasPrincipals {
             try readPrincipals(try enter("Principal", in: fields, of: value), into: &statement)
         } else if let principal = fields["Principal"] ?? fields["NotPrincipal"] {

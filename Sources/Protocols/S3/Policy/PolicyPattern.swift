@@ -125,7 +125,9 @@ struct PolicyPattern: Sendable {
         _ text: [UInt8], for action: PolicyAction?, in context: PolicyContext,
         budget: inout MatchBudget
     ) -> Bool? {
-        if variables.isEmpty { return start.matches(text, budget: &budget) }
+        if variables.isEmpty {
+            return start.matches(text, byBytes: context.readsAsMinIO, budget: &budget)
+        }
         // What another account denies to an account's keys, it denies to its IAM principals.
         if isInResourcePolicy, !favorsMatch, case .iam(let caller, let key) = context.principal,
             caller.account != context.resourceOwner, variables.contains(where: \.key.namesCaller)
@@ -134,7 +136,8 @@ struct PolicyPattern: Sendable {
             asAccount.principal = .user(name: caller.account, accessKeyID: key)
             if matches(text, for: action, in: asAccount, budget: &budget) == true { return true }
         }
-        return resolved(for: action, in: context, budget: &budget)?.matches(text, budget: &budget)
+        return resolved(for: action, in: context, budget: &budget)?.matches(
+            text, byBytes: context.readsAsMinIO, budget: &budget)
     }
 
     /// With the values of its variables; `nil` if one has none.

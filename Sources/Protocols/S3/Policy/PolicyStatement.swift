@@ -16,6 +16,8 @@ struct PolicyStatement: Sendable {
     var isNotResource = false
     var conditions: [PolicyCondition] = []
     var services = ServiceScope()
+    /// See ``MinIOReading``.
+    var hasMinIOReading: Bool = false
 
     /// Checks the cheapest elements first.
     ///
@@ -29,6 +31,19 @@ struct PolicyStatement: Sendable {
         guard selects(context.principal, owner: context.resourceOwner, naming: naming) else {
             return .principal
         }
+        let own = scopeMismatch(action, on: resource, in: context, budget: &budget)
+        guard hasMinIOReading, (own == nil) != isDeny else { return own }
+        var other = context
+        other.readsAsMinIO = true
+        let inMinIO = scopeMismatch(action, on: resource, in: other, budget: &budget)
+        return inMinIO == nil ? nil : own ?? inMinIO
+    }
+
+    /// Of its resources and conditions.
+    private func scopeMismatch(
+        _ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext,
+        budget: inout MatchBudget
+    ) -> Mismatch? {
         let isListed = resources.contains {
             $0.matches(resource.path, for: action, in: context, budget: &budget) ?? listsUnresolved
         }

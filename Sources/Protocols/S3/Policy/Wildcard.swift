@@ -47,7 +47,12 @@ struct Wildcard: Sendable {
 
     /// Backtracks to the last `*` only, so it takes at most pattern length × text length steps,
     /// and stops when the budget runs out.
-    func matches(_ text: [UInt8], budget: inout MatchBudget) -> Bool {
+    ///
+    /// - Parameter byBytes: `?` matches one byte.
+    func matches(_ text: [UInt8], byBytes: Bool = false, budget: inout MatchBudget) -> Bool {
+        func next(_ start: Int) -> Int {
+            byBytes ? start + 1 : Self.scalarEnd(in: text, from: start)
+        }
         // The literal end is anchored: comparing it first settles `*.jpg` without a search.
         var (tokenEnd, textEnd) = (tokens.count, text.count)
         while tokenEnd > 0, tokens[tokenEnd - 1] < Self.anyText {
@@ -67,12 +72,12 @@ struct Wildcard: Sendable {
                 retry = (token, position)
             } else if wanted == Self.anyScalar {
                 token += 1
-                position = Self.scalarEnd(in: text, from: position)
+                position = next(position)
             } else if wanted == UInt16(text[position]) {
                 token += 1
                 position += 1
             } else if let last = retry {
-                (token, position) = (last.token, Self.scalarEnd(in: text, from: last.position))
+                (token, position) = (last.token, next(last.position))
                 retry = (token, position)
             } else {
                 return false

@@ -1,5 +1,6 @@
 import AdminAPI
 import HTTPServer
+import IAM
 import MinIO
 import S3
 
@@ -9,7 +10,12 @@ struct MinIOPolicies: AdminHandlers {
 
     func register(in router: inout AdminRouter) {
         router.minIO("PUT /add-canned-policy", .administer, resource: "name") { call in
-            try await store.change(call) { try $0.putPolicy(call.name, document: call.bytes) }
+            do {
+                try await store.change(call) { try $0.putPolicy(call.name, document: call.bytes) }
+            } catch  where BuiltInPolicies.named(call.name) != nil {
+                try await store.change(call) { $0.retire(policyName: call.name) }
+                throw error
+            }
             return Reply(200)
         }
         router.minIO("DELETE /remove-canned-policy", .administer, resource: "name") { call in

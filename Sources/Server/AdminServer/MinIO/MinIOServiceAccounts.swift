@@ -14,7 +14,13 @@ struct MinIOServiceAccounts: AdminHandlers {
         router.minIO("POST /update-service-account", .administer, resource: "accessKey") { call in
             let body = try ServiceAccountBody(
                 await call.decrypted(store.context).body, isUpdate: true)
-            try await store.change(call) { try $0.updateServiceAccount(call.name, body) }
+            try await store.change(call) {
+                let key = try $0.existingServiceAccount(call.name)
+                // A stored policy that cannot be read can still be replaced.
+                let stored = try? await store.context.access.policy(
+                    ofKey: key.id, revision: key.policyRevision)
+                try $0.updateServiceAccount(call.name, body, stored: stored?.text)
+            }
             return Reply(204)
         }
         router.minIO("DELETE /delete-service-account", nil, resource: "accessKey") { call in

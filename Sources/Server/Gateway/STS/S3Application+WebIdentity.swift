@@ -141,6 +141,15 @@ extension S3Application {
         let rights = try await access.rights(of: .session(session))
         var policies = rights.policies.entries.map(\.policy)
         if isFederated, policies.isEmpty { return nil }
+        var context = PolicyContext(
+            principal: .iam(rights.principal, accessKeyID: ""), now: clocks.wall)
+        context.serviceKeys["sts:DurationSeconds"] = [
+            String((session.expiresMs - session.issuedMs + 999) / 1000)
+        ]
+        guard !rights.policies.deniesMinIOSignIn(in: context) else {
+            throw S3Error(
+                .accessDenied, "A policy of this identity denies sts:AssumeRoleWithWebIdentity.")
+        }
         if let own = try await admit(sessionPolicy: Array(session.policy)) { policies.append(own) }
         if !identity.withheldClaims.isEmpty {
             try identity.requireClaims(policies.flatMap { $0.claimNames(of: provider.name) })

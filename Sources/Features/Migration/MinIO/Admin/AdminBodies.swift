@@ -6,11 +6,17 @@ private struct Fields {
     private var values: [String: JSONValue] = [:]
 
     /// Refuses a field that `parse` does not take.
-    static func read(_ bytes: [UInt8], _ parse: (inout Fields) throws -> Void) throws {
+    static func read(
+        _ bytes: [UInt8], isOfKey: Bool = false, _ parse: (inout Fields) throws -> Void
+    ) throws {
         do {
             var fields = Fields()
             for member in try JSONValue.read(bytes).members()
-            where !member.value.elements.isEmpty && (try? member.value.text()) != "" {
+            where !member.value.elements.isEmpty && (try? member.value.text()) != ""
+                // An empty text or list is no policy, and must not pass for the parent's.
+                || ["policy", "newpolicy"].contains(member.name.lowercased())
+                    && !member.value.isNull && isOfKey
+            {
                 fields.values[member.name.lowercased()] = member.value
             }
             try parse(&fields)
@@ -97,12 +103,13 @@ package struct ServiceAccountBody: Sendable {
     private(set) var isEnabled: Bool?
     /// 0: never.
     private(set) var expiresMilliseconds: Int64?
-    private(set) var policy: SourcePolicy?
+    /// Not validated yet.
+    private(set) var policy: JSONValue?
     private(set) var removesPolicy = false
 
     package init(_ bytes: [UInt8], isUpdate: Bool) throws {
         let prefix = isUpdate ? "new" : ""
-        try Fields.read(bytes) { fields in
+        try Fields.read(bytes, isOfKey: true) { fields in
             if !isUpdate {
                 (parent, accessKey) = (try fields.text("targetUser"), try fields.text("accessKey"))
             }
@@ -113,11 +120,12 @@ package struct ServiceAccountBody: Sendable {
             isEnabled = try fields.isEnabled(prefix + "status")
             expiresMilliseconds = try fields.take(prefix + "expiration").map(Self.expiry)
             guard let document = fields.take(prefix + "policy") else { return }
+            // As in MinIO, only a policy without a version, an id and statements stands for none.
             removesPolicy = try document.members().allSatisfy {
-                $0.value.isNull || (try? $0.value.text()) == ""
+                $0.value.isNull
+                    || $0.name.lowercased() != "statement" && (try? $0.value.text()) == ""
             }
-            guard !removesPolicy else { return }
-            policy = try SourcePolicy(validating: document, isOfKey: true)
+            if !removesPolicy { policy = document }
         }
         let (nameMax, summaryMax) = (MinIOLimits.keyNameBytesMax, MinIOLimits.keySummaryBytesMax)
         guard name?.utf8.count ?? 0 <= nameMax, summary?.utf8.count ?? 0 <= summaryMax,

@@ -57,8 +57,11 @@ extension MinIODirectory {
         return JSONText.object([("credentials", credentials)])
     }
 
-    package mutating func updateServiceAccount(_ id: String, _ body: ServiceAccountBody) throws {
-        try apply(body, to: try existingServiceAccount(id))
+    /// - Parameter stored: The key's policy.
+    package mutating func updateServiceAccount(
+        _ id: String, _ body: ServiceAccountBody, stored: [UInt8]?
+    ) throws {
+        try apply(body, to: try existingServiceAccount(id), stored: stored)
     }
 
     package mutating func removeServiceAccount(_ id: String) throws {
@@ -70,7 +73,9 @@ extension MinIODirectory {
         return key
     }
 
-    private mutating func apply(_ body: ServiceAccountBody, to key: ProtoAccessKey) throws {
+    private mutating func apply(
+        _ body: ServiceAccountBody, to key: ProtoAccessKey, stored: [UInt8]? = nil
+    ) throws {
         var key = key
         try body.secret.map(Self.check)
         if let expiry = body.expiresMilliseconds {
@@ -82,7 +87,15 @@ extension MinIODirectory {
         (key.name, key.summary) = (body.name ?? key.name, body.summary ?? key.summary)
         key.isEnabled = body.isEnabled ?? key.isEnabled
         if body.removesPolicy { key.policyRevision = 0 }
-        guard let policy = body.policy else { return write(key, secret: body.secret) }
+        guard let written = body.policy else { return write(key, secret: body.secret) }
+        // A policy that is written back keeps its meaning, whichever API or release has stored it.
+        if let stored, SourcePolicy.isSame(written, as: Self.text(ofKeyPolicy: stored)) {
+            let corrected = StoredTranslation.corrected(
+                keyPolicy: stored, userName: parentName(ofUser: key.iamUser), account: account.name)
+            let isAccepted = (try? SourcePolicy(validating: written, isOfKey: true)) != nil
+            return write(key, secret: body.secret, policy: isAccepted ? corrected ?? [] : [])
+        }
+        let policy = try SourcePolicy(validating: written, isOfKey: true)
         let isRoots = parentName(ofUser: key.iamUser) == rootName
         var translation = PolicyTranslation(policy, for: isRoots ? .renamed(rootName) : .user)
         translation.addOtherActions(of: policy, in: account.name)

@@ -19,15 +19,22 @@ extension MinIODirectory {
         return parts.isEmpty ? (find(.policy, name) ?? canned(name)).map { [$0] } ?? [] : parts
     }
 
-    /// Also one of the cluster's built-in policies, unless MinIO has one of that name.
-    func policy(_ name: String) -> [IAMEntity] {
-        let stored = storedPolicy(name)
-        guard stored.isEmpty, CannedPolicies.all[name] == nil else { return stored }
-        return BuiltInPolicies.all.filter { $0.name == name }
+    /// The cluster's built-in policy that a name selects when it is attached. Reads never find it,
+    /// and neither does a name that has been used for another policy.
+    private func builtInPolicy(_ name: String) -> IAMEntity? {
+        BuiltInPolicies.all.first {
+            $0.arn == name
+                || $0.name == name && CannedPolicies.all[name] == nil && !account.hasRetired(name)
+        }
+    }
+
+    private func isBuiltInHeld(_ name: String) -> Bool {
+        CannedPolicies.all[name] == nil && storedPolicy(name).isEmpty
+            && !holders(of: BuiltInPolicies.all.filter { $0.name == name }.map(\.id)).isEmpty
     }
 
     package mutating func putPolicy(_ name: String, document: [UInt8]) throws {
-        if let builtIn = policy(name).first, builtIn.isBuiltIn, !holders(of: [builtIn.id]).isEmpty {
+        guard !BuiltInPolicies.all.contains(where: { $0.arn == name }), !isBuiltInHeld(name) else {
             throw MinIOError(
                 400, "XMinioIAMPolicyInUse",
                 "The cluster's built-in policy \(name) is in use. Detach it, or choose another name."
@@ -37,15 +44,35 @@ extension MinIODirectory {
         do { value = try JSONValue.read(document) } catch {
             throw MinIOError.malformedPolicy(error.description)
         }
-        try store(
-            SourcePolicy(validating: value, isOfKey: false), as: name)
+        let old = storedPolicy(name).filter { $0.minio.origin != .canned }
+        guard !old.isEmpty, SourcePolicy.isSame(value, as: Self.text(of: old)) else {
+            return try store(SourcePolicy(validating: value, isOfKey: false), as: name)
+        }
+        // A policy that is written back keeps its meaning, whichever API or release has stored it.
+        // If this API would accept it, its corrected translation is stored.
+        guard StoredTranslation.corrected(old) != nil,
+            var policy = try? SourcePolicy(validating: value, isOfKey: false)
+        else { return }
+        policy.isForeign = false
+        if PolicyTranslation(policy, in: account.name, protecting: []).unsupported == nil {
+            try store(policy, as: name)
+        }
+    }
+
+    /// After a policy of that name was refused, a script may go on to attach it.
+    package mutating func retire(policyName name: String) {
+        if let marker = account.retirement(of: name, now: now), storedPolicy(name).isEmpty,
+            CannedPolicies.all[name] == nil
+        {
+            put(marker)
+        }
     }
 
     /// As in MinIO, a missing one is no error.
     package mutating func removePolicy(_ name: String) throws {
-        let parts = policy(name)
-        if parts.first.map({ $0.isBuiltIn || $0.minio.origin == .canned })
-            ?? (CannedPolicies.all[name] != nil)
+        let parts = storedPolicy(name)
+        if parts.first.map({ $0.minio.origin == .canned })
+            ?? (CannedPolicies.all[name] != nil || isBuiltInHeld(name))
         {
             throw MinIOError.invalidArgument("The built-in policy \(name) cannot be removed.")
         }
@@ -53,6 +80,7 @@ extension MinIODirectory {
             throw MinIOError(
                 400, "XMinioIAMPolicyInUse", "The policy cannot be removed, as it is in use")
         }
+        retire(policyName: name)
         delete(parts.map(\.id))
     }
 
@@ -77,7 +105,7 @@ extension MinIODirectory {
                     !old.contains($0)
                 }
             } else {
-                let ids = policy(name).map(\.id)
+                let ids = (storedPolicy(name) + [builtInPolicy(name)].compactMap { $0 }).map(\.id)
                 holder.attachedPolicies.removeAll {
                     ids.contains($0) || account[id: $0]?.minIOName == name
                 }
@@ -92,42 +120,10 @@ extension MinIODirectory {
         ])
     }
 
-    private func translation(of policy: SourcePolicy, protecting buckets: [String])
-        -> PolicyTranslation
-    {
-        var translation = PolicyTranslation(policy, for: .user)
-        translation.confine(to: account.name, protecting: buckets)
-        translation.addOtherActions(of: policy, in: account.name)
-        return translation
-    }
-
-    /// The buckets that an import has kept from a policy's wildcards. Its document denies them in
-    /// statements that the translation of its source lacks.
-    private func protectedBuckets(of parts: [IAMEntity]) throws -> [String] {
-        func denials(_ documents: [String]) throws -> Set<[String]> {
-            let policies = try documents.map { try SourcePolicy(JSONValue.read(Array($0.utf8))) }
-            let statements = policies.flatMap(\.statements).filter(\.isDeny)
-            return Set(statements.map { $0.resources + $0.actions })
-        }
-        let versions = parts.compactMap { part in
-            part.versions.first { $0.number == part.defaultVersion }
-        }
-        // Without a source, the API shows those statements as part of the policy.
-        guard parts.first?.isFromArchive == true, let source = versions.first?.minioSource,
-            !source.isEmpty
-        else { return [] }
-        var plain = translation(
-            of: try SourcePolicy(JSONValue.read(Array(source.utf8))), protecting: [])
-        let added = try denials(versions.map(\.document)).subtracting(denials(plain.documents()))
-        let arns = added.joined().filter { $0.hasPrefix(Statement.arnPrefix) }
-        return Set(arns.map { String($0.trimmingPrefix(Statement.arnPrefix)) })
-            .filter(BucketName.isValid).sorted()
-    }
-
     mutating func documents(of policy: SourcePolicy, protecting buckets: [String] = []) throws
         -> [String]
     {
-        var translation = translation(of: policy, protecting: buckets)
+        var translation = PolicyTranslation(policy, in: account.name, protecting: buckets)
         let documents = translation.documents()
         try accept(translation)
         return documents.isEmpty ? [Statement.emptyPolicy] : documents
@@ -169,14 +165,22 @@ extension MinIODirectory {
             try accept(PolicyTranslation(source, for: .user))
         }
         if let id = canned(name)?.id, holder.attachedPolicies.contains(id) { return [id] }
-        if policy(name).isEmpty {
-            guard let canned = CannedPolicies.all[name] else { throw MinIOError.noSuchPolicy }
+        if storedPolicy(name).isEmpty {
+            guard let canned = CannedPolicies.all[name] else {
+                let held = BuiltInPolicies.all.first {
+                    $0.name == name && holder.attachedPolicies.contains($0.id)
+                }
+                guard let builtIn = held ?? builtInPolicy(name) else {
+                    throw MinIOError.noSuchPolicy
+                }
+                return [builtIn.id]
+            }
             var copy = try newEntity(.policy, name, variant: Self.cannedVariant)
             copy.minio.origin = .canned
             copy.setDocument(try documents(of: canned)[0], source: canned.text, now: now)
             put(copy)
         }
-        return policy(name).map(\.id)
+        return storedPolicy(name).map(\.id)
     }
 
     /// Everything that has the policy gets all its new parts in the same change.
@@ -184,7 +188,8 @@ extension MinIODirectory {
         _ policy: SourcePolicy, as name: String
     ) throws {
         let old = storedPolicy(name).filter { $0.minio.origin != .canned }
-        let documents = try documents(of: policy, protecting: try protectedBuckets(of: old))
+        let documents = try documents(
+            of: policy, protecting: try StoredTranslation.protectedBuckets(of: old))
         var parts = old
         if old.count != documents.count {
             parts = try documents.indices.map { index in

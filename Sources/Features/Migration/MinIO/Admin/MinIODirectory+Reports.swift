@@ -82,12 +82,12 @@ extension MinIODirectory {
     }
 
     private func text(ofPolicy name: String) -> String? {
-        let parts = policy(name)
+        let parts = storedPolicy(name)
         return parts.isEmpty ? CannedPolicies.all[name]?.text : Self.text(of: parts)
     }
 
     /// As it was written. A version that the IAM API has created has no other source.
-    private static func text(of parts: [IAMEntity]) -> String {
+    static func text(of parts: [IAMEntity]) -> String {
         let versions = parts.compactMap { part in
             part.versions.first { $0.number == part.defaultVersion }
         }
@@ -161,10 +161,7 @@ extension MinIODirectory {
     package func serviceAccountInfo(_ key: ProtoAccessKey, policy: [UInt8]?) -> String {
         var text = CannedPolicies.all["readwrite"]?.text ?? ""
         if let policy {
-            let source = (try? JSONValue.read(policy)["Id"]?.text()) ?? ""
-            let isTranslated =
-                (try? JSONValue.read(Array(source.utf8)).required("Statement")) != nil
-            text = isTranslated ? source : String(decoding: policy, as: UTF8.self)
+            text = Self.text(ofKeyPolicy: policy)
         } else if let user = account[id: key.iamUser], !user.minio.isRoot {
             text = Self.policy(of: user, in: account)
         }
@@ -174,6 +171,13 @@ extension MinIODirectory {
                 ("userProvider", JSON.string("builtin")),
                 ("expiration", key.expiresMs == 0 ? nil : JSON.time(key.expiresMs)),
             ])
+    }
+
+    /// As it was written.
+    static func text(ofKeyPolicy policy: [UInt8]) -> String {
+        let source = (try? JSONValue.read(policy)["Id"]?.text()) ?? ""
+        let isTranslated = (try? JSONValue.read(Array(source.utf8)).required("Statement")) != nil
+        return isTranslated ? source : String(decoding: policy, as: UTF8.self)
     }
 
     private func serviceAccounts(of parents: Set<String>) -> [String: [String]] {

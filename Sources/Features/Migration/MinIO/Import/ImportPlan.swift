@@ -55,6 +55,10 @@ package struct ImportPlan: Sendable {
         deletions = stride(from: 0, to: obsolete.count, by: MinIOLimits.batchCountMax).map {
             IAMChange(delete: Array(obsolete[$0...].prefix(MinIOLimits.batchCountMax)))
         }
+        let retirements = target.account.retiringNames(
+            in: IAMChange(delete: obsolete), now: target.now
+        ).put
+        if !retirements.isEmpty { changes.append(IAMChange(put: retirements)) }
         // Between two updates, a user could have a new Allow without the Deny that goes with it.
         let unsettled = Set(updates.count > 1 ? updated.map(\.id) : [])
         func isSettled(_ id: String) -> Bool {

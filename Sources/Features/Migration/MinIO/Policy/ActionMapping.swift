@@ -73,11 +73,22 @@ extension SourcePolicy.Statement {
         return { (actions.isEmpty || included($0)) && !excluded($0) }
     }
 
-    /// The actions that it applies to here.
+    /// The actions that it would apply to in a policy of `dstnode iam`.
+    var namedActions: Set<PolicyAction> {
+        (actions.isEmpty ? Set(PolicyAction.allCases) : Self.named(by: actions))
+            .subtracting(Self.named(by: notActions))
+    }
+
+    private static func named(by entries: [String]) -> Set<PolicyAction> {
+        Set(entries.flatMap(PolicyAction.matching))
+    }
+
+    /// The actions that it applies to here, by the names that MinIO checks.
     var localActions: Set<PolicyAction> {
         let names = actionMatcher
+        let excepted = isDeny ? [] : Self.named(by: notActions)
         let isComplete = notActions.isEmpty && actions.contains { $0 == "*" || $0 == "s3:*" }
-        return Set(PolicyAction.allCases).filter { action in
+        return Set(PolicyAction.allCases).subtracting(excepted).filter { action in
             switch action.counterpart {
             case .all(let list) where !isDeny: list.allSatisfy(names)
             case .all(let list), .any(let list): list.contains(where: names)

@@ -32,10 +32,23 @@ struct Condition: Hashable, Sendable {
         "s3:x-amz-server-side-encryption-customer-algorithm",
         "s3:x-amz-server-side-encryption-aws-kms-key-id", "s3:object-lock-mode",
         "s3:object-lock-retain-until-date", "s3:object-lock-remaining-retention-days",
-        "s3:object-lock-legal-hold",
+        "s3:object-lock-legal-hold", "sts:DurationSeconds",
     ])
 
+    private static let listKeys: Set = ["s3:RequestObjectTagKeys", "jwt:groups"]
+
     var isAboutTags: Bool { key.contains("ObjectTag") }
+
+    /// Whether MinIO may find another result for the same request.
+    var needsMinIOReading: Bool {
+        ConditionKey.parse(key).map { MinIOReading.keys.contains($0.key) } == true
+            || base.hasSuffix("Like") && values.contains { $0.contains("?") }
+    }
+
+    /// MinIO gives its key a value in every request, so there it never holds.
+    var asksForAbsence: Bool {
+        base == "Null" && values == ["true"] && Self.alwaysPresent.contains(key)
+    }
 
     private var base: String {
         String(test.trimmingPrefix("ForAllValues:").trimmingPrefix("ForAnyValue:"))
@@ -65,6 +78,8 @@ struct Condition: Hashable, Sendable {
         }
         if holdsIfAbsent != isNegated, !base.hasSuffix("IfExists") {
             result.test = (isNegated ? "ForAnyValue:" : "ForAllValues:") + base
+        } else if isNegated, comparesText, Self.listKeys.contains(key) {
+            result.test = "ForAllValues:" + base
         }
         return .condition(result)
     }

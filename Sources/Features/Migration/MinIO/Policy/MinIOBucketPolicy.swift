@@ -85,8 +85,9 @@ extension SourcePolicy.Statement {
         let allowed = localActions
         return !isDeny && principals == ["*"] && notActions.isEmpty && notResources.isEmpty
             && actions.allSatisfy { PolicyAction(name: $0).map(allowed.contains) == true }
+            && !resources.contains { $0.contains("?") }
             && conditions.allSatisfy { condition in
-                !Caller.claimKeys.contains(condition.key)
+                !Caller.claimKeys.contains(condition.key) && !condition.needsMinIOReading
                     && Set(allowed.map(\.tagSource)).allSatisfy {
                         condition.translated(for: .anonymous, tags: $0) == .condition(condition)
                     }

@@ -4,6 +4,13 @@ extension PolicyTranslation {
     private static let contentBytesMax =
         PolicyLimits.identityBytesMax - Statement.document([]).utf8.count
 
+    /// Of a managed policy.
+    init(_ policy: SourcePolicy, in account: String, protecting buckets: [String]) {
+        self.init(policy, for: .user)
+        confine(to: account, protecting: buckets)
+        addOtherActions(of: policy, in: account)
+    }
+
     /// Keeps it from other accounts' buckets, and its wildcards from these buckets of the account.
     mutating func confine(to account: String, protecting buckets: [String]) {
         var denied: [String: Set<PolicyAction>] = [:]

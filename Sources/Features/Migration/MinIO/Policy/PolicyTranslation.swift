@@ -5,7 +5,8 @@ import S3
 struct PolicyTranslation: Sendable {
     private let caller: Caller
     /// Of a bucket policy.
-    private let bucket: String?
+    let bucket: String?
+    let isForeign: Bool
     var statements: [Statement] = []
     private(set) var losses: [String] = []
     /// The first element that has no equivalent.
@@ -14,7 +15,9 @@ struct PolicyTranslation: Sendable {
     init(_ policy: SourcePolicy, for caller: Caller, bucket: String? = nil) {
         self.caller = caller
         self.bucket = bucket
+        isForeign = policy.isForeign
         for statement in policy.statements { add(statement) }
+        if isForeign { limitToOwnMeaning(of: policy) }
     }
 
     mutating func note(_ loss: String) {
@@ -36,8 +39,14 @@ struct PolicyTranslation: Sendable {
             note("actions outside S3 are dropped: \(others.abridged)")
         }
         var actions = source.localActions
-        if bucket != nil { actions.subtract([.listAllMyBuckets, .createBucket]) }
-        guard !actions.isEmpty else { return }
+        // MinIO checks other names for these, or has no such requests.
+        var named =
+            source.isDeny && !source.actions.isEmpty ? source.namedActions.subtracting(actions) : []
+        if bucket != nil {
+            actions.subtract([.listAllMyBuckets, .createBucket])
+            named.subtract([.listAllMyBuckets, .createBucket])
+        }
+        guard !actions.isEmpty || !named.isEmpty else { return }
         let lacksResources = source.resources.isEmpty && source.notResources.isEmpty
         if source.unknownElement != nil || lacksResources {
             let element = source.unknownElement.map { "the element \($0)" }
@@ -49,6 +58,34 @@ struct PolicyTranslation: Sendable {
             note("a Deny of s3:ListBucketVersions applies even where s3:ListBucket is allowed")
         }
         let resources = resources(of: source)
+        let blind = actionsWithoutTags(in: source).intersection(actions.union(named))
+        if !blind.isEmpty {
+            note(
+                unsupported:
+                    "\(ActionTable.existingTag) with \(blind.map(\.name).sorted().abridged)",
+                isDeny: source.isDeny)
+        }
+        add(source, for: source.isDeny ? actions : actions.subtracting(blind), on: resources)
+        guard source.isDeny else { return }
+        add(source, for: named, on: resources)
+        addOwnMeaning(of: source, for: actions.union(named), on: resources)
+        var untagged = source
+        untagged.conditions.removeAll { $0.key.hasPrefix(ActionTable.existingTag) }
+        add(untagged, for: blind, on: resources)
+        // MinIO takes `*` for an action of STS, whose statements have no resources.
+        if source.actions == ["*"], source.conditions.isEmpty, bucket == nil,
+            source.resources != [Statement.arnPrefix + "*"], source.resources != ["*"]
+        {
+            note(
+                unsupported: "the action * with resources, which MinIO ignores (write s3:*),",
+                isDeny: true)
+            statements.append(.denyAll)
+        }
+    }
+
+    private mutating func add(
+        _ source: SourcePolicy.Statement, for actions: Set<PolicyAction>, on resources: Set<Pattern>
+    ) {
         let usesTags = source.conditions.contains(where: \.isAboutTags)
         for tags in usesTags ? Condition.TagSource.allCases : [.request] {
             let actions = usesTags ? actions.filter { $0.tagSource == tags } : actions
@@ -82,6 +119,9 @@ struct PolicyTranslation: Sendable {
         var result: [Condition] = []
         for condition in source.conditions {
             switch condition.translated(for: caller, tags: tags) {
+            case .constant(false) where source.isDeny && bucket == nil && condition.asksForAbsence:
+                note("a Deny applies to requests without \(condition.key), unlike in MinIO")
+                result.append(Condition("Null", condition.key, ["true"]))
             case .constant(let holds): if !holds { return nil }
             case .condition(let new)
             where !result.contains(where: { $0.test == new.test && $0.key == new.key }):
@@ -118,7 +158,7 @@ struct PolicyTranslation: Sendable {
     }
 
     /// Gives each kind of action the resources that MinIO matches for it, in few statements.
-    private func scoped(_ statement: Statement) -> [Statement] {
+    func scoped(_ statement: Statement) -> [Statement] {
         guard !statement.actions.isEmpty else { return [] }
         var (buckets, objects, acls) = (statement, statement, statement)
         buckets.actions = statement.actions.filter { $0.scope != .object }

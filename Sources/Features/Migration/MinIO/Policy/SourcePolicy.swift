@@ -12,11 +12,16 @@ struct SourcePolicy: Sendable {
         var principals: [String] = []
         /// An element whose meaning is not known.
         var unknownElement: String?
+        /// As written, without its `Sid`.
+        var text: String = ""
     }
 
     var statements: [Statement]
     /// What the admin API returns for it. If empty, that is its translation.
     var text = ""
+    /// It came through the admin API, and MinIO would have refused it. It has no meaning there, so
+    /// it allows no more than it would through `dstnode iam`.
+    var isForeign: Bool = false
 
     static let fullAccess = SourcePolicy(statements: [.init(actions: ["s3:*"], resources: ["*"])])
     /// What the root user's service accounts may do here.
@@ -79,6 +84,10 @@ extension SourcePolicy.Statement {
             default: unknownElement = member.name
             }
         }
+        text = JSONText.object(
+            try value.members().filter { $0.name != "Sid" }.map {
+                ($0.name, JSONText.compact($0.value))
+            })
         if actions.isEmpty, notActions.isEmpty { throw value.unexpected("an Action") }
         if !resources.isEmpty, !notResources.isEmpty { unknownElement = "NotResource" }
         // MinIO writes sets in random order, and a translation must be repeatable.

@@ -11,25 +11,53 @@ struct Statement: Sendable {
     var resources: Set<Pattern>
     var isNotResource = false
     var conditions: [Condition] = []
+    /// `false`: its resources and conditions are those of `dstnode iam`.
+    var hasMinIOMeaning: Bool = true
     /// In a bucket policy.
     var hasPrincipal = false
     /// Of a statement that has no S3 actions.
     var otherActions: [String] = []
+    /// What those actions are performed on.
+    var otherResources: [String] = ["*"]
+    /// It stands for this JSON, which is not translated.
+    var verbatim: String?
 
     /// A policy needs a statement. No request has this action.
     static let emptyPolicy: String = document([
         #"{"Effect":"Allow","Action":"minio:Nothing","Resource":"*"}"#
     ])
 
+    /// Shows that the document is that of a ``SourcePolicy/isForeign``, and grants nothing.
+    static let foreignMark: String =
+        #"{"Sid":"NotAMinIOPolicy","Effect":"Allow","Action":"minio:Nothing","Resource":"*"}"#
+    /// A document numbers its statements, because each `Sid` must be unique.
+    private static let unnumberedStart: String = #"{"Sid":"\#(MinIOReading.sidPrefix)0000"#
+
     static func document(_ statements: [String]) -> String {
-        #"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"#
+        let numbered: [String] = statements.enumerated().map { index, text in
+            guard text.hasPrefix(unnumberedStart) else { return text }
+            let number: String = String(index)
+            return String(unnumberedStart.dropLast(number.count)) + number
+                + text.dropFirst(unnumberedStart.count)
+        }
+        return #"{"Version":"2012-10-17","Statement":[\#(numbered.joined(separator: ","))]}"#
+    }
+
+    var needsMinIOReading: Bool {
+        conditions.contains(where: \.needsMinIOReading) || otherActions.contains(ActionTable.signIn)
+            || resources.contains { $0.text.contains("?") }
     }
 
     var json: String {
+        if let verbatim { return verbatim }
         let names = actions.count == PolicyAction.allCases.count ? ["s3:*"] : actions.map(\.name)
         let arns =
-            otherActions.isEmpty ? resources.sorted().map { Self.arnPrefix + $0.text } : ["*"]
+            otherActions.isEmpty
+            ? resources.sorted().map { Self.arnPrefix + $0.text } : otherResources
         var fields = [("Effect", JSONValue.quoted(isDeny ? "Deny" : "Allow"))]
+        if needsMinIOReading, hasMinIOMeaning {
+            fields.insert(("Sid", JSONValue.quoted(MinIOReading.sidPrefix + "0000")), at: 0)
+        }
         if hasPrincipal { fields.append(("Principal", #"{"AWS":["*"]}"#)) }
         fields.append(("Action", JSONText.list(names.sorted() + otherActions)))
         fields.append((isNotResource ? "NotResource" : "Resource", JSONText.list(arns)))
@@ -43,7 +71,7 @@ struct Statement: Sendable {
     func split(bytesMax: Int) -> [String]? {
         let json = json
         if json.utf8.count <= bytesMax { return [json] }
-        guard !isNotResource, resources.count > 1 else { return nil }
+        guard verbatim == nil, !isNotResource, resources.count > 1 else { return nil }
         var piece = self
         piece.resources = []
         // Each resource counts with a comma, which the last one lacks.

@@ -1,0 +1,74 @@
+import Access
+import AdminAPI
+import Core
+import IAM
+import Messages
+import MinIO
+import S3
+import Synchronization
+
+/// Lists the policies from MinIO whose meaning has changed since an earlier release stored them.
+final class ChangedPolicies: Sendable {
+    /// For one report. The next goes on with what is left.
+    private static let checkTime: Duration = .seconds(1)
+    private static let namesMax: Int = 50
+
+    private let context: AdminContext
+    /// By key id: the revision of its policy that was checked, and the result.
+    private let checkedKeys: Mutex<[String: (revision: UInt64, isChanged: Bool)]> = Mutex([:])
+
+    init(context: AdminContext) { self.context = context }
+
+    func describe(in report: inout ClusterReport) async {
+        guard report.isStale != true, let corrections = context.access.corrections,
+            let directory = context.access.loadedDirectory
+        else { return }
+        let deadline: ContinuousClock.Instant = .now + Self.checkTime
+        var (changed, unchecked): ([String], Int) = ([], 0)
+        for account in directory.accounts.values {
+            let suffix: String = account.name == UserName.builtIn ? "" : " of \(account.name)"
+            for policy in account.all(.policy) where !policy.minIOSource.isEmpty {
+                if ContinuousClock.now > deadline {
+                    unchecked += 1
+                } else if corrections.documents(for: policy, in: account) != nil {
+                    changed.append("policy \(policy.minIOName.printable)\(suffix)")
+                }
+            }
+        }
+        let keys: [String: ProtoAccessKey] = context.follower.state.accessKeys
+        checkedKeys.withLock {
+            $0 = $0.filter { keys[$0.key]?.policyRevision == $0.value.revision }
+        }
+        for key in keys.values where key.policyRevision != 0 {
+            switch await isChanged(key, before: deadline) {
+            case true?: changed.append("key \(key.id.printable)")
+            case false?: break
+            case nil: unchecked += 1
+            }
+        }
+        guard !changed.isEmpty || unchecked > 0 && ContinuousClock.now > deadline else { return }
+        var names: [String] = Array(changed.sorted().prefix(Self.namesMax))
+        if changed.count > names.count { names.append("\(changed.count - names.count) more") }
+        if unchecked > 0 {
+            names.append("perhaps some of \(unchecked) that the next status checks")
+        }
+        let note: String =
+            "an earlier release enforced only part of some policies from MinIO, and these now mean "
+            + "what they say: \(names.joined(separator: ", ")). Review each and write it again, "
+            + "with `mc admin policy create` or `mc admin accesskey edit --policy`"
+        report.notes = (report.notes ?? []) + [note]
+    }
+
+    /// - Returns: `nil` if there is no time left, or the policy cannot be loaded, which is logged.
+    private func isChanged(_ key: ProtoAccessKey, before deadline: ContinuousClock.Instant) async
+        -> Bool?
+    {
+        if let known = checkedKeys.withLock({ $0[key.id] }) { return known.isChanged }
+        guard ContinuousClock.now < deadline,
+            let policy = try? await context.access.policy(
+                ofKey: key.id, revision: key.policyRevision)
+        else { return nil }
+        checkedKeys.withLock { $0[key.id] = (key.policyRevision, policy.isCorrected) }
+        return policy.isCorrected
+    }
+}
