@@ -96,6 +96,15 @@ package struct Authenticator: Sendable {
             return .iam(principal, accessKeyID: session?.subject == nil ? keyID : proof.accessKey)
         }
 
+        /// The same for all keys and sessions of a user, which can create any number of them.
+        package var queueName: String {
+            switch subject {
+            case .user(_, let id): id
+            case .session(let role): role.role.isEmpty ? role.provider + role.subject : role.role
+            case nil: user == UserName.builtIn ? keyID : user
+            }
+        }
+
         /// Such a signature covers little of the request. Not so that of a form.
         package var isVersion2: Bool {
             signature == Self.version2 || signature == Self.version2Header

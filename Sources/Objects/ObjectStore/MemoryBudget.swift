@@ -23,9 +23,8 @@ package final class MemoryBudget: Sendable {
         var usedBytes = 0
         /// Of them by large requests.
         var largeBytes = 0
-        /// First come, first served.
-        var smallLine: [Waiter] = []
-        var largeLine: [Waiter] = []
+        var smallLine = FairQueue<Waiter>()
+        var largeLine = FairQueue<Waiter>()
         var nextNumber: UInt64 = 0
         var refusals: UInt64 = 0
 
@@ -59,23 +58,22 @@ package final class MemoryBudget: Sendable {
             return admitted
         }
 
-        /// - Returns: `false` where there will never be room, or too many wait in the same line.
-        mutating func wait(_ waiter: Waiter) -> Bool {
-            let isLarge = waiter.isLarge
-            guard waiter.bytes <= (isLarge ? largeBytesMax : bytesMax),
-                (isLarge ? largeLine : smallLine).count < ObjectStoreLimits.memoryWaitersMax,
-                !isLarge || largeLine.count < ProcessMemory.current.waitingRequestsMax
-            else { return false }
-            if isLarge { largeLine.append(waiter) } else { smallLine.append(waiter) }
-            return true
+        /// - Returns: The waiter that is refused: this one if it can never fit, or the last one of
+        ///   a full line.
+        mutating func wait(_ waiter: Waiter, of client: QueueClient) -> Waiter? {
+            guard waiter.bytes <= (waiter.isLarge ? largeBytesMax : bytesMax) else { return waiter }
+            let countMax = ObjectStoreLimits.memoryWaitersMax
+            guard waiter.isLarge else {
+                return smallLine.add(waiter, of: client, countMax: countMax)
+            }
+            return largeLine.add(
+                waiter, of: client,
+                countMax: min(countMax, ProcessMemory.current.waitingRequestsMax))
         }
 
         /// Takes waiters out of their lines.
         mutating func leave(where isLeaving: (Waiter) -> Bool) -> [Waiter] {
-            let leaving = smallLine.filter(isLeaving) + largeLine.filter(isLeaving)
-            smallLine.removeAll(where: isLeaving)
-            largeLine.removeAll(where: isLeaving)
-            return leaving
+            smallLine.remove(where: isLeaving) + largeLine.remove(where: isLeaving)
         }
     }
 
@@ -161,11 +159,12 @@ package final class MemoryBudget: Sendable {
                 let waiter = Waiter(
                     number: number, bytes: bytes, isLarge: isLarge,
                     deadline: MonotonicTime(milliseconds: deadline), continuation: continuation)
-                let (isWaiting, admitted) = state.withLock { state in
+                let client = QueueClient.current
+                let (refused, admitted) = state.withLock { state in
                     // There may be room since it was looked for.
-                    (state.wait(waiter), state.admit())
+                    (state.wait(waiter, of: client), state.admit())
                 }
-                if !isWaiting { continuation.resume(returning: false) }
+                refused?.continuation.resume(returning: false)
                 for waiter in admitted { waiter.continuation.resume(returning: true) }
                 // Cancelled before it was in line: nobody found it there.
                 if Task.isCancelled { refuse { $0.number == number } }

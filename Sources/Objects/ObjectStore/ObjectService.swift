@@ -121,6 +121,15 @@ package final class ObjectService: Sendable {
         try await budget.reserve(min(bytes, budget.largeBytesMax), isBrief: isBrief)
     }
 
+    /// The same for a buffer that already exists, and so must not wait.
+    package func reserveMemoryNow(_ bytes: Int) throws(ObjectStoreError) -> MemoryBudget.Reservation
+    {
+        let isLarge: Bool = bytes > ObjectStoreLimits.smallStreamBytesMax
+        guard let held = budget.reserveNow(min(bytes, budget.largeBytesMax), isLarge: isLarge)
+        else { throw .slowDown(ObjectStoreError.memoryInUse) }
+        return held
+    }
+
     /// What a body in `bucket` is read with.
     func reading(_ bucket: BucketID) -> ChunkReading {
         ChunkReading(

@@ -17,7 +17,23 @@ import Synchronization
 package final class PortListener: Sendable {
     /// Sets up the pipeline of a connection whose first bytes are already read: they arrive by
     /// `channelRead` once the returned future is done. Called on the channel's loop.
-    package typealias Initializer = @Sendable (any Channel) -> EventLoopFuture<Void>
+    package struct Initializer: Sendable {
+        /// At the limit, closes a connection to that port if one has no request in flight.
+        package let closeUnused: @Sendable (_ port: Int?) -> Bool
+        private let initialize: @Sendable (any Channel) -> EventLoopFuture<Void>
+
+        package init(
+            closeUnused: @escaping @Sendable (Int?) -> Bool = { _ in false },
+            initialize: @escaping @Sendable (any Channel) -> EventLoopFuture<Void>
+        ) {
+            self.closeUnused = closeUnused
+            self.initialize = initialize
+        }
+
+        package func callAsFunction(_ channel: any Channel) -> EventLoopFuture<Void> {
+            initialize(channel)
+        }
+    }
 
     package struct Configuration: Sendable {
         /// `host:port`; port 0 takes a free one (tests).
@@ -34,8 +50,8 @@ package final class PortListener: Sendable {
         package var http: Initializer?
         /// Returns the TLS context for a new HTTPS connection, which ``http`` then serves.
         package var https: (@Sendable () -> NIOSSLContext)?
-        /// Connections of clients (HTTP, HTTPS) at once; more are closed at once. Nodes have a
-        /// number of their own, so that clients cannot shut them out.
+        /// Connections of clients (HTTP, HTTPS) at once; a further one replaces an unused one, or
+        /// is closed. Nodes have a number of their own, so that clients cannot shut them out.
         package var connectionsMax = 4096
         /// Disks behind the port. Peers connect to each of them separately.
         package var diskCount = 1

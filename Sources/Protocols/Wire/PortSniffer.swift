@@ -101,7 +101,10 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
         context.channel.closeFuture.whenComplete { _ in
             counters.clients.subtract(1, ordering: .relaxed)
         }
-        guard count <= configuration.connectionsMax else {
+        guard
+            count <= configuration.connectionsMax
+                || configuration.http?.closeUnused(context.channel.localAddress?.port) == true
+        else {
             counters.overLimit.add(1, ordering: .relaxed)
             refuse(context, "too many clients")
             return false

@@ -9,6 +9,15 @@ import S3
 package enum GatewayLimits {
     /// Requests in progress at once in one gateway, unless configured; more answer `SlowDown`.
     package static let requestsInFlight = 1024
+    /// Further ones that only administrators get, and the longest body of such a request to IAM.
+    static let administratorRequests = 16
+    static let administratorBodyBytesMax = 4 << 10
+    /// A longer response counts against `GATEWAY_MEMORY` until it is sent.
+    static let uncountedResponseBytesMax = 16 << 10
+    /// A listing with metadata is sent in pieces of about this size.
+    static let listingPieceBytes = 128 << 10
+    /// Memory reserved for one such piece, and for the look-ups in flight.
+    static let listingStreamBytes = 512 << 10
     /// The versions and delete markers that one forced delete removes.
     static let purgedVersionsMax = 100_000
     /// Look-ups in flight for one page of a listing.

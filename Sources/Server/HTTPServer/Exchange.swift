@@ -21,7 +21,8 @@ package final class Exchange: @unchecked Sendable {
     package private(set) var receivedBytes = 0
     package private(set) var sentBytes = 0
     /// `false`: there is no body, or all of it was read.
-    private(set) var hasUnreadBody: Bool
+    package private(set) var hasUnreadBody: Bool
+    private var peekedBody: ByteBuffer?
     private var expectsContinue: Bool
     /// Whether the decoder reads nothing more behind this request (RFC 9110, 7.8 and 9.3.6).
     private let isLast: Bool
@@ -38,6 +39,8 @@ package final class Exchange: @unchecked Sendable {
     private let clocks: any Clocks
     /// Covers the request's document or the response's, until the response is sent.
     package var reservation: MemoryBudget.Reservation?
+    /// It has one of the places that an overloaded gateway keeps for administrators.
+    package var hasReservedPlace: Bool = false
     /// Set once the authorization of an S3 request begins.
     package var grant: AccessGrant?
     /// `nil` unless the request counts for an account with a rate or bandwidth limit.
@@ -84,6 +87,24 @@ package final class Exchange: @unchecked Sendable {
     /// `nil` without TLS, and behind a proxy, whose TLS is not the client's.
     package func tlsVersion() async -> String? { await peer.tlsVersion?.of(channel) }
 
+    /// While it is set, the connection is not closed in favor of a new one.
+    package func setAdmitted(_ isAdmitted: Bool) {
+        connection.lastUse.store(
+            isAdmitted ? .max : clocks.monotonic.milliseconds, ordering: .relaxed)
+    }
+
+    /// Reads a short body, which ``nextPiece()`` then returns again.
+    ///
+    /// - Returns: `nil` if the request declares no length up to `bytesMax`.
+    package func peekBody(bytesMax: Int) async throws -> [UInt8]? {
+        guard let length = head.headers["content-length"].flatMap({ Int($0) }), length <= bytesMax
+        else { return nil }
+        var body: ByteBuffer = ByteBuffer()
+        while let piece = try await nextPiece() { body.writeImmutableBuffer(piece) }
+        peekedBody = body.readableBytes > 0 ? body : nil
+        return Array(body.readableBytesView)
+    }
+
     /// Enforces `TLS_REQUIRED`.
     package func checkTLS() throws(S3Error) {
         guard requiresTLS, !isSecure else { return }
@@ -93,7 +114,7 @@ package final class Exchange: @unchecked Sendable {
     /// The next piece of the body, as it came. The first call tells a client that waits for it to
     /// send the body: so nobody sends one in vain whose request is refused by its head.
     package func nextPiece() async throws -> ByteBuffer? {
-        guard hasUnreadBody else { return nil }
+        guard hasUnreadBody else { return peekedBody.take() }
         if expectsContinue {
             expectsContinue = false
             channel.writeAndFlush(ResponseHead.continuation, promise: nil)

@@ -27,6 +27,9 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     let channel: any Channel
+    /// Milliseconds of the monotonic clock at which it was opened or last used; `.max` while a
+    /// request on it has a place among the gateway's requests in flight.
+    let lastUse: Atomic<UInt64> = Atomic(0)
     private let loop: any EventLoop
     private let inbox = Mutex(Inbox())
     private var context: ChannelHandlerContext?

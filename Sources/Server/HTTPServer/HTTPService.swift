@@ -33,7 +33,7 @@ package protocol HTTPApplication: Sendable {
 /// HTTP on connections that the port's sniffer hands over. One per node, of any role.
 package final class HTTPService: Sendable {
     private struct State {
-        var channels: [ObjectIdentifier: any Channel] = [:]
+        var connections: [ObjectIdentifier: HTTPConnection] = [:]
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var isStopping = false
         /// `nil` until somebody has connected.
@@ -74,15 +74,15 @@ package final class HTTPService: Sendable {
     }
 
     /// Open HTTP and HTTPS connections, idle ones included.
-    package var connectionCount: Int { state.withLock { $0.channels.count } }
+    package var connectionCount: Int { state.withLock { $0.connections.count } }
 
     /// For `PortListener.Configuration.http`.
     package var initializer: PortListener.Initializer {
-        { [self] channel in
+        PortListener.Initializer(closeUnused: closeUnusedConnection) { [self] channel in
             channel.eventLoop.makeCompletedFuture {
-                guard add(channel) else { throw ChannelError.ioOnClosedChannel }
                 let peer = HTTPPeer(channel, trustedProxies: options.trustedProxies)
                 let connection = try HTTPConnection(installingOn: channel)
+                guard add(connection) else { throw ChannelError.ioOnClosedChannel }
                 // One task for each connection, which ends with it; the port bounds their number,
                 // and ``shutdown(atMost:)`` waits for them.
                 let task = Task(executorPreference: EventLoopExecutor(channel.eventLoop)) {
@@ -116,17 +116,34 @@ package final class HTTPService: Sendable {
         channel.close(mode: .output, promise: nil)
     }
 
-    private func add(_ channel: any Channel) -> Bool {
+    /// Closes the connection to that port which has been unused for longest, so that clients that
+    /// hold connections open cannot shut out a new one.
+    ///
+    /// - Returns: `false` if every connection has a request in flight.
+    private func closeUnusedConnection(onPort port: Int?) -> Bool {
+        let unused: HTTPConnection? = state.withLock { state in
+            let oldest: HTTPConnection? = state.connections.values
+                .filter { $0.channel.localAddress?.port == port }
+                .min { $0.lastUse.load(ordering: .relaxed) < $1.lastUse.load(ordering: .relaxed) }
+            return oldest?.lastUse.exchange(.max, ordering: .relaxed) == .max ? nil : oldest
+        }
+        unused?.channel.close(promise: nil)
+        return unused != nil
+    }
+
+    private func add(_ connection: HTTPConnection) -> Bool {
+        connection.lastUse.store(clocks.monotonic.milliseconds, ordering: .relaxed)
+        let channel = connection.channel
         let id = ObjectIdentifier(channel)
         let port = channel.localAddress?.port
         let isAdded = state.withLock { state in
             if port != options.consolePort { state.port = port ?? state.port }
-            if !state.isStopping { state.channels[id] = channel }
+            if !state.isStopping { state.connections[id] = connection }
             return !state.isStopping
         }
         if isAdded {
             channel.closeFuture.whenComplete { [self] _ in
-                state.withLock { _ = $0.channels.removeValue(forKey: id) }
+                state.withLock { _ = $0.connections.removeValue(forKey: id) }
             }
         }
         return isAdded
@@ -138,6 +155,7 @@ package final class HTTPService: Sendable {
         state.withLock { $0.exchanges[key] = exchange }
         defer { state.withLock { _ = $0.exchanges.removeValue(forKey: key) } }
         exchange.stopReadingIfLast()
+        exchange.setAdmitted(false)
         let head = exchange.head
         if let scrape = Scrape(head, options: options), !scrape.isForObject(head, in: application) {
             let reply = await offEventLoop {
@@ -205,7 +223,7 @@ package final class HTTPService: Sendable {
     package func shutdown(atMost timeout: Duration) async -> Int {
         let channels = state.withLock { state in
             state.isStopping = true
-            return Array(state.channels.values)
+            return state.connections.values.map(\.channel)
         }
         for channel in channels {
             channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
@@ -213,12 +231,12 @@ package final class HTTPService: Sendable {
         let deadline = ContinuousClock.now + timeout
         await wait(until: deadline) { isConnected }
         let unsent = await waitForKernel(until: deadline)
-        let left = state.withLock { Array($0.channels.values) }
+        let left = state.withLock { $0.connections.values.map(\.channel) }
         for channel in left { channel.close(promise: nil) }
         return left.count + unsent
     }
 
-    private var isConnected: Bool { state.withLock { !$0.channels.isEmpty } }
+    private var isConnected: Bool { state.withLock { !$0.connections.isEmpty } }
 
     /// - Returns: How many connections are closed by then, and whose clients are known to lack some
     ///   of their answers.

@@ -24,6 +24,8 @@ package struct Reply {
     package var code = ""
     /// The body goes on until the connection ends, so its duration is no latency.
     package var isEndless = false
+    /// The memory that a ``Body/stream(_:)`` holds while it is sent.
+    package var streamBytes: Int = 0
 
     package init(_ status: Int, fields: HTTPFields = HTTPFields(), body: Body = .none) {
         self.status = status
@@ -50,6 +52,11 @@ package struct Reply {
         case .object(let body): body.whole == nil
         case .stream: true
         }
+    }
+
+    /// The memory that it holds while it is sent. An object's body has a reservation of its own.
+    package var bufferedBytes: Int {
+        if case .bytes(let bytes) = body { bytes.readableBytes } else { streamBytes }
     }
 
     package var contentLength: Int? {

@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    private static let echo: PortListener.Initializer = { channel in
+    private static let echo = PortListener.Initializer { channel in
         channel.eventLoop.makeCompletedFuture {
             try channel.pipeline.syncOperations.addHandler(Echo())
         }

@@ -1,3 +1,4 @@
+import ObjectStore
 import S3
 import Synchronization
 
@@ -5,7 +6,7 @@ import Synchronization
 /// that it read, so of many concurrent ones all but one would have to be repeated.
 final class AccountLocks: Sendable {
     /// An account has an entry while its lock is held.
-    private let waiters = Mutex<[String: [CheckedContinuation<Bool, Never>]]>([:])
+    private let waiters = Mutex<[String: FairQueue<CheckedContinuation<Bool, Never>>]>([:])
 
     /// - Parameter body: Must end within a deadline of its own.
     /// - Throws: `SlowDown` if too many wait already.
@@ -13,14 +14,13 @@ final class AccountLocks: Sendable {
     {
         let isAcquired = await withCheckedContinuation { continuation in
             waiters.withLock { waiters in
-                guard let count = waiters[account]?.count else {
-                    waiters[account] = []
+                guard waiters[account] != nil else {
+                    waiters[account] = FairQueue()
                     return continuation.resume(returning: true)
                 }
-                guard count < AccessLimits.iamChangesWaitingMax else {
-                    return continuation.resume(returning: false)
-                }
-                waiters[account]?.append(continuation)
+                let refused = waiters[account]?.add(
+                    continuation, of: .current, countMax: AccessLimits.iamChangesWaitingMax)
+                refused?.resume(returning: false)
             }
         }
         guard isAcquired else { throw Self.contended }

@@ -41,6 +41,9 @@ struct AllInOneNode: NodeProcess {
             ?? AllInOneLayout(path: configuration.dataPath).path(of: .coordinator)
         let directories = try AllInOneDirectory.open(for: configuration, replica: replica)
         var complete = try GeneratedSecrets.completing(configuration, logger: logger)
+        if let note = try DerivedSecrets.formerPasswordNote(complete, logger: logger) {
+            complete.notes.append(note)
+        }
         complete.disk = disks?.disk(of: complete.dataPath) ?? ""
         node = complete
         DriveFiles.update(complete, disks: disks, logger: logger)
@@ -103,7 +106,7 @@ struct AllInOneNode: NodeProcess {
     }
 
     private func serve(_ services: [any Service]) async throws {
-        var port = host.port(http: { [shared] in shared.acceptClient($0) })
+        var port = host.port(http: shared.clients)
         port.sharedWire = { [shared] in shared.server(for: $0) }
         port.sharedEnrolment = { [shared] in shared.enrolment }
         let listener = try await host.listen(port, as: gateway.directory.identity.node)

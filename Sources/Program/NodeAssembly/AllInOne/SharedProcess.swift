@@ -189,9 +189,15 @@ package final class SharedProcess: Sendable {
         return disks.map { $0.server(for: node) } ?? defaultReplica?.base.server
     }
 
-    func acceptClient(_ channel: any Channel) -> EventLoopFuture<Void> {
-        state.withLock { $0.http }?(channel)
-            ?? channel.eventLoop.makeFailedFuture(ChannelError.inappropriateOperationForState)
+    /// Passes them to the gateway while it runs.
+    var clients: PortListener.Initializer {
+        PortListener.Initializer(
+            closeUnused: { [self] port in state.withLock { $0.http }?.closeUnused(port) ?? false },
+            initialize: { [self] channel in
+                state.withLock { $0.http }?(channel)
+                    ?? channel.eventLoop.makeFailedFuture(
+                        ChannelError.inappropriateOperationForState)
+            })
     }
 
     /// The port stays open: requests in flight still need the other roles.

@@ -23,6 +23,8 @@ struct MemoryPlan: Equatable, Sendable {
     private static let usualWrites: Int = 256
     /// Holds a copy of an object with the widest erasure profile.
     private static let gatewayBytesMin: Int = 36 * mib
+    /// Argon2 for one request to MinIO's admin API. With small buffers, it is not set aside.
+    private static let keyDerivationBytes: Int = 64 * mib
     private static let writesMin: Int = 8
     private static let cacheDivisorMax: Int = 64
     /// With fewer large transfers at once than this, smaller buffers admit more.
@@ -46,7 +48,8 @@ struct MemoryPlan: Equatable, Sendable {
         let usualCaches: Int = Self.usualCacheBytes(of: roles)
         let movesData: Bool = roles.hasGateway || roles.diskCount > 0
         let share: Int = movesData ? max(0, available) / 5 * 4 : 0
-        var used: Int = planTransfers(in: share, for: roles)
+        let derivation: Int = roles.hasGateway ? Self.keyDerivationBytes : 0
+        var used: Int = derivation + planTransfers(in: max(0, share - derivation), for: roles)
         if streamCount(for: roles) < Self.comfortableStreams, movesData {
             process.hasSmallBuffers = true
             used = planTransfers(in: share, for: roles)

@@ -11,6 +11,12 @@ package struct XMLWriter {
         raw(Self.declaration)
     }
 
+    /// For elements that go into another document.
+    package init(fragmentCapacity: Int) {
+        bytes = []
+        bytes.reserveCapacity(fragmentCapacity)
+    }
+
     /// Opens the root element of one of S3's documents, in its name space.
     package mutating func openRoot(_ name: String) {
         raw("<\(name) xmlns=\"\(Self.namespace)\">")

@@ -40,8 +40,12 @@ extension AdminContext {
     fileprivate func deriveKey(_ scheme: EncryptedBody.Scheme, salt: [UInt8], secret: String)
         async throws -> BodyKey
     {
+        // Slow transfers can hold all of the budget, so a derivation has memory beside it. A low
+        // memory limit has none to spare, and there only administrators may exceed the budget.
+        let isCounted =
+            ProcessMemory.current.hasSmallBuffers && !QueueClient.current.isAdministrator
+        let memory = isCounted ? try await objects.reserveMemory(Argon2.memoryBytes) : nil
         let turn = try await derivationTurn.reserve(1)
-        let memory = try await objects.reserveMemory(Argon2.memoryBytes)
         defer { withExtendedLifetime((turn, memory)) {} }
         return try await Self.derivationThread.run {
             try BodyKey(scheme, salt: salt, secret: secret, argon2: Argon2.key)

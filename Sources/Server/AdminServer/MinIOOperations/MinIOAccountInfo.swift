@@ -24,13 +24,12 @@ struct MinIOAccountInfo: AdminHandlers {
             if case .iam(let principal, _) = authorizer.context.principal {
                 name = principal.minIOName ?? principal.name
             }
+            // The policy can be large, and so is built last: nothing waits while it is held.
+            let buckets: [JSONObject] = try await buckets(of: identity.user, authorizer)
             let policy: JSONObject = [
                 "Version": "2012-10-17", "Statement": try await statements(of: identity),
             ]
-            let info: JSONObject = [
-                "AccountName": name, "Policy": policy,
-                "Buckets": try await buckets(of: identity.user, authorizer),
-            ]
+            let info: JSONObject = ["AccountName": name, "Policy": policy, "Buckets": buckets]
             return try .json(object: info)
         }
     }

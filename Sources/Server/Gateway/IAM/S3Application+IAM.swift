@@ -5,6 +5,7 @@ import HTTPTypes
 import IAM
 import IAMAPI
 import NIOCore
+import ObjectStore
 import S3
 
 /// The HTTP side of the IAM API.
@@ -52,12 +53,22 @@ extension S3Application {
         let request = try IAMRequest(query: query, body: body)
         audit?.names(operation: request.action.name, bucket: nil, key: nil)
         if request.action.isRead { audit?.onlyReads() } else { audit?.issuesCredentials() }
-        let result = try await service.perform(request, from: identity.user, audit: audit) {
-            let current = try await caller(identity, exchange)
-            try admit(exchange, for: identity.user)
-            return current
+        let mayRevoke = try await authorizer(of: identity, exchange).mayRevoke
+        let client = QueueClient(name: identity.queueName, isAdministrator: mayRevoke)
+        let result = try await QueueClient.$current.withValue(client) {
+            try await service.perform(request, from: identity.user, audit: audit) {
+                let current = try await caller(identity, exchange)
+                if !mayRevoke { try admit(exchange, for: identity.user) }
+                return current
+            }
         }
-        return request.action.response(result, requestID: exchange.id)
+        let response = request.action.response(result, requestID: exchange.id)
+        if request.action.isRead, !mayRevoke {
+            do { try count(response.count, for: exchange) } catch {
+                throw S3Error(answering: error)
+            }
+        }
+        return response
     }
 
     /// With the rights that it has now.

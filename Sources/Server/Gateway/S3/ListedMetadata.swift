@@ -1,4 +1,3 @@
-import Access
 import Messages
 import ObjectStore
 import S3
@@ -44,70 +43,5 @@ struct ListedMetadata {
                 ? String(Unicode.Scalar(byte))
                 : "_x00\(byte < 16 ? "0" : "")\(String(byte, radix: 16, uppercase: true))_"
         }.joined()
-    }
-}
-
-extension S3Application {
-    /// For each address, what the caller could learn by HeadObject and GetObjectTagging.
-    ///
-    /// - Returns: Nothing unless the request asks for it.
-    func metadata(
-        of addresses: @autoclosure () -> [ObjectAddress], for request: S3Request
-    ) async throws -> [ObjectAddress: ListedMetadata] {
-        guard request.query["metadata"] == "true" else { return [:] }
-        let bucket = try request.bucketAccess()
-        func decide(
-            _ action: PolicyAction, _ address: ObjectAddress, _ object: ObjectFacts
-        ) throws(S3Error) -> Bool? {
-            try request.grant.decide(
-                .init(
-                    action, on: address.key.bytes, version: address.version?.description,
-                    in: bucket,
-                    object))?.isAllowed
-        }
-        let wanted = try addresses().filter {
-            try decide(.getObject, $0, .unknown) != false
-                || decide(.getObjectTagging, $0, .unknown) != false
-        }
-        var found: [ObjectAddress: ListedMetadata] = [:]
-        for (address, info) in zip(wanted, try await lookUp(wanted)) {
-            guard let info else { continue }
-            var metadata = ListedMetadata()
-            if !info.hasCustomerKey, try decide(.getObject, address, ObjectFacts(info)) == true {
-                metadata.fields = ListedMetadata.fields(of: info)
-            }
-            if try decide(.getObjectTagging, address, ObjectFacts(info)) == true {
-                metadata.tags = TagSet(info.tags ?? [])
-            }
-            found[address] = metadata
-        }
-        return found
-    }
-
-    /// Reads heads and tags without authorizing.
-    ///
-    /// - Returns: In the same order; `nil` for a version that has been deleted.
-    func lookUp(_ addresses: [ObjectAddress]) async throws -> [ObjectInfo?] {
-        try await withThrowingTaskGroup(of: (Int, ObjectInfo?).self) { [objects] group in
-            var found = [ObjectInfo?](repeating: nil, count: addresses.count)
-            for (index, address) in addresses.enumerated() {
-                if index >= GatewayLimits.listingLookupsMax,
-                    let (done, info) = try await group.next()
-                {
-                    found[done] = info
-                }
-                group.addTask {
-                    do throws(ObjectStoreError) {
-                        let info = try await objects.info(of: address, authorize: nil)
-                        return (index, info)
-                    } catch {
-                        guard error.isAbsence else { throw error }
-                        return (index, nil)
-                    }
-                }
-            }
-            for try await (done, info) in group { found[done] = info }
-            return found
-        }
     }
 }

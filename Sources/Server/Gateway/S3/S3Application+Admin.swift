@@ -83,28 +83,44 @@ extension S3Application {
         _ request: AdminRequest, on admin: AdminRouter, _ exchange: Exchange,
         as identity: Authenticator.Identity, secret: String = "", _ audit: RequestAudit?
     ) async throws -> Reply {
-        let caller = AdminCaller(identity, secret: secret) { [self] in
+        let current: @Sendable () async throws -> Authorizer = { [self] in
             guard gate.isFresh() || servesWhileStale(request, to: identity) else {
                 throw S3Error.noContact
             }
             try authenticator.checkStillValid(identity)
             return try await authorizer(of: identity, exchange)
         }
+        let caller = AdminCaller(identity, secret: secret, authorizer: current)
+        let mayRevoke = identity.isRoot ? true : try await current().mayRevoke
         let needsRight = request.operation.map { $0.right != nil } ?? true
         if needsRight {
             try await caller.require(request.right(body: nil), audit: audit)
-        } else if !identity.isRoot {
+        } else if !mayRevoke {
             try admit(exchange, for: identity.user)
         }
         try await audit?.admit()
-        return try await offEventLoop {
-            let body = try await exchange.collect(
-                identity.proof, bytesMax: request.bodyBytesMax, tooLarge: .entityTooLarge)
-            // The body can need more, and a client can hold it back until its rights are revoked.
-            if needsRight { try await caller.require(request.right(body: body), audit: audit) }
-            return try await admin.reply(
-                to: request, body: body, in: exchange, from: caller, audit: audit)
+        let client = QueueClient(name: identity.queueName, isAdministrator: mayRevoke)
+        let reply = try await QueueClient.$current.withValue(client) {
+            try await offEventLoop {
+                let body = try await exchange.collect(
+                    identity.proof, bytesMax: request.bodyBytesMax, tooLarge: .entityTooLarge
+                ) { bytes in
+                    guard !mayRevoke, exchange.hasUnreadBody,
+                        bytes > GatewayLimits.administratorBodyBytesMax
+                    else { return }
+                    exchange.reservation = try await objects.reserveMemory(2 * bytes)
+                }
+                // The body can need more, and can be held back until the rights are revoked.
+                if needsRight { try await caller.require(request.right(body: body), audit: audit) }
+                return try await admin.reply(
+                    to: request, body: body, in: exchange, from: caller, audit: audit)
+            }
         }
+        // An overloaded gateway still reports its status.
+        if !mayRevoke, exchange.head.method == "GET", !request.matches(adminAPI.cluster.status) {
+            try count(reply.bufferedBytes, for: exchange)
+        }
+        return reply
     }
 
     /// The root key is in this gateway's own settings. Any other may have been revoked since the

@@ -121,7 +121,7 @@ extension S3Application {
             try await authorizer(of: call.identity, call.exchange, call: call),
             identity: call.identity, gate: gate)
         call.exchange.grant = grant
-        if let account = call.identity?.user {
+        if let account = call.identity?.user, !grant.isRevocation(call.query) {
             try admit(call.exchange, for: account, isTransfer: operation.isTransfer)
         }
         let request = S3Request(

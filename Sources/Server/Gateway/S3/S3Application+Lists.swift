@@ -12,8 +12,7 @@ extension S3Application {
         var list = try Self.list(bucket, parameters, withOwners: true)
         if !marker.isEmpty { list.start = .after(Array(marker.utf8)) }
         let page = try await objects.list(list)
-        let metadata = try await metadata(
-            of: page.objects.map { ObjectAddress(bucket: bucket.info, key: $0.key) }, for: request)
+        var metadata = MetadataSlots(for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
         Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
@@ -23,9 +22,10 @@ extension S3Application {
         if page.isTruncated, !parameters.delimiter.isEmpty || !endsAtLastKey {
             xml.element("NextMarker", utf8: parameters.shown(page.nextMarker))
         }
-        Self.write(page, in: bucket.info, parameters, bucketOwner: bucket.owner, metadata, to: &xml)
+        Self.write(
+            page, in: bucket.info, parameters, bucketOwner: bucket.owner, &metadata, to: &xml)
         xml.close("ListBucketResult")
-        return .xml(200, xml.bytes)
+        return try await reply(xml.bytes, filling: metadata, request)
     }
 
     func listObjectsV2(_ request: S3Request) async throws -> Reply {
@@ -41,8 +41,7 @@ extension S3Application {
             list.start = .after(Array(startAfter.utf8))
         }
         let page = try await objects.list(list)
-        let metadata = try await metadata(
-            of: page.objects.map { ObjectAddress(bucket: bucket.info, key: $0.key) }, for: request)
+        var metadata = MetadataSlots(for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
         Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
@@ -52,9 +51,9 @@ extension S3Application {
         if let startAfter { xml.element("StartAfter", utf8: parameters.shown(startAfter.utf8)) }
         Self.write(
             page, in: bucket.info, parameters, bucketOwner: withOwners ? bucket.owner : nil,
-            metadata, to: &xml)
+            &metadata, to: &xml)
         xml.close("ListBucketResult")
-        return .xml(200, xml.bytes)
+        return try await reply(xml.bytes, filling: metadata, request)
     }
 
     func listObjectVersions(_ request: S3Request) async throws -> Reply {
@@ -75,11 +74,7 @@ extension S3Application {
         list.versionMarker = try VersionID(
             requested: version.isEmpty ? nil : version, in: bucket.info, as: "version-id-marker")
         let page = try await objects.listVersions(list)
-        func address(_ entry: ListedVersion) -> ObjectAddress {
-            ObjectAddress(bucket: bucket.info, key: entry.object.key, version: entry.version)
-        }
-        let metadata = try await metadata(
-            of: page.versions.filter { !$0.isDeleteMarker }.map(address), for: request)
+        var metadata = MetadataSlots(for: request)
         var xml = XMLWriter(capacity: 512 + page.versions.count * 384)
         xml.openRoot("ListVersionsResult")
         Self.writeHead(parameters, bucket.info.name, page.isTruncated, to: &xml)
@@ -94,12 +89,11 @@ extension S3Application {
         let isEnforced = try bucket.ownership == .bucketOwnerEnforced
         for entry in page.versions {
             let owner = isEnforced ? bucket.owner : entry.object.owner ?? bucket.owner
-            let own = metadata.isEmpty ? nil : metadata[address(entry)]
-            Self.write(entry, in: bucket.info, parameters, owner: owner, own, to: &xml)
+            Self.write(entry, in: bucket.info, parameters, owner: owner, &metadata, to: &xml)
         }
         Self.write(prefixes: page.commonPrefixes, parameters, to: &xml)
         xml.close("ListVersionsResult")
-        return .xml(200, xml.bytes)
+        return try await reply(xml.bytes, filling: metadata, request)
     }
 
     private static func list(
@@ -130,15 +124,13 @@ extension S3Application {
     /// - Parameter bucketOwner: `nil` for a listing without owners.
     private static func write(
         _ page: ListPage, in bucket: BucketInfo, _ parameters: ListParameters, bucketOwner: String?,
-        _ metadata: [ObjectAddress: ListedMetadata], to xml: inout XMLWriter
+        _ metadata: inout MetadataSlots, to xml: inout XMLWriter
     ) {
         for object in page.objects {
             xml.open("Contents")
             write(key: object.key, parameters, to: &xml)
             write(object, in: bucket, owner: bucketOwner.map { object.owner ?? $0 }, to: &xml)
-            if !metadata.isEmpty {
-                metadata[ObjectAddress(bucket: bucket, key: object.key)]?.write(to: &xml)
-            }
+            metadata.add(ObjectAddress(bucket: bucket, key: object.key), at: xml.bytes.count)
             xml.close("Contents")
         }
         write(prefixes: page.commonPrefixes, parameters, to: &xml)
@@ -146,7 +138,7 @@ extension S3Application {
 
     private static func write(
         _ entry: ListedVersion, in bucket: BucketInfo, _ parameters: ListParameters, owner: String,
-        _ metadata: ListedMetadata?, to xml: inout XMLWriter
+        _ metadata: inout MetadataSlots, to xml: inout XMLWriter
     ) {
         let name = entry.isDeleteMarker ? "DeleteMarker" : "Version"
         xml.open(name)
@@ -158,7 +150,9 @@ extension S3Application {
             xml.owner(owner)
         } else {
             write(entry.object, in: bucket, owner: owner, to: &xml)
-            metadata?.write(to: &xml)
+            metadata.add(
+                ObjectAddress(bucket: bucket, key: entry.object.key, version: entry.version),
+                at: xml.bytes.count)
         }
         xml.close(name)
     }

@@ -15,9 +15,24 @@ extension S3Application {
         return try await exchange.collect(
             request.proof, bytesMax: bytesMax, isSummed: isSummed, tooLarge: tooLarge
         ) { bytes in
+            // Other users can hold all of the budget.
+            if bytes <= PolicyLimits.bucketBytesMax, request.grant.isRevocation(request.query) {
+                return
+            }
             exchange.reservation = try await objects.reserveMemory(
                 ObjectStoreLimits.smallStreamBytesMin + bytes * GatewayLimits.documentMemoryFactor)
         }
+    }
+
+    /// Counts the response to a read until it is sent, unless the request has a reservation.
+    ///
+    /// - Throws: `SlowDown`, which drops the response.
+    func count(_ bytes: Int, for exchange: Exchange) throws(ObjectStoreError) {
+        guard
+            bytes > max(GatewayLimits.uncountedResponseBytesMax, exchange.reservation?.bytes ?? 0),
+            exchange.grant?.authorizer.mayRevoke != true || bytes > 2 * PolicyLimits.bucketBytesMax
+        else { return }
+        exchange.reservation = try objects.reserveMemoryNow(bytes)
     }
 
     /// Makes a listing, whose size is known only afterwards. One that outgrows its reservation is
@@ -30,7 +45,7 @@ extension S3Application {
             let reservation = try await objects.reserveMemory(
                 GatewayLimits.listingBytes + bytes, isBrief: bytes == 0)
             let reply = try await make(request)
-            bytes = reply.contentLength ?? 0
+            bytes = reply.bufferedBytes
             guard bytes <= reservation.bytes else { continue }
             reservation.shrink(to: bytes)
             request.exchange.reservation = reservation

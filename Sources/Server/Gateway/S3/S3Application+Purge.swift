@@ -110,16 +110,20 @@ extension S3Application {
 
     /// The catalogue decides again when it deletes.
     private func checkLocks(of entries: [DeleteEntry], in bucket: BucketInfo) async throws {
-        let addresses = entries.map {
-            ObjectAddress(bucket: bucket, key: $0.key, version: $0.version)
+        func address(_ entry: DeleteEntry) -> ObjectAddress {
+            ObjectAddress(bucket: bucket, key: entry.key, version: entry.version)
         }
         let now = clocks.wall.milliseconds
-        for (entry, info) in zip(entries, try await lookUp(addresses)) {
-            guard let info else { continue }
-            let isRetained =
-                info.head.retention.mode != .none && info.head.retention.untilMs > now
-                && !(info.head.retention.mode == .governance && entry.bypassesGovernance)
-            if isRetained || info.legalHold == true { throw ObjectStoreError.objectLocked("") }
+        for start in stride(from: 0, to: entries.count, by: GatewayLimits.listingLookupsMax) {
+            let batch = entries[start...].prefix(GatewayLimits.listingLookupsMax)
+            let found = try await lookUp(batch.map(address))
+            for entry in batch {
+                guard let info = found[address(entry)] else { continue }
+                let isRetained =
+                    info.head.retention.mode != .none && info.head.retention.untilMs > now
+                    && !(info.head.retention.mode == .governance && entry.bypassesGovernance)
+                if isRetained || info.legalHold == true { throw ObjectStoreError.objectLocked("") }
+            }
         }
     }
 }

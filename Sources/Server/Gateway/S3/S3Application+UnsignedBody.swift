@@ -4,6 +4,16 @@ import S3
 import Synchronization
 
 extension S3Application {
+    private var unauthenticatedReadsMax: Int {
+        max(1, configuration.requestsInFlightMax / GatewayLimits.unauthenticatedShare)
+    }
+
+    /// Whether ``beforeAuthentication(_:read:)`` may refuse this request, if it is one to IAM.
+    func isUnsignedShareFull(for head: S3RequestHead) -> Bool {
+        unauthenticatedReads.load(ordering: .relaxed) >= unauthenticatedReadsMax * 3 / 4
+            && head.path == "/"
+    }
+
     /// Runs `read`, which reads the start of a body because the signature is in it or covers it.
     ///
     /// Anyone can send such a request and then stall. So these reads have a deadline, and only a
@@ -13,9 +23,9 @@ extension S3Application {
     ) async throws -> Value {
         let count = unauthenticatedReads.add(1, ordering: .relaxed).newValue
         defer { unauthenticatedReads.subtract(1, ordering: .relaxed) }
-        guard
-            count <= max(1, configuration.requestsInFlightMax / GatewayLimits.unauthenticatedShare)
-        else { throw S3Error(.slowDown) }
+        guard count <= unauthenticatedReadsMax || exchange.hasReservedPlace else {
+            throw S3Error(.slowDown)
+        }
         let channel = exchange.channel
         let deadline = channel.eventLoop.scheduleTask(in: GatewayLimits.unauthenticatedReadTimeout)
         {

@@ -70,6 +70,7 @@ final class S3Application: HTTPApplication {
     let identityProviders: IdentityProviders
     /// Requests whose body is being read to authenticate them.
     let unauthenticatedReads = Atomic<Int>(0)
+    let reservedPlacesUsed = Atomic<Int>(0)
     let admin: AdminRouter?
     private let iam: IAMService?
     /// Why this gateway's encryption key keeps it from serving.
@@ -115,8 +116,21 @@ final class S3Application: HTTPApplication {
         // The console's API is for its own origin only.
         if !isReserved { applyServerCORS(to: exchange) }
         let start = ContinuousClock.now
-        let count = metrics.addInFlight(1)
-        defer { metrics.addInFlight(-1) }
+        var isAdmitted = metrics.addInFlight(1) <= inFlightMax(for: exchange.head)
+        if !isAdmitted || isUnsignedShareFull(for: exchange.head) {
+            // This may wait for a body, which must not keep others out.
+            metrics.addInFlight(-1)
+            exchange.hasReservedPlace = await takeReservedPlace(for: exchange)
+            isAdmitted =
+                metrics.addInFlight(1) <= inFlightMax(for: exchange.head)
+                || exchange.hasReservedPlace
+        }
+        if isAdmitted { exchange.setAdmitted(true) }
+        defer {
+            metrics.addInFlight(-1)
+            exchange.setAdmitted(false)
+            if exchange.hasReservedPlace { reservedPlacesUsed.subtract(1, ordering: .relaxed) }
+        }
         var operation = "Unknown"
         let audit = configuration.audit.map {
             RequestAudit(
@@ -124,7 +138,7 @@ final class S3Application: HTTPApplication {
                 keys: authenticator.keys, access: access, time: clocks.wall)
         }
         var reply: Reply
-        if count > inFlightMax(for: exchange.head) {
+        if !isAdmitted {
             configuration.refusals?.record(.requestLimit, reason: "too many requests are in flight")
             prepareCachedCORS(exchange)
             reply = refusal(S3Error(.slowDown), exchange)
@@ -245,7 +259,12 @@ final class S3Application: HTTPApplication {
 
     @inline(__always)
     private func answer(_ operation: S3Operation, _ call: S3Call) async throws -> Reply {
-        try await authorized(operation, call) { try await perform(operation, $0) }
+        let client = QueueClient(name: call.identity?.queueName ?? "")
+        let reply = try await QueueClient.$current.withValue(client) {
+            try await authorized(operation, call) { try await perform(operation, $0) }
+        }
+        if call.head.method == "GET" { try count(reply.bufferedBytes, for: call.exchange) }
+        return reply
     }
 
     /// Refuses this cluster's own requests to its migration's source, which would read through to
@@ -296,10 +315,14 @@ final class S3Application: HTTPApplication {
         var head = exchange.head
         try head.takeSignedHeaders(from: query)
         let identity = try authenticate(head, query, bucketOfHost: bucketOfHost, audit)
-        if !query.isEmpty {
-            try head.takeHeaders(from: query)
-            if identity?.isVersion2 == true { head = SigV2Claim.head(head, completedBy: query) }
+        if let identity, !query.isEmpty {
+            // Version 2 signs only some parameters, so anyone could have added the others.
+            if identity.isVersion2 { head = exchange.head }
+            try head.takeHeaders(from: query, isVersion2: identity.isVersion2)
+            if identity.isVersion2 { head = SigV2Claim.head(head, completedBy: query) }
             try HeaderRules.checkSizes(head)
+        } else if !query.isEmpty {
+            head = exchange.head
         }
         let target = try S3Target(
             path: head.path, host: head.headers["host"], domain: configuration.domain)

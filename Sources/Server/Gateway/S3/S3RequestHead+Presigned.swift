@@ -21,12 +21,13 @@ extension S3RequestHead {
     ///
     /// - Parameter query: Of this head, under a signature that was verified.
     /// - Throws: `InvalidArgument` for what no header can be.
-    mutating func takeHeaders(from query: S3Query) throws(S3Error) {
+    mutating func takeHeaders(from query: S3Query, isVersion2: Bool) throws(S3Error) {
         let sent = headers
         for parameter in query.parameters where !parameter.isOfSignature {
             let name = parameter.name.lowercased()
             let isContent =
                 method != "GET" && method != "HEAD" && Self.contentHeaders.contains(name)
+                && (!isVersion2 || name == "content-type" || name == "content-md5")
             guard isContent || name.utf8.starts(with: "x-amz-".utf8),
                 !Self.leftInQuery.contains(name),
                 ChecksumAlgorithm(headerName: name) == nil, !sent.has(name)
@@ -35,8 +36,8 @@ extension S3RequestHead {
         }
     }
 
-    /// Takes from the query what a presigned URL signs as a header and the request lacks. It is
-    /// then verified and acted on like any header.
+    /// Takes from the query what a presigned URL signs as a header and the request lacks. The
+    /// result may be used only if it then passes as signed with Signature Version 4.
     mutating func takeSignedHeaders(from query: S3Query) throws(S3Error) {
         guard let list = query["X-Amz-SignedHeaders"], list != "host",
             !headers.has("authorization")

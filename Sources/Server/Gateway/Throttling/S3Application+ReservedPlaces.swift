@@ -1,0 +1,51 @@
+import Access
+import HTTPServer
+import S3
+import Synchronization
+
+/// What a gateway keeps for administrators, so that no load prevents a revocation.
+extension S3Application {
+    /// - Returns: Whether the request is one for which places are kept, and one was free.
+    func takeReservedPlace(for exchange: Exchange) async -> Bool {
+        // A request that fails here is refused with the others, or is authenticated again.
+        guard let identity = try? await signerOfAdminRequest(exchange),
+            (try? await authorizer(of: identity, exchange))?.mayRevoke == true
+        else { return false }
+        let count: Int = reservedPlacesUsed.add(1, ordering: .relaxed).newValue
+        if count <= GatewayLimits.administratorRequests { return true }
+        reservedPlacesUsed.subtract(1, ordering: .relaxed)
+        return false
+    }
+
+    /// - Returns: `nil` unless the request is for an admin API, IAM or a bucket's access settings.
+    private func signerOfAdminRequest(_ exchange: Exchange) async throws -> Authenticator.Identity?
+    {
+        let head: S3RequestHead = exchange.head
+        let query: S3Query = try S3Query(head.query)
+        let bucket: String? = S3Target.bucket(
+            inHost: head.headers["host"], domain: configuration.domain)
+        if bucket == nil, head.path.hasPrefix("/minio/admin/") {
+            return try authenticator.authenticateMinIOAdmin(head, query: query).identity
+        }
+        if bucket == nil, head.path == "/", SigV4Claim.isForIAM(head, query: query) {
+            let bytesMax: Int = GatewayLimits.administratorBodyBytesMax
+            return try await exchange.peekBody(bytesMax: bytesMax).map {
+                try authenticator.authenticateIAM(head, query: query, body: $0)
+            }
+        }
+        guard bucket == nil && head.path.hasPrefix("/-/") || query.isAboutAccess else { return nil }
+        return try authenticator.authenticate(head, query: query, bucketOfHost: bucket)
+    }
+}
+
+extension S3Query {
+    /// It names a bucket policy, an ACL or a public access block.
+    var isAboutAccess: Bool { has("policy") || has("acl") || has("publicAccessBlock") }
+}
+
+extension AccessGrant {
+    /// Whether an administrator reads or changes the access to a bucket or an object.
+    func isRevocation(_ query: S3Query) -> Bool {
+        !query.isEmpty && query.isAboutAccess && authorizer.mayRevoke
+    }
+}
