@@ -85,7 +85,7 @@ package struct AllInOneLayout: Sendable {
     }
 
     /// Whether this is an entry of `DATA_PATHS` that has been used.
-    package var hasDiskDirectory: Bool {
+    var hasDiskDirectory: Bool {
         ((try? DataDirectory.files(in: path)) ?? []).contains { Self.isUnique($0, of: .storage) }
     }
 

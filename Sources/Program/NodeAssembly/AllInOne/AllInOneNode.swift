@@ -41,12 +41,13 @@ struct AllInOneNode: NodeProcess {
             ?? AllInOneLayout(path: configuration.dataPath).path(of: .coordinator)
         let directories = try AllInOneDirectory.open(for: configuration, replica: replica)
         var complete = try GeneratedSecrets.completing(configuration, logger: logger)
-        if let note = try DerivedSecrets.formerPasswordNote(complete, logger: logger) {
+        let derived = DerivedSecrets.inUse(by: complete)
+        if let note = try DerivedSecrets.formerPasswordNote(on: derived, complete, logger: logger) {
             complete.notes.append(note)
         }
         complete.disk = disks?.disk(of: complete.dataPath) ?? ""
         node = complete
-        DriveFiles.update(complete, disks: disks, logger: logger)
+        DriveFiles.update(complete, derived: derived.map(\.secret), disks: disks, logger: logger)
         // With several disks, discovery must not depend on one of them.
         discovery = try NodeHost(
             complete.configuration(of: .coordinator), group: group,

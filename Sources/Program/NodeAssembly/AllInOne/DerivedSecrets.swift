@@ -45,27 +45,23 @@ enum DerivedSecrets {
         return complete
     }
 
-    /// A note for `dstnode status` while the node accepts a secret that an earlier root password
-    /// yields. Each drive gets the marks, so that they outlive the first one.
-    static func formerPasswordNote(_ configuration: NodeConfiguration, logger: Logger) throws
-        -> String?
-    {
+    typealias Secret = (setting: Setting, secret: [UInt8])
+
+    /// The secrets that the node accepts, and that one of its drives records as derived.
+    static func inUse(by configuration: NodeConfiguration) -> [Secret] {
         let layouts: [AllInOneLayout] = ([configuration.dataPath] + configuration.places)
             .map(AllInOneLayout.init)
-        let used: [(setting: Setting, secret: [UInt8])] =
+        let all: [Secret] =
             configuration.clusterSecrets.map { (.node.clusterSecret, $0.value) }
             + configuration.encryptionKeys.map { (.keys.encryptionKey, $0.value) }
-        let derived = used.filter { own in layouts.contains { $0.isMarkedDerived(own.secret) } }
+        return all.filter { own in layouts.contains { $0.isMarkedDerived(own.secret) } }
+    }
+
+    /// A note for `dstnode status`, if the present root password does not yield all of them.
+    static func formerPasswordNote(
+        on derived: [Secret], _ configuration: NodeConfiguration, logger: Logger
+    ) throws -> String? {
         guard !derived.isEmpty else { return nil }
-        for layout in layouts
-        where (layout.exists || layout.hasDiskDirectory)
-            && !derived.allSatisfy({ layout.isMarkedDerived($0.secret) })
-        {
-            do { try mark(derived.map(\.secret), in: layout) } catch {
-                logger.warning(
-                    "cannot record which secrets are derived", metadata: ["error": "\(error)"])
-            }
-        }
         let master: [UInt8]? = try configuration.rootKey.map(stretch)
         let names: [String] = derived.filter { own in
             master.map { HMACSHA256.derive(from: $0, info: own.setting.name) } != own.secret
@@ -79,7 +75,7 @@ enum DerivedSecrets {
             + "root password\" in docs/reference/minio-clusters.md"
     }
 
-    private static func mark(_ secrets: [[UInt8]], in layout: AllInOneLayout) throws {
+    static func mark(_ secrets: [[UInt8]], in layout: AllInOneLayout) throws {
         try DurableFile.replace(
             layout.derivedMarkPath,
             with: Array(secrets.map(AllInOneLayout.derivedMark).joined().utf8))

@@ -45,7 +45,9 @@ struct MinIOServiceAccounts: AdminHandlers {
         router.minIO("GET /list-service-accounts", nil, resource: "user") { call in
             let directory = try await store.read()
             let isOwn = Self.isCaller(call.name, of: call, in: directory)
-            try await call.authorize(.listKeys, in: directory) { _ in isOwn }
+            // In MinIO, a service account cannot name its parent here.
+            let namesCaller = ["", call.caller.identity.proof.accessKey].contains(call.name)
+            try await call.authorize(.listKeys, in: directory) { $0.hasMinio ? namesCaller : isOwn }
             let parent = isOwn ? call.ownName(in: directory) ?? "" : call.name
             let key = try await call.responseKey(store.context)
             return try .encrypted(directory.serviceAccountList(of: parent), with: key)

@@ -36,7 +36,9 @@ struct MinIOUsers: AdminHandlers {
         router.minIO("GET /user-info", nil, resource: "accessKey") { call in
             let directory = try await store.read()
             try await call.authorize(.getUser, in: directory) {
+                // MinIO does not show a user to its service accounts.
                 $0.id == directory.find(.user, call.name)?.id
+                    && (!$0.hasMinio || call.caller.identity.proof.accessKey == call.name)
             }
             return .json(text: try directory.userInfo(call.name))
         }

@@ -46,17 +46,22 @@ final class ChangedPolicies: Sendable {
             case nil: unchecked += 1
             }
         }
-        guard !changed.isEmpty || unchecked > 0 && ContinuousClock.now > deadline else { return }
-        var names: [String] = Array(changed.sorted().prefix(Self.namesMax))
-        if changed.count > names.count { names.append("\(changed.count - names.count) more") }
-        if unchecked > 0 {
-            names.append("perhaps some of \(unchecked) that the next status checks")
+        var notes: [String] = []
+        if !changed.isEmpty {
+            var names: [String] = Array(changed.sorted().prefix(Self.namesMax))
+            if changed.count > names.count { names.append("\(changed.count - names.count) more") }
+            notes.append(
+                "an earlier release enforced only part of these policies from MinIO, so their "
+                    + "meaning has changed: \(names.joined(separator: ", ")). Review each and write "
+                    + "it again, with `mc admin policy create` or `mc admin accesskey edit --policy`"
+            )
         }
-        let note: String =
-            "an earlier release enforced only part of some policies from MinIO, and these now mean "
-            + "what they say: \(names.joined(separator: ", ")). Review each and write it again, "
-            + "with `mc admin policy create` or `mc admin accesskey edit --policy`"
-        report.notes = (report.notes ?? []) + [note]
+        if unchecked > 0, ContinuousClock.now > deadline {
+            notes.append(
+                "\(unchecked) policies are not checked yet for a meaning that an upgrade has "
+                    + "changed: the next `dstnode status` goes on")
+        }
+        if !notes.isEmpty { report.notes = (report.notes ?? []) + notes }
     }
 
     /// - Returns: `nil` if there is no time left, or the policy cannot be loaded, which is logged.

@@ -109,7 +109,8 @@ extension S3Application {
                 guard
                     let granted = try await complete(
                         session, for: identity, of: provider,
-                        in: directory[account: provider.account])
+                        in: directory[account: provider.account],
+                        seconds: STSLimits.roleSessionSecondsMax)
                 else { continue }
                 let issued = try await issue(granted, sessions.isEmpty ? audit : nil)
                 sessions.append(

@@ -61,9 +61,6 @@ final class S3Application: HTTPApplication {
         }
     }
 
-    private static let statusRequestsReserved = 4
-    private static let statusPath: String = adminAPI.cluster.status.target
-
     let configuration: Configuration
     let objects: ObjectService
     let gate: AccessGate
@@ -75,7 +72,7 @@ final class S3Application: HTTPApplication {
     private let iam: IAMService?
     /// Why this gateway's encryption key keeps it from serving.
     private let keyRefusal: @Sendable () -> String?
-    private let metrics: RequestMetrics
+    let metrics: RequestMetrics
     private let tracer: RequestTracer?
     let logger: Logger
     let clocks: any Clocks
@@ -116,21 +113,8 @@ final class S3Application: HTTPApplication {
         // The console's API is for its own origin only.
         if !isReserved { applyServerCORS(to: exchange) }
         let start = ContinuousClock.now
-        var isAdmitted = metrics.addInFlight(1) <= inFlightMax(for: exchange.head)
-        if !isAdmitted || isUnsignedShareFull(for: exchange.head) {
-            // This may wait for a body, which must not keep others out.
-            metrics.addInFlight(-1)
-            exchange.hasReservedPlace = await takeReservedPlace(for: exchange)
-            isAdmitted =
-                metrics.addInFlight(1) <= inFlightMax(for: exchange.head)
-                || exchange.hasReservedPlace
-        }
-        if isAdmitted { exchange.setAdmitted(true) }
-        defer {
-            metrics.addInFlight(-1)
-            exchange.setAdmitted(false)
-            if exchange.hasReservedPlace { reservedPlacesUsed.subtract(1, ordering: .relaxed) }
-        }
+        let isAdmitted = await takePlace(for: exchange)
+        defer { leavePlace(of: exchange) }
         var operation = "Unknown"
         let audit = configuration.audit.map {
             RequestAudit(
@@ -181,12 +165,6 @@ final class S3Application: HTTPApplication {
         }
         log(exchange, operation, reply, code, nanoseconds, failure)
         if let failure { throw failure }
-    }
-
-    /// An overloaded gateway still reports its status.
-    private func inFlightMax(for head: S3RequestHead) -> Int {
-        configuration.requestsInFlightMax
-            + (head.path == Self.statusPath ? Self.statusRequestsReserved : 0)
     }
 
     private func answer(
@@ -323,6 +301,7 @@ final class S3Application: HTTPApplication {
             try HeaderRules.checkSizes(head)
         } else if !query.isEmpty {
             head = exchange.head
+            try head.refuseUnsignedHeaders(in: query)
         }
         let target = try S3Target(
             path: head.path, host: head.headers["host"], domain: configuration.domain)

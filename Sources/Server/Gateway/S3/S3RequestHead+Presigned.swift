@@ -50,6 +50,21 @@ extension S3RequestHead {
         }
     }
 
+    /// An unsigned write must not succeed without the copy, the lock or the key that its URL names.
+    func refuseUnsignedHeaders(in query: S3Query) throws(S3Error) {
+        guard method != "GET", method != "HEAD" else { return }
+        var meant: S3RequestHead = self
+        try meant.takeHeaders(from: query, isVersion2: false)
+        guard
+            let field = meant.headers.first(where: {
+                $0.name.hasPrefix("x-amz-") && !headers.has($0.name)
+            })
+        else { return }
+        throw S3Error(
+            .accessDenied,
+            "Only a signed URL can have \(field.name) in its query. Send it as a header.")
+    }
+
     private mutating func addHeader(_ parameter: S3Query.Parameter) throws(S3Error) {
         let name = parameter.name.lowercased()
         guard HTTPField.Name(name) != nil, HTTPField.isValidValue(parameter.value) else {

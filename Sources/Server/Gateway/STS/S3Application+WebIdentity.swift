@@ -39,7 +39,8 @@ extension S3Application {
                 session = try await authorize(wanted, for: identity, of: provider, exchange, audit)
             }
             guard
-                let granted = try await complete(session, for: identity, of: provider, in: account)
+                let granted = try await complete(
+                    session, for: identity, of: provider, in: account, seconds: request.seconds)
             else { throw Self.unmapped(provider) }
             try admit(exchange, for: name)
             return request.response(
@@ -124,7 +125,7 @@ extension S3Application {
     /// - Returns: `nil` if it has no role, and the claims map to no policy.
     func complete(
         _ session: ProtoRoleSession, for identity: WebIdentity, of provider: IAMEntity,
-        in account: IAMAccount
+        in account: IAMAccount, seconds: Int
     ) async throws(S3Error) -> WebSession? {
         var session = session
         let isFederated = session.role.isEmpty
@@ -143,9 +144,7 @@ extension S3Application {
         if isFederated, policies.isEmpty { return nil }
         var context = PolicyContext(
             principal: .iam(rights.principal, accessKeyID: ""), now: clocks.wall)
-        context.serviceKeys["sts:DurationSeconds"] = [
-            String((session.expiresMs - session.issuedMs + 999) / 1000)
-        ]
+        context.serviceKeys["sts:DurationSeconds"] = [String(seconds)]
         guard !rights.policies.deniesMinIOSignIn(in: context) else {
             throw S3Error(
                 .accessDenied, "A policy of this identity denies sts:AssumeRoleWithWebIdentity.")

@@ -1,12 +1,46 @@
 import Access
+import AdminAPI
 import HTTPServer
 import S3
 import Synchronization
 
-/// What a gateway keeps for administrators, so that no load prevents a revocation.
+/// The places for requests in flight. Some are kept for administrators, so that no load prevents a
+/// revocation.
 extension S3Application {
+    private static let statusRequestsReserved: Int = 4
+    private static let statusPath: String = adminAPI.cluster.status.target
+
+    /// Counts the request until ``leavePlace(of:)``.
+    ///
+    /// - Returns: Whether it may run.
+    @inline(__always)
+    func takePlace(for exchange: Exchange) async -> Bool {
+        var isAdmitted: Bool = metrics.addInFlight(1) <= inFlightMax(for: exchange.head)
+        if !isAdmitted || isUnsignedShareFull(for: exchange.head) {
+            // This may wait for a body, which must not keep others out.
+            metrics.addInFlight(-1)
+            exchange.hasReservedPlace = await takeReservedPlace(for: exchange)
+            let count: Int = metrics.addInFlight(1)
+            isAdmitted = exchange.hasReservedPlace || count <= inFlightMax(for: exchange.head)
+        }
+        if isAdmitted { exchange.setAdmitted(true) }
+        return isAdmitted
+    }
+
+    func leavePlace(of exchange: Exchange) {
+        metrics.addInFlight(-1)
+        exchange.setAdmitted(false)
+        if exchange.hasReservedPlace { reservedPlacesUsed.subtract(1, ordering: .relaxed) }
+    }
+
+    /// An overloaded gateway still reports its status.
+    private func inFlightMax(for head: S3RequestHead) -> Int {
+        configuration.requestsInFlightMax
+            + (head.path == Self.statusPath ? Self.statusRequestsReserved : 0)
+    }
+
     /// - Returns: Whether the request is one for which places are kept, and one was free.
-    func takeReservedPlace(for exchange: Exchange) async -> Bool {
+    private func takeReservedPlace(for exchange: Exchange) async -> Bool {
         // A request that fails here is refused with the others, or is authenticated again.
         guard let identity = try? await signerOfAdminRequest(exchange),
             (try? await authorizer(of: identity, exchange))?.mayRevoke == true
