@@ -8,6 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
 import pytest
+from minio import MinioAdmin
+from minio.credentials import StaticProvider
 
 from all_in_one import AllInOneCluster
 from cgroups import MemoryCgroup
@@ -95,6 +97,17 @@ class MemoryLimit(OwnClusterCase):
     def test_one_disk_in_256_mib(self):
         self.start(256)
         self.overload(10)
+
+    def test_an_administrator_changes_keys_during_an_overload(self):
+        """Each change takes 64 MiB beyond the budgets."""
+        self.start(160)
+        key = StaticProvider(self.cluster.access_key, self.cluster.secret_key)
+        admin = MinioAdmin(endpoint=self.node.address, credentials=key, secure=False)
+        with ThreadPoolExecutor(1) as pool:
+            load = pool.submit(self.overload, 10)
+            while not load.done():
+                admin.user_add("app", "password-1")
+            load.result()
 
     def test_four_disks_in_512_mib(self):
         self.start(512, disks=4, ERASURE_CODING="2+2")

@@ -19,7 +19,8 @@ from minio.credentials import StaticProvider
 from minio.error import MinioAdminException
 
 from all_in_one import AllInOneCluster
-from cluster import DSTNODE, http_get, plain_environment, wait_until
+from cluster import DSTNODE, http_get, plain_environment, s3_client, wait_until
+from manual import adapt, examples, run_example
 
 LARGE = os.urandom(3 << 20)
 
@@ -77,6 +78,18 @@ class ServiceCase(unittest.TestCase):
 
 
 class SingleNode(ServiceCase):
+    def test_a_placeholder_is_refused_as_a_secret_unless_the_node_exists(self):
+        cluster, node = self.service()
+        node.environment["MINIO_ROOT_PASSWORD"] = "${MINIO_ROOT_PASSWORD}"
+        self.assert_refused(node, "is a placeholder")
+        restart(node, MINIO_ROOT_PASSWORD=cluster.secret_key)
+        cluster.secret_key = "${MINIO_ROOT_PASSWORD}"
+        restart(node, MINIO_ROOT_PASSWORD=cluster.secret_key, METRICS_TOKEN="$METRICS_TOKEN_1")
+        status = cluster.dstnode("status")
+        self.assertEqual(status.returncode, 2)
+        for name in "ROOT_SECRET_KEY", "METRICS_TOKEN":
+            self.assertIn(f"{name} is a placeholder", status.stdout)
+
     def test_https_is_never_turned_off_by_a_missing_certificate(self):
         cluster, node = self.service(https=True)
         certificates = cluster.directory / "certs"
@@ -277,6 +290,41 @@ class ServerURLs(ServiceCase):
             each.start()
         self.wait_healthy(cluster.wait_ready(seconds=120))
         self.assert_holds(cluster.s3(1), "before", "degraded")
+
+    def test_the_manual_ends_the_use_of_a_former_password(self):
+        cluster, node = self.service(3, "/d{1...2}", DEFAULTS_PROFILE="minio")
+        self.store(cluster.start().s3(), "before")
+        leaked, note = cluster.secret_key, "a former root password still yields CLUSTER_SECRET and ENCRYPTION_KEY"
+        self.assertNotIn("password", cluster.dstnode("status").stdout)
+        key = json.loads(cluster.dstnode("key", "create", "--json").stdout)
+        cluster.secret_key = "another long password"
+        for each in cluster.nodes:
+            restart(each, MINIO_ROOT_PASSWORD=cluster.secret_key)
+        wait_until("each server is named", lambda: cluster.dstnode("status").stdout.count(note) == 3)
+
+        values, *rounds = examples("reference/minio-clusters.md", "After a change of the root password")
+        values = adapt(values, {"/data1": node.data / "d1"})
+        for script in rounds:
+            if "dstnode" in script:
+                run_example(script, cluster.directory, cluster.client_environment(), dstnode=DSTNODE)
+                wait_until("the rotation", lambda: "rotation: complete" in cluster.dstnode("encryption", "status").stdout)
+                continue
+            if values.startswith("OLD"):
+                values = run_example(values + "declare -p ${!OLD_@} ${!NEW_@}", cluster.directory, plain_environment())
+            for each in cluster.nodes:
+                each.terminate()
+                own = script.replace("/data{1..2}", f"{each.data}/d{{1..2}}") + "echo $CLUSTER_SECRET $ENCRYPTION_KEY"
+                secret, encryption_key = run_example(values + own, cluster.directory, plain_environment()).split()
+                restart(each, CLUSTER_SECRET=secret, ENCRYPTION_KEY=encryption_key)
+        wait_until("the note is gone", lambda: "password" not in cluster.dstnode("status").stdout)
+        self.assert_holds(s3_client(cluster.endpoints[1], key["id"], key["secret"]), "before")
+
+        intruder = cluster.add("all", "n4")
+        places = [*node.command[4:], f"http://{intruder.address}{intruder.data}/d{{1...2}}"]
+        intruder.command = [DSTNODE, "server", "--address", intruder.address, *places]
+        intruder.environment = {**node.environment, "MINIO_ROOT_PASSWORD": leaked, "CLUSTER_SECRET": "", "ENCRYPTION_KEY": ""}
+        intruder.start().wait_for_log("issued under a different CLUSTER_SECRET")
+        self.assertFalse(intruder.is_ready())
 
     @pytest.mark.extended
     def test_a_new_pool_waits_for_the_old_servers_over_https(self):

@@ -12,6 +12,7 @@ import pytest
 import urllib3
 from botocore.exceptions import ClientError
 
+import minio_rights
 from access_case import policy
 from certificates import Authority
 from cluster import wait_until
@@ -118,6 +119,29 @@ class Sessions(WebIdentityCase):
         ):
             with self.refused(code):
                 self.exchange(issuer.token(**good | change), target)
+
+    def test_a_claim_selects_no_stronger_policy_by_accident(self):
+        issuer, arn = self.new_issuer(policyClaim="policy", mappings=[])
+        own = self.root_iam.create_policy(PolicyName="AmazonS3FullAccess", PolicyDocument=policy(allow("s3:ListBucket")))
+        session = self.exchange(issuer.token(policy="AmazonS3FullAccess"), arn)
+        self.assertEqual(self.rights(session), "r")
+        self.root_iam.delete_policy(PolicyArn=own["Policy"]["Arn"])
+        self.assertEqual(self.rights(session), "")
+        for claim in "administrator", "Administrator", "operator", "viewer", "amazons3fullaccess":
+            with self.fails("AccessDenied", "map to no policy"):
+                self.exchange(issuer.token(policy=claim), arn)
+        self.assertEqual(self.rights(self.exchange(issuer.token(policy=BUILT_IN + "administrator"), arn)), "rw")
+
+    def test_a_policy_from_minio_can_deny_a_sign_in(self):
+        issuer, arn = self.new_issuer(policyClaim="policy", mappings=[])
+        longer = {"NumericGreaterThan": {"sts:DurationSeconds": "1800"}}
+        denial = {"Effect": "Deny", "Action": "sts:AssumeRoleWithWebIdentity", "Condition": longer}
+        text = policy(allow("s3:*", "arn:aws:s3:::*"), denial)
+        target = "/minio/admin/v3/add-canned-policy?name=brief"
+        self.assertEqual(minio_rights.send(self.cluster.endpoint, self.root_key, "PUT", target, body=text.encode())[0], 200)
+        self.assertEqual(self.rights(self.exchange(issuer.token(policy="brief"), arn, DurationSeconds=1800)), "rw")
+        with self.fails("AccessDenied", "denies sts:AssumeRoleWithWebIdentity"):
+            self.exchange(issuer.token(policy="brief"), arn, DurationSeconds=1801)
 
     def test_claims_map_to_policies(self):
         group = unique("group")

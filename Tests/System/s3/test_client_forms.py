@@ -13,6 +13,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
+from access_case import policy
 from all_in_one import AllInOneCluster
 from s3_case import S3Case
 from source_stores import installed, needs_sources
@@ -57,6 +58,27 @@ class Forms(S3Case):
         self.assertIn(b"BadDigest", HTTP.request("PUT", url, body=b"other").data)
         self.assertEqual(HTTP.request("PUT", url, body=b"data").status, 200)
         self.assertEqual(self.s3.head_object(Bucket=self.name, Key="k")["ContentType"], "image/png")
+
+    def test_only_a_signature_makes_a_parameter_a_header(self):
+        self.s3.put_object(Bucket=self.name, Key="k", Body=b"data")
+        page = {"StringEquals": {"aws:Referer": "page"}}
+        everything = {"Principal": "*", "Resource": f"arn:aws:s3:::{self.name}/*"}
+        self.s3.put_bucket_policy(Bucket=self.name, Policy=policy(
+            {**everything, "Effect": "Allow", "Action": "s3:GetObject", "Condition": page},
+            {**everything, "Effect": "Allow", "Action": "s3:PutObject", "Condition": {"Null": {"s3:x-amz-acl": "false"}}},
+        ))
+        url = f"{self.cluster.endpoint}/{self.name}/k"
+        self.assertEqual(HTTP.request("GET", url, headers={"referer": "page"}).status, 200)
+        self.assertEqual(HTTP.request("GET", url + "?X-Amz-SignedHeaders=referer&referer=page").status, 403)
+        self.assertEqual(HTTP.request("PUT", url + "?x-amz-acl=private").status, 403)
+        # Ignoring the parameter would replace the object with an empty one.
+        private = {"x-amz-acl": "private"}
+        self.assertEqual(HTTP.request("PUT", f"{url}?x-amz-copy-source={self.name}/k", headers=private).status, 403)
+        self.assertEqual(HTTP.request("PUT", url, headers=private).status, 200)
+
+        url = self.cluster.s3(signature_version="s3").generate_presigned_url("put_object", {"Bucket": self.name, "Key": "k"})
+        self.assertEqual(HTTP.request("PUT", url + "&Content-Disposition=attachment", body=b"x").status, 200)
+        self.assertNotIn("ContentDisposition", self.s3.head_object(Bucket=self.name, Key="k"))
 
     def test_version_2_signs_every_content_type(self):
         where = {"Bucket": self.name, "Key": "k", "ContentType": "image/png"}

@@ -23,6 +23,7 @@ from erasure_case import BUCKET, CHUNK, ErasureCase
 from form_upload import post
 from fragments import WAIT_SECONDS
 from iam_case import aws_client, create_user, unique
+from minio_rights import send
 from rollback import copy_coordinators, put_coordinators_back
 from s3_case import S3Case
 from vault_server import VaultServer, needs_vault
@@ -253,6 +254,28 @@ class KMS(S3Case):
             with self.refused("AccessDenied"):
                 self.put("k", **options)
         self.assert_names(self.upload("k", **kms(self.key)), self.key)
+
+    def test_a_deny_holds_through_minios_admin_api(self):
+        self.put("named", **kms(self.key))
+        self.put("default", **kms("key-default"))
+        root = (self.cluster.access_key, self.cluster.secret_key)
+        user = create_user(aws_client("iam", self.cluster.endpoint, root), attach=["readwrite"])
+        self.s3 = s3_client(self.cluster.endpoint, *user["Key"])
+        for denial, readable in (
+            ({"Action": "kms:*"}, []), ({"Action": "kms:Decrypt", "Resource": "*"}, []),
+            ({"Action": "kms:*", "Resource": f"arn:minio:kms:::{self.key}"}, ["default"]),
+            ({"Action": "kms:*", "NotResource": f"arn:aws:kms:*:*:key/{self.key}"}, ["named"]),
+            ({"Action": "kms:Status"}, ["default", "named"]),
+        ):
+            for target, body in (
+                ("add-canned-policy?name=no-keys", policy({"Effect": "Deny", **denial}).encode()),
+                (f"set-user-or-group-policy?isGroup=false&policyName=no-keys%2Creadwrite&userOrGroup={user['UserName']}", b""),
+            ):
+                self.assertEqual(send(self.cluster.endpoint, root, "PUT", "/minio/admin/v3/" + target, body=body), (200, b""))
+            for key in "default", "named":
+                expected = contextlib.nullcontext() if key in readable else self.refused("AccessDenied")
+                with self.subTest(denial=denial, key=key), expected:
+                    self.read(key)
 
     def test_a_deny_holds_for_a_cached_key_in_any_spelling(self):
         user = create_user(

@@ -15,6 +15,8 @@ import time
 import unittest
 
 from botocore.exceptions import BotoCoreError, ClientError
+from minio import MinioAdmin
+from minio.credentials import StaticProvider
 
 import features_v3
 import features_v4
@@ -27,7 +29,7 @@ from event_receivers import Webhook
 from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, is_coded
 from key_rotation import rotate_encryption_key
-from minio_rights import send
+from minio_rights import ALL, deny, document, send
 from raw_s3 import RawS3
 from takeover_case import contents
 from targets import add_target, subscribe
@@ -495,6 +497,49 @@ class JoinWithAllRoles(UpgradeCase):
 
 @unittest.skipUnless(HAS_VERSION_5, "needs a release with catalogue replicas on one machine")
 class OneMachine(UpgradeCase):
+    def test_stored_policies_from_minio_mean_what_they_say(self):
+        cluster = self.cluster = AllInOneCluster("stored-policies", METADATA_RANGES=1)
+        self.addCleanup(cluster.close)
+        (node,) = cluster.nodes
+        node.command = [OLD, "start"]
+        cluster.start().s3().create_bucket(Bucket="data")
+        admin = MinioAdmin(endpoint=node.address, credentials=StaticProvider(cluster.access_key, cluster.secret_key), secure=False)
+        sealed = {"StringEquals": {"s3:ExistingObjectTag/sealed": ["on"]}}
+        policies = {
+            "acl": [ALL, deny("PutObjectAcl")], "tags": [ALL, deny("DeleteObject", **sealed)],
+            "plain": [ALL, deny("GetObject PutBucketPolicy", "other/*", Bool={"aws:SecureTransport": ["false"]})],
+            "large": [ALL, *(deny("GetObject", f"data/{number}/*") for number in range(190)), deny("PutObjectAcl")],
+        }
+        for name in [*policies, "administrator"]:
+            if name in policies:
+                admin.policy_add(name, policy=document(policies[name]))
+            admin.user_add(name + "-user", "password-1")
+            admin.policy_set(name, user=name + "-user")
+        admin.add_service_account(access_key="acl-key", secret_key="password-1", policy=document(policies["acl"]))
+
+        def rights(key):
+            cluster.s3().put_object(Bucket="data", Key="a", Tagging="sealed=on")
+            requests = ("GET", "/data/a", {}), ("PUT", "/data/a?acl", {"x-amz-acl": "private"}), ("DELETE", "/data/a", {})
+            return " ".join(one[0] for one in requests if send(cluster.endpoint, (key, "password-1"), *one)[0] < 300)
+
+        def listed():
+            notes = " ".join(cluster.status().get("notes", []))
+            return set(re.findall(r"(?:policy|key) ([\w-]+)[,.]", notes))
+
+        expected = dict.fromkeys(["acl-user", "large-user", "acl-key"], "GET DELETE") | {"tags-user": "GET PUT"}
+        expected |= dict.fromkeys(["plain-user", "administrator-user"], "GET PUT DELETE")
+        self.assertEqual({rights(key) for key in expected}, {"GET PUT DELETE"})
+        self.restart(node, NEW)
+        self.assertEqual({key: rights(key) for key in expected}, expected)
+        self.assertEqual(listed(), {"acl", "tags", "large", "acl-key"})
+        for name in policies:
+            admin.policy_add(name, policy=json.loads(admin.policy_info(name)))
+        admin.update_service_account(access_key="acl-key", policy=document(policies["acl"]))
+        self.assertEqual({key: rights(key) for key in expected}, expected)
+        self.assertEqual(listed(), {"tags"}, "its Deny stays wider than it was written")
+        self.restart(node, OLD)
+        self.assertEqual({key: rights(key) for key in expected}, expected | {"tags-user": "GET PUT DELETE"})
+
     def test_forward_and_back(self):
         """both binaries run the same three catalogue replicas, and add to one chain of layered backups"""
         disks = ["disk1", "disk2", "disk3"]

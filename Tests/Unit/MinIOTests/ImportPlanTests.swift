@@ -70,7 +70,7 @@ struct ImportPlanTests {
             directory.policies(claimedAs: name, in: directory[account: account]).map(\.name)
         }
         for name in ["taken", "empty", "own"] { local(name) }
-        #expect(claimed("administrator") == ["administrator"])
+        #expect(claimed("administrator") == [] && claimed("writeonly") == ["writeonly"])
         let adminOnly = SourcePolicy(statements: [.init(actions: ["admin:ServerInfo"])])
         let resources = (0..<1000).map { "arn:aws:s3:::a-bucket-with-the-number-\($0)/*" }
         let large = SourcePolicy(statements: [
@@ -88,7 +88,8 @@ struct ImportPlanTests {
             #expect(claimed(name) == [])
         }
         #expect(claimed("own") == ["own"])
-        #expect(claimed("operator", in: "other") == [] && claimed("viewer", in: "other") != [])
+        #expect(claimed("operator", in: "other") == [] && claimed("writeonly", in: "other") != [])
+        #expect(claimed("arn:aws:iam::aws:policy/operator") == ["operator"])
         #expect(try run().changes.isEmpty)
     }
 

@@ -45,6 +45,31 @@ struct PolicyTranslationTests {
         #expect(allow.losses.count == 1 && deny.losses.last?.contains("widened") == true)
     }
 
+    /// Whichever name MinIO checks for the same request, and whether or not it knows the action.
+    @Test(arguments: PolicyAction.allCases) func noDenyIsLost(_ action: PolicyAction) throws {
+        let name = action.name.replacing("CORS", with: "Cors")
+        #expect(ActionTable.meaning(of: name).problem == nil)
+        for statements in [
+            [Self.all, #"{"Effect":"Deny","Action":"\#(name)","Resource":"*"}"#],
+            [#"{"Effect":"Allow","NotAction":"\#(name)","Resource":"*"}"#],
+        ] {
+            let value = try JSONValue.read(Array(Statement.document(statements).utf8))
+            for source in [
+                try SourcePolicy(value), try SourcePolicy(validating: value, isOfKey: false),
+            ] {
+                var translation = PolicyTranslation(source, for: .user)
+                let policy = try Policy(Array(translation.documents()[0].utf8), kind: .identity)
+                let resource: PolicyResource =
+                    action.scope == .object
+                    ? .init(bucket: "data", key: [0x61]) : .init(bucket: "data")
+                let context = PolicyContext(principal: .anonymous, now: WallTime(milliseconds: 0))
+                if case .allow = policy.evaluate(action, on: resource, in: context) {
+                    Issue.record("\(statements) allows it")
+                }
+            }
+        }
+    }
+
     @Test func wildcardsStayOutOfOtherBuckets() throws {
         var translation = try translate(Self.all)
         translation.confine(to: "own", protecting: (0..<400).map { "local-bucket-\($0)" })
