@@ -27,8 +27,10 @@ package enum GatewayLimits {
     static let documentMemoryFactor = 8
     /// Memory reserved while a page of a listing is fetched and written: 1,000 of the longest keys.
     static let listingBytes = 1_280 << 10
+    /// A page with more bytes in its keys waits for its turn to be written.
+    static let quickListingKeyBytes = 128 << 10
     /// Times that a listing is made whose document keeps outgrowing its reservation.
-    static let listingAttemptsMax = 3
+    static let listingAttemptsMax = 4
     /// The longest PUT that is hashed and encrypted on its connection's event loop.
     static let eventLoopBodyBytesMax = 32 << 10
     /// Slow storage nodes that one heartbeat names.

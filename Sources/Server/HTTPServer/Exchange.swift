@@ -262,7 +262,11 @@ package final class Exchange: @unchecked Sendable {
         }
         if body.readableBytes > 0 { bytes.writeImmutableBuffer(body) }
         // A client that pipelines requests and reads nothing must not fill our memory.
-        guard channel.isWritable else { return channel.writeAndFlush(bytes) }
+        connection.unawaitedBytes += bytes.readableBytes
+        guard connection.unawaitedBytes <= 2 * HTTPLimits.unawaitedBytesMax else {
+            connection.unawaitedBytes = 0
+            return channel.writeAndFlush(bytes)
+        }
         channel.writeAndFlush(bytes, promise: nil)
         return nil
     }

@@ -30,6 +30,8 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     /// Milliseconds of the monotonic clock at which it was opened or last used; `.max` while a
     /// request on it has a place among the gateway's requests in flight.
     let lastUse: Atomic<UInt64> = Atomic(0)
+    /// Of the responses since the last one that was waited for. Only the connection's task uses it.
+    var unawaitedBytes: Int = 0
     private let loop: any EventLoop
     private let inbox = Mutex(Inbox())
     private var context: ChannelHandlerContext?
@@ -137,6 +139,9 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let part: Part
         switch unwrapInboundIn(data) {
+        case .head where unansweredCount >= HTTPLimits.pipelinedRequestsMax:
+            // One read can hold hundreds. The client repeats those that get no response.
+            return fail(ChannelError.eof)
         case .head(let head):
             part = .head(S3RequestHead(head), asksToClose: !head.isKeepAlive)
             unansweredCount += 1

@@ -137,6 +137,20 @@ class Responses(LoadCase):
             self.assertEqual({entry.findtext("{*}UserMetadata/{*}X-Amz-Meta-Note") for entry in entries}, {"n" * 2000})
         self.assert_bounded(64, f"/{self.name}?list-type=2&metadata=true")
 
+    def test_listings_of_keys_that_need_escaping(self):
+        with ThreadPoolExecutor(4) as pool:
+            puts = pool.map(lambda number: self.raw.request("PUT", f"/{self.name}/{number}{'%22' * 1000}"), range(1000))
+            self.assertEqual({put.status for put in puts}, {200})
+        page = self.raw.request("GET", f"/{self.name}?list-type=2&metadata=true").body
+        self.assertEqual(len(ElementTree.fromstring(page).findall("{*}Contents")), 1000)
+        self.assert_bounded(100, f"/{self.name}?list-type=2&metadata=true")
+
+    def test_requests_that_are_sent_ahead(self):
+        self.s3.put_object(Bucket=self.name, Key="small", Body=bytes(8000))
+        self.hold(1, self.raw.head("GET", f"/{self.name}/small") * 100)
+        with self.held[0].makefile("rb") as responses:
+            self.assertIn(responses.read().count(b"HTTP/1.1 200"), range(32, 100))
+
     def test_large_settings(self):
         rules = [
             {

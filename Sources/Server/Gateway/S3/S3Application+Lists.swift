@@ -12,6 +12,8 @@ extension S3Application {
         var list = try Self.list(bucket, parameters, withOwners: true)
         if !marker.isEmpty { list.start = .after(Array(marker.utf8)) }
         let page = try await objects.list(list)
+        let turn = try await turnToWrite(
+            keys: page.objects.map(\.key.bytes) + page.commonPrefixes, for: request)
         var metadata = MetadataSlots(for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
@@ -25,6 +27,7 @@ extension S3Application {
         Self.write(
             page, in: bucket.info, parameters, bucketOwner: bucket.owner, &metadata, to: &xml)
         xml.close("ListBucketResult")
+        turn?.shrink(to: 0)
         return try await reply(xml.bytes, filling: metadata, request)
     }
 
@@ -41,6 +44,8 @@ extension S3Application {
             list.start = .after(Array(startAfter.utf8))
         }
         let page = try await objects.list(list)
+        let turn = try await turnToWrite(
+            keys: page.objects.map(\.key.bytes) + page.commonPrefixes, for: request)
         var metadata = MetadataSlots(for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
@@ -53,6 +58,7 @@ extension S3Application {
             page, in: bucket.info, parameters, bucketOwner: withOwners ? bucket.owner : nil,
             &metadata, to: &xml)
         xml.close("ListBucketResult")
+        turn?.shrink(to: 0)
         return try await reply(xml.bytes, filling: metadata, request)
     }
 
@@ -74,6 +80,8 @@ extension S3Application {
         list.versionMarker = try VersionID(
             requested: version.isEmpty ? nil : version, in: bucket.info, as: "version-id-marker")
         let page = try await objects.listVersions(list)
+        let turn = try await turnToWrite(
+            keys: page.versions.map(\.object.key.bytes) + page.commonPrefixes, for: request)
         var metadata = MetadataSlots(for: request)
         var xml = XMLWriter(capacity: 512 + page.versions.count * 384)
         xml.openRoot("ListVersionsResult")
@@ -93,6 +101,7 @@ extension S3Application {
         }
         Self.write(prefixes: page.commonPrefixes, parameters, to: &xml)
         xml.close("ListVersionsResult")
+        turn?.shrink(to: 0)
         return try await reply(xml.bytes, filling: metadata, request)
     }
 

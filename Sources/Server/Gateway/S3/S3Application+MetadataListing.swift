@@ -24,12 +24,16 @@ extension S3Application {
     {
         guard !slots.list.isEmpty else { return .xml(200, document) }
         let (bucket, grant) = (try request.bucketAccess(), request.grant)
+        // The slots hold each key a second time.
+        let streamBytes: Int =
+            slots.list.reduce(document.count) { $0 + $1.address.key.bytes.count + 256 }
+            + GatewayLimits.listingStreamBytes
+        try requireReserved(streamBytes, for: request)
         // A failure in the first piece still gets its status.
         let first = try await piece(of: document, slots, from: 0, in: bucket, grant)
         var reply: Reply = .xml(200, first.bytes)
         guard first.next < slots.list.count else { return reply }
-        // The slots hold each key a second time.
-        reply.streamBytes = 2 * document.count + GatewayLimits.listingStreamBytes
+        reply.streamBytes = streamBytes
         reply.body = .stream { [self] write in
             var current = first
             try await write([ByteBuffer(bytes: current.bytes)])

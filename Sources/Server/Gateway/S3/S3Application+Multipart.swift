@@ -231,6 +231,9 @@ extension S3Application {
             list.uploadMarker = marker
         }
         let page = try await objects.listUploads(list)
+        let turn = try await turnToWrite(
+            keys: page.uploads.map(\.key.bytes) + page.commonPrefixes, for: request)
+        defer { turn?.shrink(to: 0) }
         var xml = XMLWriter(capacity: 512 + page.uploads.count * 320)
         xml.openRoot("ListMultipartUploadsResult")
         xml.element("Bucket", list.bucket)

@@ -68,6 +68,8 @@ final class S3Application: HTTPApplication {
     /// Requests whose body is being read to authenticate them.
     let unauthenticatedReads = Atomic<Int>(0)
     let reservedPlacesUsed = Atomic<Int>(0)
+    /// A budget of one; see ``turnToWrite(keys:for:)``.
+    let longListingTurn: MemoryBudget
     let admin: AdminRouter?
     private let iam: IAMService?
     /// Why this gateway's encryption key keeps it from serving.
@@ -95,6 +97,7 @@ final class S3Application: HTTPApplication {
         self.logger = logger
         self.clocks = clocks
         self.keyRefusal = keyRefusal
+        longListingTurn = MemoryBudget(bytesMax: 1, clocks: clocks)
     }
 
     var authenticator: Authenticator { gate.authenticator }
