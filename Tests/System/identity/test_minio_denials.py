@@ -94,6 +94,15 @@ class Denials(DenialCase):
                 [self.get(name, "/data" + rest, secret) for rest in ("", "/open/a", "/secret/a")], [403, 200, 403]
             )
 
+    def test_an_edit_does_not_widen_a_policy_of_iam(self):
+        statements = [allow("*", "data/*")]
+        self.iam.create_policy(PolicyName="edited", PolicyDocument=json.dumps(document(statements)))
+        self.user("edited", "edited")
+        for folder in "other", "secret":
+            statements.append(deny("GetObject", f"data/{folder}/*"))
+            self.root.policy_add("edited", policy=document(statements))
+        self.assertEqual([self.get("edited", "/data" + rest) for rest in ("", "/open/a", "/secret/a")], [403, 200, 403])
+
     def test_an_empty_policy_means_no_more_than_in_minio(self):
         self.on_both(f"user add s parent {SECRET}; policy attach s readwrite --user parent")
         servers = (self.cluster.endpoint, self.key), (self.source.url, (self.source.access_key, self.source.secret_key))

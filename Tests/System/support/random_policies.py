@@ -87,7 +87,7 @@ def condition(random):
         return "Null", random.choice(list(TEXTS)), [random.random() < 0.5]
     if kind < 0.9:
         key = random.choice(["s3:max-keys", "s3:object-lock-remaining-retention-days", "s3:signatureAge"])
-        return "Numeric" + random.choice(ORDERS), key, [random.choice([3, 100_000])]
+        return "Numeric" + random.choice(ORDERS), key, [random.choice([3, 100_000]) if "Age" not in key else 100_000]
     return random.choice(
         [
             ("Bool", "aws:SecureTransport", [random.choice(["true", "false"])]),

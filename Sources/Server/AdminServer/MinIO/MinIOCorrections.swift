@@ -47,9 +47,6 @@ package final class MinIOCorrections: PolicyCorrections {
     }
 
     package func document(forKeyPolicy stored: [UInt8], of user: IAMEntity?) -> [UInt8]? {
-        let name: String =
-            user.map { $0.minio.isRoot ? $0.rootKeyID ?? $0.name : $0.minIOName } ?? rootName
-        return StoredTranslation.corrected(
-            keyPolicy: stored, userName: name, account: user?.account ?? UserName.builtIn)
+        StoredTranslation.corrected(keyPolicy: stored, of: user, rootName: rootName)
     }
 }

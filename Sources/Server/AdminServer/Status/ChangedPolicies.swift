@@ -52,9 +52,9 @@ final class ChangedPolicies: Sendable {
             if changed.count > names.count { names.append("\(changed.count - names.count) more") }
             notes.append(
                 "an earlier release enforced only part of these policies from MinIO, so their "
-                    + "meaning has changed: \(names.joined(separator: ", ")). Review each and write "
-                    + "it again, with `mc admin policy create` or `mc admin accesskey edit --policy`"
-            )
+                    + "meaning has changed: \(names.joined(separator: ", ")). Review each, and "
+                    + "write it again with `mc admin policy create` or `mc admin accesskey edit`. "
+                    + "If it stays listed, reword its Deny: see docs/reference/minio-admin.md")
         }
         if unchecked > 0, ContinuousClock.now > deadline {
             notes.append(

@@ -88,14 +88,23 @@ extension MinIODirectory {
         key.isEnabled = body.isEnabled ?? key.isEnabled
         if body.removesPolicy { key.policyRevision = 0 }
         guard let written = body.policy else { return write(key, secret: body.secret) }
+        let (old, source) = (
+            stored.map { String(decoding: $0, as: UTF8.self) },
+            stored.map { Self.text(ofKeyPolicy: $0) }
+        )
         // A policy that is written back keeps its meaning, whichever API or release has stored it.
-        if let stored, SourcePolicy.isSame(written, as: Self.text(ofKeyPolicy: stored)) {
+        if let stored, let source, SourcePolicy.isSame(written, as: source) {
             let corrected = StoredTranslation.corrected(
-                keyPolicy: stored, userName: parentName(ofUser: key.iamUser), account: account.name)
-            let isAccepted = (try? SourcePolicy(validating: written, isOfKey: true)) != nil
+                keyPolicy: stored, of: account[id: key.iamUser], rootName: rootName)
+            let isAccepted = SourcePolicy(acceptedAsMinIOs: written, isOfKey: true) != nil
             return write(key, secret: body.secret, policy: isAccepted ? corrected ?? [] : [])
         }
-        let policy = try SourcePolicy(validating: written, isOfKey: true)
+        var policy = try SourcePolicy(validating: written, isOfKey: true)
+        // An edit of one statement must not widen the others by reading them as MinIO's.
+        let isMinIOs = ["mc admin ", ImportKey.labelPrefix].contains(where: key.label.hasPrefix)
+        if let old, old == source || !isMinIOs && StoredTranslation.isForeign([old]) {
+            policy.isForeign = true
+        }
         let isRoots = parentName(ofUser: key.iamUser) == rootName
         var translation = PolicyTranslation(policy, for: isRoots ? .renamed(rootName) : .user)
         translation.addOtherActions(of: policy, in: account.name)

@@ -46,17 +46,22 @@ extension MinIODirectory {
         }
         let old = storedPolicy(name).filter { $0.minio.origin != .canned }
         guard !old.isEmpty, SourcePolicy.isSame(value, as: Self.text(of: old)) else {
-            return try store(SourcePolicy(validating: value, isOfKey: false), as: name)
+            var policy = try SourcePolicy(validating: value, isOfKey: false)
+            // An edit of one statement must not widen the others by reading them as MinIO's.
+            if let first = old.first, !first.isImported,
+                first.minIOSource.isEmpty
+                    || StoredTranslation.isForeign([first.defaultDocument ?? ""])
+            {
+                policy.isForeign = true
+            }
+            return try store(policy, as: name)
         }
         // A policy that is written back keeps its meaning, whichever API or release has stored it.
         // If this API would accept it, its corrected translation is stored.
         guard StoredTranslation.corrected(old) != nil,
-            var policy = try? SourcePolicy(validating: value, isOfKey: false)
+            let policy = SourcePolicy(acceptedAsMinIOs: value, isOfKey: false)
         else { return }
-        policy.isForeign = false
-        if PolicyTranslation(policy, in: account.name, protecting: []).unsupported == nil {
-            try store(policy, as: name)
-        }
+        try store(policy, as: name)
     }
 
     /// After a policy of that name was refused, a script may go on to attach it.

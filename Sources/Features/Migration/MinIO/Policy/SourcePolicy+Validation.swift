@@ -23,7 +23,20 @@ extension SourcePolicy {
             throw .malformedPolicy(problem)
         }
         text = written
-        isForeign = statements.contains(where: \.isRefusedByMinIO)
+        // MinIO cannot store a NotAction in a service account.
+        isForeign = statements.contains { $0.isRefusedByMinIO || isOfKey && !$0.notActions.isEmpty }
+    }
+
+    /// As an earlier release has read it; `nil` if the admin API would refuse it now.
+    init?(acceptedAsMinIOs value: JSONValue, isOfKey: Bool) {
+        guard var policy = try? SourcePolicy(validating: value, isOfKey: isOfKey) else {
+            return nil
+        }
+        policy.isForeign = false
+        guard PolicyTranslation(policy, in: "", protecting: []).unsupported == nil else {
+            return nil
+        }
+        self = policy
     }
 
     /// Whether both have the same statements. Clients reorder elements and lists, write a single

@@ -19,9 +19,10 @@ package enum StoredTranslation {
         return documents.isEmpty ? [Statement.emptyPolicy] : documents
     }
 
-    /// - Parameter userName: In MinIO, of the key's parent.
+    /// - Parameter user: The IAM user that has the key. Other keys count as the root user's.
     /// - Returns: `nil` if the stored document is right.
-    package static func corrected(keyPolicy: [UInt8], userName: String, account: String) -> [UInt8]?
+    package static func corrected(keyPolicy: [UInt8], of user: IAMEntity?, rootName: String)
+        -> [UInt8]?
     {
         let stored: String = String(decoding: keyPolicy, as: UTF8.self)
         guard let value = try? JSONValue.read(keyPolicy), let text = try? value["Id"]?.text(),
@@ -31,8 +32,11 @@ package enum StoredTranslation {
         let isRenamed: Bool =
             source.dependsOnUserName
             && value["Statement"].map { JSONText.compact($0).contains("aws:username") } != true
-        var translation = PolicyTranslation(source, for: isRenamed ? .renamed(userName) : .user)
-        translation.addOtherActions(of: source, in: account)
+        let name: String? = user.map { $0.minio.isRoot ? $0.rootKeyID : $0.minIOName } ?? rootName
+        // An import does not record the name of another root user, so only another import helps.
+        guard let caller: Caller = isRenamed ? name.map(Caller.renamed) : .user else { return nil }
+        var translation = PolicyTranslation(source, for: caller)
+        translation.addOtherActions(of: source, in: user?.account ?? UserName.builtIn)
         let denyAll: [UInt8] = Array(Statement.document([Statement.denyAll.json]).utf8)
         let document: [UInt8] = translation.keyDocument(source: text) ?? denyAll
         return isSame([String(decoding: document, as: UTF8.self)], [stored]) ? nil : document
@@ -41,9 +45,14 @@ package enum StoredTranslation {
     /// Each correction concerns one of these words, so most policies need no translation.
     private static func source(_ text: String, of stored: [String]) -> SourcePolicy? {
         guard ["Deny", "NotAction", "Condition", "?"].contains(where: { text.contains($0) }),
-            !stored.contains(where: { $0.contains(Statement.foreignMark) })
+            !isForeign(stored)
         else { return nil }
         return try? SourcePolicy(JSONValue.read(Array(text.utf8)))
+    }
+
+    /// Whether they are the translation of a ``SourcePolicy/isForeign``.
+    static func isForeign(_ documents: [String]) -> Bool {
+        documents.contains { $0.contains(Statement.foreignMark) }
     }
 
     private static func isSame(_ new: [String], _ stored: [String]) -> Bool {
@@ -70,7 +79,7 @@ package enum StoredTranslation {
         }
         let stored: [String] = parts.compactMap(\.defaultDocument)
         var source: SourcePolicy = try SourcePolicy(JSONValue.read(Array(first.minIOSource.utf8)))
-        source.isForeign = stored.contains { $0.contains(Statement.foreignMark) }
+        source.isForeign = isForeign(stored)
         var plain = PolicyTranslation(source, in: first.account, protecting: [])
         let added = try denials(stored).subtracting(denials(plain.documents()))
         let arns = added.joined().filter { $0.hasPrefix(Statement.arnPrefix) }
