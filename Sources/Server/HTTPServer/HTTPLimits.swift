@@ -23,7 +23,7 @@ package enum HTTPLimits {
     static let queuedPartsHigh: Int = ProcessMemory.current.hasSmallBuffers ? 3 : 10
     static let queuedPartsLow = 2
     /// Requests that a client may send ahead of their responses. The connection ends after those.
-    static let pipelinedRequestsMax = 32
+    static let pipelinedRequestsMax = 64
     /// The first capacity of the buffer for a response's head.
     static let usualHeadBytes = 512
     /// What is buffered of a body: 10 pieces, and 4 more from the last read, of 64 KiB each.

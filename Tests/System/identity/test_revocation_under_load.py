@@ -1,5 +1,6 @@
 """Whatever a user holds, an administrator can end its access, and the gateway's memory stays bounded."""
 
+import contextlib
 import json
 import resource
 import socket
@@ -44,6 +45,8 @@ class LoadCase(ClusterCase):
             connection = socket.socket()
             self.held.append(connection)
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            # With loopback's segment size, the gateway's kernel would take megabytes of each response.
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 536)
             connection.settimeout(60)
             connection.connect((self.raw.place.hostname, self.raw.place.port))
             connection.sendall(head)
@@ -147,9 +150,17 @@ class Responses(LoadCase):
 
     def test_requests_that_are_sent_ahead(self):
         self.s3.put_object(Bucket=self.name, Key="small", Body=bytes(8000))
-        self.hold(1, self.raw.head("GET", f"/{self.name}/small") * 100)
-        with self.held[0].makefile("rb") as responses:
-            self.assertIn(responses.read().count(b"HTTP/1.1 200"), range(32, 100))
+        before, counts = resident(self.node)[0], []
+        for _ in range(600):
+            with contextlib.suppress(ConnectionError):
+                self.hold(1, self.raw.head("GET", f"/{self.name}/small") * 600)
+
+        def has_settled():
+            counts.append(metric(self.node, "dst_s3_sent_bytes_total"))
+            return counts[-2:] == [counts[-1]] * 2
+
+        wait_until("no more responses are sent", has_settled, pause=0.5)
+        self.assertLess(resident(self.node)[0] - before, 2 * BUDGET)
 
     def test_large_settings(self):
         rules = [
