@@ -205,7 +205,7 @@ class Details(TargetCase):
 
     def test_a_broker_with_another_name_or_a_mismatched_key(self):
         redis = self.started(Redis())
-        url = f"rediss://127.0.0.1:{self.tls_proxy(redis.port, 'DNS:other.invalid,IP:127.0.0.1')}"
+        url = f"rediss://127.0.0.1:{self.tls_proxy(redis.port, 'DNS:other.invalid')}"
         self.assert_probe_fails("not trusted", redis, *self.trusting, url=url, secrets=self.identity)
         mismatched = {**self.identity, "client-key": self.authority.issue().key.read_text()}
         self.assert_probe_fails("client-key", redis, *self.trusting, url=url, secrets=mismatched)
