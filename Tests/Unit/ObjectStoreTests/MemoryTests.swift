@@ -113,9 +113,8 @@ import Testing
         try await world.makeBucket()
         try await world.put("k", pattern(3 << 20))
         let body = try await world.service.get(GetRequest(world.address("k"))).body
-        func fetches() -> Int {
-            world.chunks.state.withLock { $0.nodes.values.map(\.fetches).reduce(0, +) }
-        }
+        // Requests are counted, not answers: the look-ahead's answer may arrive at any time.
+        func fetches() -> Int { world.chunks.state.withLock { $0.fetchesBegun } }
         let before = fetches()
         let reading = Task {
             while !Task.isCancelled { await Task.yield() }
