@@ -10,8 +10,14 @@ extension BucketSetting {
         case .requestPayment: "RequestPaymentConfiguration"
         case .accelerate: "AccelerateConfiguration"
         case .abac: "AbacStatus"
+        case .analytics: "ListBucketAnalyticsConfigurationResult"
+        case .inventory: "ListInventoryConfigurationsResult"
+        case .metrics: "ListMetricsConfigurationsResult"
+        case .intelligentTiering: "ListBucketIntelligentTieringConfigurationsOutput"
         }
     }
+
+    var isList: Bool { [.analytics, .inventory, .metrics, .intelligentTiering].contains(self) }
 
     /// The only element of a setting with two values.
     private var toggle: (name: String, off: String, on: String)? {
@@ -19,7 +25,7 @@ extension BucketSetting {
         case .requestPayment: ("Payer", "BucketOwner", "Requester")
         case .accelerate: ("Status", "Suspended", "Enabled")
         case .abac: ("Status", "Disabled", "Enabled")
-        case .location, .logging: nil
+        case .location, .logging, .analytics, .inventory, .metrics, .intelligentTiering: nil
         }
     }
 
@@ -31,6 +37,7 @@ extension BucketSetting {
         xml.openRoot(root)
         // S3 reports its first region as an empty name.
         if self == .location, region != "us-east-1" { xml.text(region) }
+        if isList { xml.element("IsTruncated", false) }
         if let toggle, self != .accelerate || isAccelerationSet {
             xml.element(toggle.name, toggle.off)
         }

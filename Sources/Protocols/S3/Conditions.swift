@@ -82,6 +82,10 @@ package struct WriteConditionHeaders: Equatable, Sendable {
         }
     }
 
+    package static func isOnETag(_ header: String) -> Bool {
+        header == "if-match" || header == "if-none-match"
+    }
+
     /// An HTTP date, or one in ISO 8601. A condition that cannot be read must not be ignored.
     package static func time(_ text: String?, name: String) throws(S3Error) -> WallTime? {
         guard let text = text?.trimmingSpaces else { return nil }

@@ -47,7 +47,7 @@ package enum HeaderRules {
     ) throws(S3Error) {
         try checkGuarantees(headers, of: operation, method: method)
         try MinIOExtensions.check(headers, of: operation)
-        try check(headers, fit: operation)
+        if method != "GET", method != "HEAD" { try check(headers, fit: operation) }
     }
 
     /// Whether the operation's handler reads the header, and checks its value.
@@ -113,25 +113,29 @@ package enum HeaderRules {
     ///
     /// - Throws: `InvalidRequest`.
     private static func check(_ headers: S3Headers, fit operation: S3Operation) throws(S3Error) {
-        let misplaced: [String]
+        var misplaced = operation.takesConditions ? [] : ["if-"]
+        var refusesRanges = true
         switch operation {
-        case .putObject, .uploadPart: misplaced = ["x-amz-copy-source-", "x-amz-if-"]
-        case .copyObject: misplaced = ["x-amz-copy-source-range", "x-amz-if-"]
-        case .uploadPartCopy, .completeMultipartUpload: misplaced = ["x-amz-if-"]
-        case .replicate: misplaced = ["if-", "x-amz-if-", "x-amz-copy-source"]
-        case .deleteObject: misplaced = []
-        case .deleteBucket, .deleteObjects: misplaced = ["if-", "x-amz-if-"]
+        case .putObject, .uploadPart: misplaced += ["x-amz-copy-source-", "x-amz-if-"]
+        case .copyObject: misplaced += ["x-amz-copy-source-range", "x-amz-if-"]
+        case .uploadPartCopy, .completeMultipartUpload, .deleteBucket, .deleteObjects:
+            misplaced += ["x-amz-if-"]
+        case .replicate: misplaced += ["x-amz-if-", "x-amz-copy-source"]
+        case .deleteObject: break
         case .abortMultipartUpload:
-            misplaced = ["if-", "x-amz-if-match-size", "x-amz-if-match-last-modified-time"]
-        default: return
+            misplaced += ["x-amz-if-match-size", "x-amz-if-match-last-modified-time"]
+        case .postObject:
+            misplaced = ["if-modified-since", "if-unmodified-since", "x-amz-if-"]
+            refusesRanges = false
+        default:
+            misplaced += ["x-amz-if-"]
+            refusesRanges = false
         }
-        for field in headers {
-            let name = field.name
-            guard name != "content-range", name != "range",
-                !misplaced.contains(where: { name.utf8.starts(with: $0.utf8) })
-            else {
-                throw S3Error(.invalidRequest, "\(operation.name) does not take \(name).")
-            }
+        for (name, _) in headers
+        where refusesRanges && (name == "content-range" || name == "range")
+            || misplaced.contains(where: { name.utf8.starts(with: $0.utf8) })
+        {
+            throw S3Error(.invalidRequest, "\(operation.name) does not take \(name).")
         }
         let hasLength = headers.has("content-length") || headers.has("transfer-encoding")
         guard hasLength || !operation.takesObjectBody else { throw S3Error(.missingContentLength) }

@@ -3,6 +3,8 @@
 package enum MinIOExtensions {
     package static let forceDeleteHeader = "x-minio-force-delete"
     static let prefix = "x-minio-"
+    /// Of headers that MinIO stores with an object. Objects that come from MinIO keep them.
+    package static let metadataPrefix = "x-minio-meta-"
     /// Tells a MinIO not to ask the sites that it replicates to, which this server never does.
     private static let proxyHeader = "x-minio-source-proxy-request"
     /// Asks to unpack the uploaded archive.

@@ -44,9 +44,10 @@ package struct VersioningConfiguration: Sendable {
         self.namesMFADelete = namesMFADelete
     }
 
-    package init(document: [UInt8]) throws(S3Error) {
-        let root = try XMLElement(
+    package init(document: [UInt8], isLenient: Bool = false) throws(S3Error) {
+        var root = try XMLElement(
             settings: document, root: "VersioningConfiguration", bytesMax: Self.bytesMax)
+        if isLenient { root = root.withoutUnsetElements }
         // SDKs spell the second one both ways.
         try root.expect(leaves: ["Status", "MfaDelete", "MFADelete"])
         for child in root.children where child.name != "Status" {
@@ -90,8 +91,9 @@ package struct DeleteDocument: Equatable, Sendable {
     /// The answer names only failures.
     package let isQuiet: Bool
 
-    package init(_ bytes: [UInt8]) throws(S3Error) {
-        let root = try XMLReader.read(bytes)
+    package init(_ bytes: [UInt8], isLenient: Bool = false) throws(S3Error) {
+        var root = try XMLReader.read(bytes)
+        if isLenient { root = root.withoutUnsetElements }
         guard root.name == "Delete" else { throw XMLReader.malformed }
         var entries: [Entry] = []
         for child in root.children {

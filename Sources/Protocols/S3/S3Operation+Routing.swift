@@ -61,11 +61,10 @@ extension S3Operation {
     /// Every sub-resource of S3's buckets and objects, supported or not.
     private static let subresources = Set(
         BucketSetting.allCases.map(\.rawValue) + [
-            "acl", "analytics", "annotation", "append", "attributes", "cors", "delete",
-            "encryption", "intelligent-tiering", "inventory", "legal-hold", "lifecycle",
-            "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable",
-            "metadataJournalTable", "metadataTable", "metrics", "notification", "object-lock",
-            "ownershipControls",
+            "acl", "annotation", "append", "attributes", "cors", "delete", "encryption",
+            "legal-hold", "lifecycle", "metadataAnnotationTable", "metadataConfiguration",
+            "metadataInventoryTable", "metadataJournalTable", "metadataTable", "notification",
+            "object-lock", "ownershipControls",
             "policy", "policyStatus", "publicAccessBlock", "renameObject", "restore", "retention",
             "select", "session", "tagging", "torrent", "uploadId", "uploads", "versioning",
             "versions", "website", "replication", ReplicaProtocol.parameter,
@@ -127,7 +126,9 @@ extension S3Operation {
         default: break
         }
         if let setting = subresource.flatMap(BucketSetting.init(rawValue:)) {
-            if method == "GET" { return .getBucketSetting(setting) }
+            if method == "GET", !setting.isList || !query.has("id") {
+                return .getBucketSetting(setting)
+            }
             if method == "PUT", setting.putAction != nil { return .putBucketSetting(setting) }
         }
         return unsupported(method, subresource)

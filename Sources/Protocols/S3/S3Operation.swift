@@ -144,6 +144,8 @@ package enum S3Operation: Equatable, Sendable {
 /// Settings of a bucket that S3 has and this server reads out as they are by default.
 package enum BucketSetting: String, Sendable, CaseIterable {
     case location, logging, requestPayment, accelerate, abac
+    /// Lists of configurations, which are always empty.
+    case analytics, inventory, metrics, intelligentTiering = "intelligent-tiering"
 
     var getOperationName: String { self == .location ? "GetBucketLocation" : "GetBucketSetting" }
 }

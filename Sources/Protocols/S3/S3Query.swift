@@ -8,7 +8,7 @@ package struct S3Query: Sendable {
         package var isOfSignature = false
     }
 
-    package let parameters: [Parameter]
+    package internal(set) var parameters: [Parameter]
 
     /// - Throws: `InvalidURI` for a broken percent code, text that is not UTF-8, or too many.
     package init(_ raw: String, countMax: Int = S3Limits.queryCountMax) throws(S3Error) {

@@ -9,10 +9,11 @@ extension LifecycleConfiguration {
     /// - Throws: `MalformedXML`, `InvalidArgument`, `InvalidRequest` or `InvalidTag`, with the
     ///   reason; `NotImplemented` for transitions.
     package init(
-        document: [UInt8], newID: (Int) -> String = { "rule-\($0 + 1)" }
+        document: [UInt8], isLenient: Bool = false, newID: (Int) -> String = { "rule-\($0 + 1)" }
     ) throws(S3Error) {
         let bounds = XMLReader.Bounds(bytesMax: Self.bytesMax, elementsMax: Self.bytesMax / 8)
-        let root = try XMLReader.read(document, within: bounds)
+        var root = try XMLReader.read(document, within: bounds)
+        if isLenient { root = root.withoutUnsetElements }
         // The second name is that of the SDKs' type, which some of them send.
         guard root.isRoot(Self.root) else {
             throw S3Error(.malformedXML, "Expected a \(Self.root) document.")

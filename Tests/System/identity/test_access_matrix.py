@@ -88,6 +88,12 @@ BUCKET_OPERATIONS = {
     # The unknown event is refused after authorization, and keeps the response from streaming.
     "ListenBucketNotification": Entry("GET /{b}?events=unknown", "ListenBucketNotification", 400),
     "GetBucketAbac": Entry("GET /{b}?abac", "GetBucketAbac"),
+    "ListBucketAnalyticsConfigurations": Entry("GET /{b}?analytics", "GetAnalyticsConfiguration"),
+    "ListBucketInventoryConfigurations": Entry("GET /{b}?inventory", "GetInventoryConfiguration"),
+    "ListBucketMetricsConfigurations": Entry("GET /{b}?metrics", "GetMetricsConfiguration"),
+    "ListBucketIntelligentTieringConfigurations": Entry(
+        "GET /{b}?intelligent-tiering", "GetIntelligentTieringConfiguration"
+    ),
     "PutBucketAbac": Entry("PUT /{b}?abac", "PutBucketAbac", 200, "<AbacStatus/>"),
     "PutBucketLogging": Entry("PUT /{b}?logging", "PutBucketLogging", 200, "<BucketLoggingStatus/>"),
     "PutBucketNotificationConfiguration": Entry(

@@ -51,7 +51,7 @@ import Testing
             #expect(try await world.ask("GET", "/bucket?policy").code == "NoSuchBucketPolicy")
             #expect(try await world.ask("PUT", "/bucket?analytics").code == "NotImplemented")
             #expect(try await world.ask("DELETE", "/bucket?policy").status == 204)
-            #expect(try await world.ask("GET", "/bucket?inventory").status == 501)
+            #expect(try await world.ask("GET", "/bucket?inventory&id=1").status == 501)
         }
     }
 

@@ -12,7 +12,8 @@ package struct NodeDeclarations: Sendable {
     package let defaultsProfile = TypedSetting<DefaultsProfile>(
         "DEFAULTS_PROFILE", .choice(), default: "standard",
         "minio gives a node with all roles MinIO's defaults: requests from any origin, erasure "
-            + "coding on several drives or nodes, and drives that share a file system.")
+            + "coding on several drives or nodes, and drives that share a file system. Gateways "
+            + "accept the lenient requests of MinIO's clients.")
     package let id = Setting(
         "NODE_ID", "The node name, unique among live nodes. Default: the host name.")
     package let listenAddress = TypedSetting<HostPort>(

@@ -149,12 +149,19 @@ extension S3Operation {
 
     /// A write on condition of an ETag reveals that ETag, so it needs `s3:GetObject` too.
     package func comparesETag(_ headers: S3Headers) -> Bool {
-        switch self {
-        case .putObject, .postObject, .copyObject, .completeMultipartUpload, .deleteObject:
-            headers.contains {
-                ($0.name == "if-match" || $0.name == "if-none-match")
-                    && $0.value.trimmingSpaces != "*"
+        takesConditions
+            && headers.contains {
+                WriteConditionHeaders.isOnETag($0.name) && $0.value.trimmingSpaces != "*"
             }
+    }
+
+    /// It is a write that evaluates `If-Match` and `If-None-Match`. Those of CreateMultipartUpload
+    /// are evaluated when the upload is completed.
+    var takesConditions: Bool {
+        switch self {
+        case .putObject, .postObject, .copyObject, .createMultipartUpload,
+            .completeMultipartUpload, .deleteObject:
+            true
         default: false
         }
     }
@@ -201,13 +208,17 @@ extension BucketSetting {
         case .requestPayment: .getBucketRequestPayment
         case .accelerate: .getAccelerateConfiguration
         case .abac: .getBucketAbac
+        case .analytics: .getAnalyticsConfiguration
+        case .inventory: .getInventoryConfiguration
+        case .metrics: .getMetricsConfiguration
+        case .intelligentTiering: .getIntelligentTieringConfiguration
         }
     }
 
     /// `nil` for a setting that has no document which leaves it off.
     var putAction: PolicyAction? {
         switch self {
-        case .location: nil
+        case .location, .analytics, .inventory, .metrics, .intelligentTiering: nil
         case .logging: .putBucketLogging
         case .requestPayment: .putBucketRequestPayment
         case .accelerate: .putAccelerateConfiguration

@@ -25,6 +25,8 @@ package enum PolicyAction: UInt8, CaseIterable, Sendable {
     case getBucketRequestPayment, putBucketRequestPayment
     case getAccelerateConfiguration, putAccelerateConfiguration
     case getBucketAbac, putBucketAbac, tagResource
+    case getAnalyticsConfiguration, getInventoryConfiguration, getMetricsConfiguration
+    case getIntelligentTieringConfiguration
 
     // On an object: `getObject` and all that follow.
     case getObject, putObject, deleteObject, getObjectAcl, putObjectAcl, getObjectAttributes

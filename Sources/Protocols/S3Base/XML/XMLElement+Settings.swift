@@ -17,6 +17,29 @@ extension XMLElement {
         "ObjectLockLegalHold": "LegalHold", "ObjectLockRetention": "Retention",
     ]
 
+    /// MinIO's additions to S3's documents that are not supported, by their parent.
+    private static let minIOElements: [String: [String]] = [
+        "LifecycleConfiguration": ["ExpiryUpdatedAt"], "Rule": ["DelMarkerExpiration"],
+        "Expiration": ["ExpiredObjectAllVersions"],
+        "NoncurrentVersionExpiration": ["MaxNoncurrentVersions"],
+        "VersioningConfiguration": ["ExcludedPrefixes", "ExcludeFolders"],
+    ]
+
+    /// Without the elements that MinIO's SDKs write for a value that is not set.
+    package var withoutUnsetElements: XMLElement {
+        removing { element in
+            guard element.children.isEmpty else { return false }
+            switch element.name {
+            case "VersionId", "And", "Tag", "MfaDelete", "MFADelete", "ExcludedPrefixes",
+                "DelMarkerExpiration":
+                return element.trimmedText.isEmpty
+            case "ExcludeFolders", "ExpiredObjectAllVersions":
+                return ["", "false"].contains(element.trimmedText)
+            default: return false
+            }
+        }
+    }
+
     /// Whether it is the root of a request's document of this name.
     package func isRoot(_ root: String) -> Bool { name == root || Self.rootAliases[name] == root }
 
@@ -25,6 +48,10 @@ extension XMLElement {
         var seen: Set<String> = []
         for child in children where !repeated.contains(child.name) {
             guard single.contains(child.name) else {
+                if Self.minIOElements[name]?.contains(child.name) == true {
+                    throw S3Error(
+                        .notImplemented, "MinIO's element \(child.name) is not supported.")
+                }
                 throw S3Error(.malformedXML, "\(name) has the unknown element \(child.name).")
             }
             guard seen.insert(child.name).inserted else {

@@ -8,6 +8,13 @@ package struct XMLElement: Equatable, Sendable {
 
     package func child(_ name: String) -> XMLElement? { children.first { $0.name == name } }
     package func text(of name: String) -> String? { child(name)?.text }
+
+    /// Without the descendants that match, and without those that match once theirs are gone.
+    func removing(where isRemoved: (XMLElement) -> Bool) -> XMLElement {
+        var rest = self
+        rest.children = children.map { $0.removing(where: isRemoved) }.filter { !isRemoved($0) }
+        return rest
+    }
 }
 
 /// Reads the documents of S3 requests, and of AWS's answers. No entities but the five of XML and

@@ -18,8 +18,13 @@ enum ObjectFields {
             fields.append(HTTPField(name: .replicationStatus, value: status))
         }
         for item in info.userMetadata {
-            if let name = HTTPField.Name("x-amz-meta-" + item.name) {
-                fields.append(HTTPField(name: name, value: EncodedWords.encodeIfNeeded(item.value)))
+            guard let name = HTTPField.Name("x-amz-meta-" + item.name) else { continue }
+            let value = EncodedWords.encodeIfNeeded(item.value)
+            fields.append(HTTPField(name: name, value: value))
+            if item.name.utf8.starts(with: MinIOExtensions.metadataPrefix.utf8),
+                let own = HTTPField.Name(item.name)
+            {
+                fields.append(HTTPField(name: own, value: value))
             }
         }
         return fields

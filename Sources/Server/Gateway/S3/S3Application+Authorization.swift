@@ -82,8 +82,11 @@ extension S3Application {
         _ body: (S3Request) async throws -> Value
     ) async throws -> Value {
         try await authorize(operation, request, isWebsite: call.isWebsite)
-        try HeaderRules.check(call.head.headers, of: operation, method: call.head.method)
-        request.encryption = try EncryptionHeaders(request.headers, of: operation)
+        let headers =
+            operation.continuesUpload
+            ? try await headersBeyondUpload(of: request, operation) : request.headers
+        try HeaderRules.check(headers, of: operation, method: call.head.method)
+        request.encryption = try EncryptionHeaders(headers, of: operation)
         if request.encryption.asksForKMS || request.encryption.hasKey {
             try await checkEncryption(of: request, operation)
         }
@@ -444,7 +447,7 @@ extension S3Application {
         try grant.require(question)
     }
 
-    private func findUpload(_ request: S3Request) async throws -> UploadInfo? {
+    func findUpload(_ request: S3Request) async throws -> UploadInfo? {
         guard UploadID(hex: request.query["uploadId"] ?? "") != nil else { return nil }
         let address = try request.upload()
         do {

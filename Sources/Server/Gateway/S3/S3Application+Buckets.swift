@@ -62,7 +62,7 @@ extension S3Application {
 
     /// AWS reserves these names. MinIO does not, so its buckets can have them.
     private func isReserved(bucketName name: String) -> Bool {
-        guard configuration.settings[.node.defaultsProfile] != .minio else { return false }
+        guard !configuration.isLenient else { return false }
         return ["xn--", "sthree-", "amzn-s3-demo-"].contains(where: name.hasPrefix)
             || ["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"]
                 .contains(where: name.hasSuffix)
@@ -106,7 +106,7 @@ extension S3Application {
             // S3 answers 200 in this region alone, and MinIO in none.
             // Swift 6.3.1 crashes on this as a catch pattern.
             guard error == .bucketAlreadyOwnedByYou, configuration.location == "us-east-1",
-                configuration.settings[.node.defaultsProfile] != .minio,
+                !configuration.isLenient,
                 try await bucketHas(requested, namesACL: namesACL, name: name)
             else { throw error }
             if withLock, try await !objects.settings(of: name).isLockEnabled { throw error }

@@ -37,7 +37,8 @@ extension S3Application {
 
     func deleteObjects(_ request: S3Request) async throws -> Reply {
         let bypasses = try asksToBypass(request)
-        let document = try DeleteDocument(try await document(of: request))
+        let document = try DeleteDocument(
+            try await document(of: request), isLenient: configuration.isLenient)
         let bucket = try await currentSettings(of: try request.bucketAccess())
         var permissions: [Permission] = []
         for entry in document.entries {

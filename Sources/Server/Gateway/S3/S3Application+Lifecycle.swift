@@ -27,9 +27,9 @@ extension S3Application {
         try await access.require("A lifecycle configuration")
         let bytesMax = LifecycleConfiguration.bytesMax
         let sent = try await settings(of: request, bytesMax: bytesMax)
-        let lifecycle = try LifecycleConfiguration(document: sent) { _ in
-            UUID().uuidString.lowercased()
-        }
+        let lifecycle = try LifecycleConfiguration(
+            document: sent, isLenient: configuration.isLenient
+        ) { _ in UUID().uuidString.lowercased() }
         try request.authorize(lifecycle)
         let version = FeatureVersion.interoperability
         if lifecycle.hasRuleWithoutFilter {

@@ -16,12 +16,8 @@ extension S3Application {
         create.customerKey = request.customerKey
         create.kms = try request.kmsOptions()
         create.kmsKeys = kmsKeys(for: request)
-        if access.isActive {
-            create.initiator = request.initiator
-            create.policyHeaders = request.headers
-                .filter { S3Operation.isInheritedByParts(header: $0.name) }
-                .map { field in .with { ($0.name, $0.value) = field } }
-        }
+        let kept = try await headersToKeep(of: request)
+        if access.isActive { (create.initiator, create.policyHeaders) = (request.initiator, kept) }
         let algorithm = try request.checksumAlgorithm()
         create.checksum = try await storable(algorithm)
         create.checksumType = try request.checksumType()
@@ -100,7 +96,7 @@ extension S3Application {
 
     func completeUpload(_ request: S3Request) async throws -> Reply {
         let address = try request.upload()
-        let conditions = WriteConditions(try WriteConditionHeaders(request.headers))
+        let conditions = try await conditions(ofCompletion: request)
         let declared = try request.declaredChecksum()
         let type = try request.checksumType()
         let document = try CompleteDocument(try await document(of: request, isSummed: false))

@@ -30,7 +30,8 @@ extension S3Application {
     func putBucketVersioning(_ request: S3Request) async throws -> Reply {
         try await access.require("Versioning")
         let wanted = try VersioningConfiguration(
-            document: try await settings(of: request, bytesMax: VersioningConfiguration.bytesMax))
+            document: try await settings(of: request, bytesMax: VersioningConfiguration.bytesMax),
+            isLenient: configuration.isLenient)
         try await request.grant.checkBeforeCommit()
         let bucket = try request.bucketAccess()
         try await objects.setVersioning(enabled: wanted.status == .enabled, of: bucket.info)

@@ -41,6 +41,8 @@ final class S3Application: HTTPApplication {
         /// `CONSOLE`.
         let servesConsole: Bool
         let cors: ServerCORS?
+        /// `DEFAULTS_PROFILE=minio`; see `MinIOLeniency`.
+        let isLenient: Bool
         var traffic: TrafficCounters?
         var refusals: RefusalReporter?
         var limiter: AccountLimiter?
@@ -57,6 +59,7 @@ final class S3Application: HTTPApplication {
             domain = settings[.s3.domain] ?? ""
             websiteDomain = settings[.s3.websiteDomain] ?? ""
             servesConsole = settings[.http.console]
+            isLenient = settings[.node.defaultsProfile] == .minio
             cors = ServerCORS(origins: settings[.http.corsOrigins] ?? [])
         }
     }
@@ -222,7 +225,7 @@ final class S3Application: HTTPApplication {
             }
             let call = try call(exchange, query, bucketOfHost: bucketOfHost, audit)
             try requireEncryptionKey()
-            let kind = S3Operation.of(call.head, target: call.target, query: query)
+            let kind = S3Operation.of(call.head, target: call.target, query: call.query)
             operation = kind.name
             guard call.identity?.isVersion2 != true || SigV2Claim.covers(kind, call.head) else {
                 audit?.denied()
@@ -293,21 +296,28 @@ final class S3Application: HTTPApplication {
     private func call(
         _ exchange: Exchange, _ query: S3Query, bucketOfHost: String?, _ audit: RequestAudit?
     ) throws(S3Error) -> S3Call {
-        var head = exchange.head
+        let isLenient = configuration.isLenient
+        let sent = isLenient ? MinIOLeniency.completed(exchange.head, query: query) : exchange.head
+        var (head, query) = (sent, query)
         try head.takeSignedHeaders(from: query)
-        let identity = try authenticate(head, query, bucketOfHost: bucketOfHost, audit)
+        let identity = try authenticate(
+            isLenient ? MinIOLeniency.signedPart(of: head, query: query) : head, query,
+            bucketOfHost: bucketOfHost, audit)
         if let identity, !query.isEmpty {
             // Version 2 signs only some parameters, so anyone could have added the others.
-            if identity.isVersion2 { head = exchange.head }
+            if identity.isVersion2 { head = sent }
             try head.takeHeaders(from: query, isVersion2: identity.isVersion2)
             if identity.isVersion2 { head = SigV2Claim.head(head, completedBy: query) }
             try HeaderRules.checkSizes(head)
         } else if !query.isEmpty {
-            head = exchange.head
+            head = sent
             try head.refuseUnsignedHeaders(in: query)
         }
+        if isLenient { MinIOLeniency.removeEmptyValues(from: &head, &query) }
         let target = try S3Target(
-            path: head.path, host: head.headers["host"], domain: configuration.domain)
+            path: isLenient
+                ? MinIOLeniency.targetPath(of: head, bucketOfHost: bucketOfHost) : head.path,
+            host: head.headers["host"], domain: configuration.domain)
         return S3Call(
             exchange: exchange, head: head, target: target, query: query, identity: identity,
             audit: audit)

@@ -30,7 +30,9 @@ extension PolicyAction {
             .getBucketLogging, .getBucketRequestPayment, .getAccelerateConfiguration:
             .all(["s3:GetBucketPolicy"])
         case .putBucketAcl, .putObjectAcl, .putObjectVersionAcl: .all(["s3:PutBucketPolicy"])
-        case .getBucketOwnershipControls, .getBucketPublicAccessBlock, .getBucketAbac:
+        case .getBucketOwnershipControls, .getBucketPublicAccessBlock, .getBucketAbac,
+            .getAnalyticsConfiguration, .getInventoryConfiguration, .getMetricsConfiguration,
+            .getIntelligentTieringConfiguration:
             .missing(like: "s3:GetBucketPolicy")
         case .putBucketOwnershipControls, .putBucketPublicAccessBlock, .putBucketAbac,
             .putBucketWebsite, .deleteBucketWebsite, .putBucketLogging, .putBucketRequestPayment,
