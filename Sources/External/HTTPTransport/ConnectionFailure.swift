@@ -29,12 +29,23 @@ package enum ConnectionFailure {
         case is ChannelError, NIOSSLError.uncleanShutdown: reason(ofClient: .remoteConnectionClosed)
         case is HTTPParserError: "the response is not HTTP"
         case is NIOTooManyBytesError: "the response is too large"
-        case is NIOSSLError, is NIOSSLExtraError:
-            "\(error)".contains("WRONG_VERSION_NUMBER")
-                ? "the server does not use TLS"
-                : "the TLS handshake failed, or the certificate is not trusted for this name"
+        case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError: reason(ofTLS: "\(error)")
         default: Words.short(error.localizedDescription)
         }
+    }
+
+    /// The library has only text for the alerts that a server sends.
+    private static func reason(ofTLS text: String) -> String {
+        if text.contains("WRONG_VERSION_NUMBER") { return "the server does not use TLS" }
+        if text.contains("ALERT_CERTIFICATE_REQUIRED") {
+            return "the server requires a TLS client certificate"
+        }
+        if ["BAD_CERTIFICATE", "UNKNOWN_CA", "CERTIFICATE_EXPIRED", "CERTIFICATE_UNKNOWN"]
+            .contains(where: { text.contains("ALERT_" + $0) })
+        {
+            return "the server does not accept the TLS client certificate, or requires one"
+        }
+        return "the TLS handshake failed, or the certificate is not trusted for this name"
     }
 
     private static func reason(ofClient error: HTTPClientError) -> String {

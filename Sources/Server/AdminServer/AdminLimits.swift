@@ -13,6 +13,9 @@ enum AdminLimits {
     /// How long a migration's dry run waits for nodes that have just started to report their space.
     static let spaceReportTimeout = Duration.seconds(5)
     static let targetProbeTimeout = Duration.seconds(20)
+    /// Together longer than the pause between two retries of a delivery, and the report of one.
+    static let targetRecoveryPolls = 28
+    static let targetRecoveryPoll = Duration.milliseconds(250)
     /// A target that takes longer is offline for `mc replicate status`.
     static let linkProbeTimeout = Duration.seconds(5)
     /// Of each of ``StartupFiles``.

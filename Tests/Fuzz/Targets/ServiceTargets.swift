@@ -64,6 +64,7 @@ private func feedServiceReply(_ input: [UInt8]) {
     }
     _ = NATSMessages.decode(NATSMessages.Info.self, input)
     _ = NATSMessages.decode(NATSMessages.PubAck.self, input)
+    _ = NATSMessages.decode(NATSMessages.StreamInfo.self, input)?.reachedLimit
     _ = try? NATSCredentials(String(decoding: input, as: UTF8.self))
     _ = try? PodIdentity.credentials(fromSTS: CloudReply(status: 200, body: input), "sts")
 }

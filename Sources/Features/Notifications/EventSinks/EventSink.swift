@@ -8,6 +8,11 @@ package struct EventMessage: Hashable, Sendable {
     package let key: String
     /// JSON.
     package let body: [UInt8]
+    /// For MinIO's shapes in Redis: the place of the one record in ``body``, and its `eventTime`.
+    package var record: Range<Int> = 0..<0
+    package var time: String = ""
+    /// It is named `s3:ObjectRemoved:Delete`.
+    package var isDeletion: Bool = false
 
     package init(id: String, key: String, body: [UInt8]) {
         self.id = id

@@ -14,6 +14,9 @@ package struct EventSinkSchema: Sendable {
         }
     }
 
+    /// Options that gateways know since feature version 6.
+    package static let minIOOptions: [String] = ["jetstream", "list", "hash"]
+
     /// The form of the URL.
     package let url: String
     package let options: [Field]
@@ -52,6 +55,7 @@ package struct EventSinkSchema: Sendable {
         url: "nats://HOST[:PORT][,HOST...] or tls://HOST[:PORT][,HOST...]",
         options: [
             Field("subject", "a subject of a JetStream stream", isRequired: true),
+            Field("jetstream", "on (default), or off to publish without a stream"),
             Field("user", "user name"),
         ],
         secrets: [
@@ -62,7 +66,9 @@ package struct EventSinkSchema: Sendable {
     static let redis = EventSinkSchema(
         url: "redis[s]://HOST[:PORT][/DATABASE]",
         options: [
-            Field("stream", "the stream's key", isRequired: true),
+            Field("stream", "the stream's key"),
+            Field("list", "instead, the key of a list in MinIO's format `access`"),
+            Field("hash", "instead, the key of a hash in MinIO's format `namespace`"),
             Field("max-length", "trim the stream to about this many entries"),
             Field("user", "ACL user name"),
         ],

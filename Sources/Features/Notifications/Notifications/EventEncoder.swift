@@ -27,10 +27,13 @@ struct EventEncoder: Sendable {
         let key = spec.bucketName + "/" + String(decoding: record.key, as: UTF8.self)
         // Without the timeline: a restored queue repeats its events under their old ids.
         let id = Self.hex(record.originalSequence) + Self.hex(record.nonce ^ spec.id)
-        let body = """
-            {"EventName":"s3:\(name)","Key":\(json: key),"Records":[\(event(name, record))]}
-            """
-        return EventMessage(id: id, key: key, body: Array(body.utf8))
+        let start = Array(#"{"EventName":"s3:\#(name)","Key":\#(json: key),"Records":["#.utf8)
+        let body = start + event(name, record).utf8 + "]}".utf8
+        var message = EventMessage(id: id, key: key, body: body)
+        message.record = start.count..<body.count - 2
+        message.time = ISODate.format(WallTime(milliseconds: record.timeMs))
+        message.isDeletion = record.kind == .delete || record.kind == .expire
+        return message
     }
 
     private func event(_ name: String, _ record: ProtoChangeRecord) -> String {

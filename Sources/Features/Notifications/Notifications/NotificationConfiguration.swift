@@ -40,6 +40,33 @@ package struct NotificationConfiguration: Sendable {
         }
     }
 
+    /// The rules of a document that MinIO has stored, as far as they work here.
+    ///
+    /// - Parameter skip: Gets a sentence for each rule that is left out, wholly or in part.
+    package init(
+        minIO stored: [UInt8], of bucket: BucketInfo, targets: [ProtoTarget],
+        skip: (String) -> Void
+    ) throws(S3Error) {
+        let xml = try XMLElement(settings: stored, root: Self.root, bytesMax: Self.bytesMax / 2)
+        for (index, child) in xml.children.enumerated() {
+            do throws(S3Error) {
+                var next = self
+                let rule = try NotificationRule(child) { "minio-rule-\(index + 1)" }
+                guard rules.count < ChangeLogLimits.rulesMax,
+                    rules.allSatisfy({ $0.selection.id != rule.selection.id })
+                else { throw S3Error(.invalidArgument, "Its Id is taken, or there are too many.") }
+                next.rules.append(rule)
+                _ = try next.consumers(of: bucket, targets: targets)
+                self = next
+                if child.children.contains(where: { $0.text.hasPrefix("s3:ObjectAccessed:") }) {
+                    skip("Rule \(index + 1) is copied, but reads send no events here.")
+                }
+            } catch {
+                skip("Rule \(index + 1) is not copied. \(error.message)")
+            }
+        }
+    }
+
     package var isEmpty: Bool { rules.isEmpty }
 
     package var document: [UInt8] {

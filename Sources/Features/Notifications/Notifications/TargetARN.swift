@@ -33,8 +33,12 @@ struct TargetARN: Sendable {
     func target(among targets: [ProtoTarget]) throws(S3Error) -> ProtoTarget {
         // MinIO takes a name from the end of an environment variable, and has `_` for none.
         let alias = format != .minio ? nil : name == "_" ? type : name.lowercased()
-        let found = targets.first { $0.name == name } ?? targets.first { $0.name == alias }
-        guard let found, let actual = Self.types[found.type], type == nil || type == actual else {
+        // The name that `MINIO_NOTIFY_` variables give it.
+        let declared = type.map { "minio-\($0)" + (name == "_" ? "" : "-\(name)") }
+        let fitting = targets.filter { Self.types[$0.type].map { type ?? $0 == $0 } == true }
+        let names = [name, alias, format == .minio ? declared : nil]
+        guard let found = names.compactMap({ name in fitting.first { $0.name == name } }).first
+        else {
             throw .invalidArgument(
                 "ARN", text,
                 "Unable to validate the destination \(text.excerpt()): the bucket's account has "

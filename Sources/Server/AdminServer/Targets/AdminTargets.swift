@@ -39,16 +39,32 @@ struct AdminTargets: AdminHandlers {
         }
         on(adminAPI.targets.add) { try await add($0.name, $0.body()) }
         on(adminAPI.targets.update) { try await update($0.name, $0.body()) }
-        on(adminAPI.targets.test) {
-            let definition = try await directory.decrypt(stored($0.name))
-            return TargetResult(name: $0.name, failure: try await check(definition, connects: true))
-        }
+        on(adminAPI.targets.test) { TargetResult(name: $0.name, failure: try await test($0.name)) }
         on(adminAPI.targets.pause) { try await setPaused($0.name, true) }
         on(adminAPI.targets.resume) { try await setPaused($0.name, false) }
         on(adminAPI.targets.remove) {
             try await remove($0.name, force: $0.request.isForced)
             return TargetResult(name: $0.name)
         }
+    }
+
+    /// A probe cannot try everything that a delivery needs, so deliveries must not be failing
+    /// either.
+    ///
+    /// - Returns: Why the target does not work.
+    private func test(_ name: String) async throws -> String? {
+        let definition = try await directory.decrypt(stored(name))
+        if let failure = try await check(definition, connects: true) { return failure }
+        var failure = ""
+        // The cause may just have been removed, which the next retry shows.
+        for _ in 0..<AdminLimits.targetRecoveryPolls {
+            guard let state = try await directory.states().first(where: { $0.target.name == name }),
+                !state.target.isPaused, !state.health.failure.isEmpty
+            else { return nil }
+            failure = state.health.failure
+            try await context.clocks.sleep(for: AdminLimits.targetRecoveryPoll)
+        }
+        return "it accepts connections, but deliveries to it fail: \(failure.printable)"
     }
 
     private func setPaused(_ name: String, _ isPaused: Bool) async throws -> TargetResult {
@@ -144,6 +160,9 @@ struct AdminTargets: AdminHandlers {
         let edit = try TargetEdit(change, to: before) { WebhookSignature.newSecret() }
         if edit.definition.option(S3TargetSettings.tagsOption) != nil {
             try await context.require(FeatureVersion.integrity, for: "The option tags")
+        }
+        if let option = edit.definition.minIOOption {
+            try await context.require(FeatureVersion.upkeep, for: "The option \(option)")
         }
         target = try directory.encrypt(edit.definition)
         guard try target.serializedData().count <= AdminLimits.targetBytesMax else {

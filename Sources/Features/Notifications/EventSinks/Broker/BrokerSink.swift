@@ -37,7 +37,16 @@ actor BrokerSink<Publisher: BrokerPublisher>: EventSink {
     }
 
     func probe() async -> String? {
-        await withConnection { try await publisher.probe(&$0, $1) }
+        guard let reason = await withConnection({ try await publisher.probe(&$0, $1) }) else {
+            return nil
+        }
+        // A server that refuses the handshake may close the connection before its alert is read.
+        guard
+            ["closed the connection", "reset by peer", "broken pipe"].contains(
+                where: reason.hasSuffix)
+        else { return reason }
+        return reason + "; it may require "
+            + (tls == nil ? "TLS" : "a TLS client certificate that it trusts")
     }
 
     func close() {

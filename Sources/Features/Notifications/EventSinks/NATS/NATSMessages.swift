@@ -15,9 +15,9 @@ enum NATSMessages {
         let lang = "swift"
         let verbose = false
         let pedantic = false
-        let headers = true
+        var headers = true
         /// A subject without a stream gets status 503 instead of no reply.
-        let noResponders = true
+        var noResponders = true
         var user: String?
         var pass: String?
         var authToken: String?
@@ -43,6 +43,29 @@ enum NATSMessages {
 
         let stream: String
         let error: Failure?
+    }
+
+    struct StreamInfo: Decodable {
+        struct Configuration: Decodable {
+            let maxMsgs, maxBytes: Int
+            let discard: String
+        }
+
+        struct State: Decodable { let messages, bytes: Int }
+
+        /// Less than any event has.
+        private static let eventBytesMin = 512
+
+        let config: Configuration
+        let state: State
+
+        /// The limit by which the stream refuses every further event.
+        var reachedLimit: String? {
+            guard config.discard == "new" else { return nil }
+            if config.maxMsgs > 0, state.messages >= config.maxMsgs { return "maximum messages" }
+            let isFull = config.maxBytes > 0 && state.bytes > config.maxBytes - Self.eventBytesMin
+            return isFull ? "maximum bytes" : nil
+        }
     }
 
     /// - Returns: `nil` if the bytes are not such a document.

@@ -2,11 +2,12 @@ import Delivery
 import NIOCore
 import NIOSSL
 
-/// Appends to a Redis stream with pipelined `XADD` commands, in RESP2.
+/// Writes to a Redis stream, list or hash with pipelined commands, in RESP2.
 struct RedisPublisher: BrokerPublisher {
     private enum Reply {
         case status(Substring)
-        case bulk
+        /// An id or a count.
+        case value
         case error(Substring)
     }
 
@@ -14,8 +15,7 @@ struct RedisPublisher: BrokerPublisher {
 
     let url: BrokerURL
     private let settings: SinkSettings
-    private let stream: String
-    private let trimming: [String]
+    private let collection: RedisCollection
     /// The arguments of `AUTH`.
     private let login: [String]
     private let database: UInt16
@@ -30,10 +30,8 @@ struct RedisPublisher: BrokerPublisher {
         }
         self.settings = settings
         self.database = database
-        stream = settings.option("stream") ?? ""
+        collection = try RedisCollection(settings)
         login = [settings.option("user"), settings.secret("password")].compactMap { $0 }
-        let length = try settings.integer("max-length", in: 1...1_000_000_000)
-        trimming = length.map { ["MAXLEN", "~", "\($0)"] } ?? []
     }
 
     func handshake(_ connection: inout BrokerConnection, tls: NIOSSLContext?) async throws {
@@ -54,16 +52,12 @@ struct RedisPublisher: BrokerPublisher {
         outcomes: inout [DeliveryOutcome?]
     ) async throws {
         var commands = ByteBuffer()
-        for message in messages {
-            let fields = ["*", "id", message.id, "key", message.key, "event"]
-            let words = ["XADD", stream] + trimming + fields
-            Self.encode(words.map { Array($0.utf8) } + [message.body], into: &commands)
-        }
+        for message in messages { Self.encode(collection.command(for: message), into: &commands) }
         connection.write(commands)
         for index in messages.indices {
             switch try await read(&connection) {
-            case .bulk: outcomes[index] = .delivered()
-            // No error of XADD depends on the event.
+            case .value: outcomes[index] = .delivered()
+            // No error of these commands depends on the event.
             case .error(let text): throw failure(text)
             case .status: throw Self.notRedis
             }
@@ -71,17 +65,35 @@ struct RedisPublisher: BrokerPublisher {
     }
 
     func probe(_ connection: inout BrokerConnection, _: Void) async throws {
-        // Redis rejects this id only after it has checked permissions, its role and its memory.
-        guard
-            case .error(let text) = try await call(["XADD", stream, "0-0", "id", ""], &connection)
-        else { throw Self.notRedis }
-        guard text.contains("ID specified in XADD") else { throw failure(text) }
-        // An error means that this user may run XADD only.
-        if case .status(let type) = try await call(["TYPE", stream], &connection),
-            type != "stream", type != "none"
+        let (key, kind) = (collection.key, collection.kind)
+        switch kind {
+        case .stream:
+            // Redis rejects this id only after it has checked permissions, its role and its memory.
+            guard
+                case .error(let text) = try await call(["XADD", key, "0-0", "id", ""], &connection)
+            else { throw Self.notRedis }
+            guard text.contains("ID specified in XADD") else { throw failure(text) }
+        case .list: try await check([["RPUSH", key, ""]], &connection)
+        case .hash: try await check([["HSET", key, "", ""], ["HDEL", key, ""]], &connection)
+        }
+        // An error means that this user may only write.
+        if case .status(let type) = try await call(["TYPE", key], &connection),
+            type != kind.rawValue, type != "none"
         {
             throw SinkFailure(
-                "the key \(stream) holds a \(settings.sanitized(type)): name another stream")
+                "the key \(key) holds a \(settings.sanitized(type)): name another \(kind.rawValue)")
+        }
+    }
+
+    /// Redis checks permissions, its role and its memory when it queues a command of a transaction,
+    /// which is then discarded.
+    private func check(_ commands: [[String]], _ connection: inout BrokerConnection) async throws {
+        if case .error(let text) = try await call(["MULTI"], &connection) {
+            throw failure(
+                text.hasPrefix("NOPERM") ? "the test needs the rights +multi and +discard" : text)
+        }
+        for command in commands + [["DISCARD"]] {
+            if case .error(let text) = try await call(command, &connection) { throw failure(text) }
         }
     }
 
@@ -116,7 +128,8 @@ struct RedisPublisher: BrokerPublisher {
         case "$":
             guard let count = Int(line.dropFirst()), count > 0 else { throw Self.notRedis }
             _ = try await connection.readPayload(count)
-            return .bulk
+            return .value
+        case ":": return .value
         default: throw Self.notRedis
         }
     }
