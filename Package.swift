@@ -115,7 +115,7 @@ let groups: KeyValuePairs<String, [Target]> = [
         module(
             "Migration/MigrationJobs", .unoptimized, uses: "Access", "AdminAPI", "ClusterClient",
             "ClusterView", "Core", "Jobs", "Messages", "Migration", "MinIO", "MinIOVolume",
-            "ObjectStore", "S3", "Logging"),
+            "Notifications", "ObjectStore", "S3", "Logging"),
         module(
             "Migration/MinIO", .unoptimized, uses: "AdminAPI", "CZlib", "Core", "IAM", "Messages",
             "S3", "Crypto"),
@@ -197,8 +197,8 @@ let groups: KeyValuePairs<String, [Target]> = [
             "Vault", "Wire", "Logging", "NIOCore", "NIOPosix", "NIOSSL", "ServiceLifecycle",
             "UnixSignals"),
         module(
-            "NodeConfiguration", .unoptimized, uses: "Backup", "Cloud", "Core", "HTTPTransport",
-            "NodeSettings", "Provisioning", "Vault", "Wire", "Yams"),
+            "NodeConfiguration", .unoptimized, uses: "AdminAPI", "Backup", "Cloud", "Core",
+            "HTTPTransport", "NodeSettings", "Provisioning", "Vault", "Wire", "Yams"),
         module(
             "Telemetry", uses: "Audit", "Core", "HTTPTransport", "NodeSettings", "S3Base",
             "AsyncHTTPClient", "CoreMetrics", "Logging", "NIOCore", "NIOSSL"),

@@ -54,7 +54,8 @@ package enum NodeLauncher {
     ) throws -> any NodeProcess {
         let group: MultiThreadedEventLoopGroup = .singleton
         try UnsupportedLibrary.check()
-        let volume = try TakeoverCheck.run(configuration, logger: logger)
+        var configuration = configuration
+        let volume = try TakeoverCheck.run(&configuration, logger: logger)
         let disks = try DiskSurvey.forStart(configuration)
         if disks == nil || configuration.isAllInOne && disks?.home == configuration.dataPath {
             try DataPathCheck.run(loaded, logger: logger)

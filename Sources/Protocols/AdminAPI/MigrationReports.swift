@@ -205,6 +205,8 @@ package struct MigrationVerifyPage: Codable, Sendable, Equatable {
     package var localChanges: UInt64 = 0
     /// The bucket's migration has ended, so local deletions and later edits are differences.
     package var hasEnded = false
+    /// Its differences come from a second listing, so earlier pages may have named their keys.
+    package var isSecondListing: Bool?
     package var differences: [MigrationFinding] = []
     package var omissions: [MigrationOmission] = []
     package var next: String?

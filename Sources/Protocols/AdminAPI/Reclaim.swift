@@ -2,6 +2,8 @@ package struct ReclaimRequest: Codable, Sendable, Equatable {
     package var isDryRun: Bool
     /// Begin although something can be read only by MinIO, which then no longer starts.
     package var acceptFailures: Bool?
+    /// Consent for a volume in file-system mode, whose files other programs may use.
+    package var deletePlainFiles: Bool?
 
     package init(isDryRun: Bool, acceptFailures: Bool) {
         (self.isDryRun, self.acceptFailures) = (isDryRun, acceptFailures)

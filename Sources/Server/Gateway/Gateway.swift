@@ -56,6 +56,8 @@ package final class Gateway: Service {
         package var audit: AuditLog?
         /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
         package var provisioning = ProvisionSpec()
+        /// See `DeclaredTargets`.
+        package var targets: [String: TargetChange?] = [:]
         /// The MinIO volume that the node was started on.
         package var volume: TakeoverVolume?
         /// `nil` unless this is a MinIO service.
@@ -181,7 +183,7 @@ package final class Gateway: Service {
             kmsRules: kms?.rules, volume: configuration.volume)
         status = GatewayStatus(
             follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup,
-            takeover: jobs.migration.gate)
+            targets: DeclaredTargets(configuration.targets), takeover: jobs.migration.gate)
         objects.attach(imports: jobs.migration.directory, kms: kms?.importKeys)
         traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
@@ -414,8 +416,12 @@ package final class Gateway: Service {
             }
             group.addTask { [status, jobs, provisioner] in
                 try await jobs.migration.takeOver(importer: TakeoverIdentities(provisioner)) {
-                    status.hasJoined
+                    // The buckets' notification rules name these targets.
+                    status.hasJoined && status.targets.unreadiness == nil
                 }
+            }
+            group.addTask { [status, jobs, provisioner] in
+                try await status.targets.run(provisioner, jobs.delivery) { status.hasJoined }
             }
             if configuration.monitorsBackups {
                 group.addTask { try await self.jobs.backups.monitor() }

@@ -18,13 +18,15 @@ final class GatewayStatus: Sendable {
     private let heartbeats: Heartbeats
     private let keyCheck: EncryptionKeyCheck
     let provisioning: StartupProvisioning
+    let targets: DeclaredTargets
     private let takeover: TakeoverGate
     private let state = Mutex(State())
 
     init(
         follower: ClusterFollower, heartbeats: Heartbeats, keyCheck: EncryptionKeyCheck,
-        provisioning: StartupProvisioning, takeover: TakeoverGate
+        provisioning: StartupProvisioning, targets: DeclaredTargets, takeover: TakeoverGate
     ) {
+        self.targets = targets
         self.takeover = takeover
         self.provisioning = provisioning
         self.follower = follower
@@ -75,6 +77,7 @@ final class GatewayStatus: Sendable {
             return .problem("the cluster has not accepted this process yet")
         }
         return NodeEndpoints.Verdict(
-            problem: keyCheck.refusal ?? takeover.unreadiness ?? provisioning.unreadiness)
+            problem: keyCheck.refusal ?? targets.unreadiness ?? takeover.unreadiness
+                ?? provisioning.unreadiness)
     }
 }

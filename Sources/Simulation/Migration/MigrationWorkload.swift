@@ -112,7 +112,15 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
         /// The migration is active, so each deletion has its override.
         func confirmsDeletion(_ key: ObjectKey, _ history: Migration.KeyHistory) -> Bool { true }
 
-        func remove(_ key: ObjectKey) async throws { try await source.reclaim(key) }
+        func mayBeForeign(_ key: ObjectKey) -> Bool { false }
+
+        func storedHeaders(of key: ObjectKey, version: VersionID) -> [String: [UInt8]] { [:] }
+
+        func stamp(of key: ObjectKey) -> [Int] { [] }
+
+        func remove(_ key: ObjectKey, _ history: Migration.KeyHistory, stamp: [Int]) async throws {
+            try await source.reclaim(key)
+        }
 
         func record(_ verdict: BucketReclaim.Verdict, of history: Migration.KeyHistory) {
             guard workload.isLastPass, verdict != .reclaimable else { return }

@@ -3,6 +3,7 @@ import S3
 
 @testable import MinIO
 @testable import MinIOVolume
+@testable import NodeConfiguration
 
 let minIOVolumeTargets = [
     FuzzTarget(name: "minio-metadata", runCount: 10_000, seeds: metadataSeeds, run: feedMetadata),
@@ -71,6 +72,9 @@ private func feedMetadata(_ input: [UInt8]) {
     for bytes in [input, metadataFile(input, minor: 3), single] {
         guard let file = try? MetadataFile(bytes) else { continue }
         _ = try? file.versions(id: .null)
+        for (id, range) in (try? file.positions()) ?? [] {
+            check((try? StoredVersion(MessagePack(bytes[range])))?.id == id, "a wrong position")
+        }
         for version in (try? file.versions()) ?? [] where !version.isPurged {
             let key = StaticKey(bytes: zeroKey)
             guard let object = try? VolumeObject(version, bucket: "b", key: [1], staticKey: key),
@@ -124,6 +128,12 @@ private func feedData(_ input: [UInt8]) {
         #"{"status":"enabled","members":["a"],"policy":"a,b","Policy":{"Statement":[]}}"#,
         #"{"credentials":{"secretKey":"s","status":"on","parentUser":"p","#
             + #""sessionToken":"h.\#(Base64.encode(Array(claims.utf8))).s"}}"#,
+        #"{"version":"1","format":"fs","fs":{"version":"2"}}"#, #""readwrite""#,
+        #"{"version":"1.0.2","meta":{"etag":"a-2","X-Minio-Internal-compression":"a"},"#
+            + #""parts":[{"number":1,"size":3,"actualSize":9},{"number":3,"size":4}]}"#,
+        #"{"version":"33","worm":"on","notify":{"nats":{"1":{"enable":true,"address":"a:1","#
+            + #""subject":"s","streaming":{"enable":false}}}},"policy":{"opa":{"url":"u"}}}"#,
+        #"{"notify_webhook":{"a":[{"key":"enable","value":"on"},{"key":"endpoint","value":"h://u@h"}]}}"#,
         "a/../b__XLDIR__/", #"{"api":{"_":[{"key":"k","value":"v"}]}}"#,
     ]
     let maps = [
@@ -140,10 +150,26 @@ private func feedData(_ input: [UInt8]) {
 private func feedSystemFile(_ input: [UInt8]) {
     _ = try? DriveFormat(input[...], drive: "")
     _ = try? PoolList(input).hasSeveralHosts
-    _ = try? ServerSettings(input)["api", "k"]
+    _ = HealingTracker(input[...])
+    if let values = try? ServerSettings(input).values {
+        let settings = StoredMinIOSettings(values, environment: [:], service: MinIOService())
+        check(settings.targets.keys.allSatisfy { $0.hasPrefix("minio-") }, "a foreign target")
+    }
+    if let version = try? FileMetadata(input[...]).version(
+        key: input, size: 7, modified: 0, stamp: []),
+        let object = try? VolumeObject(
+            version, bucket: "b", key: input, staticKey: StaticKey(bytes: zeroKey))
+    {
+        check(object.layout.parts.reduce(0) { $0 + $1.storedSize } == 7, "parts beyond the file")
+        _ = try? object.described(checksETag: true)
+    }
+    if let path = FileBucket.path(of: input) {
+        check(!path.folders.contains { $0.text == ".." }, "a key leaves its bucket")
+    }
     _ = try? BucketMetadata(input)
     _ = try? StaticKey(bytes: zeroKey).plaintext(of: input, path: input.text)
-    var files = IAMFiles()
+    var files = IAMFiles(isEarlyLayout: input.count % 2 == 0)
+    files.add(.users, at: IAMFiles.Kind.users.folder + "users/policy.json", input)
     for (kind, name) in zip(
         IAMFiles.Kind.allCases, ["policy", "identity", "members", "identity", "a"])
     {

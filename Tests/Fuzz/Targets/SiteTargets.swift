@@ -29,12 +29,19 @@ let siteTargets = [
             + "content-range:bytes 0-1/5\nx-amz-meta-a:b\nx-amz-tagging-count:1\nx-amz-tagging:a=b\n"
             + "x-amz-object-lock-mode:GOVERNANCE\nx-goog-generation:1\nx-amz-checksum-crc32:AAAAAA==\n"
             + "x-amz-object-lock-retain-until-date:2030-01-01T00:00:00Z\nx-amz-storage-class:GLACIER",
+        "<ListBucketResult><IsTruncated>true</IsTruncated><EncodingType>url</EncodingType>"
+            + "<Contents><Key>a+b</Key><ETag>e</ETag></Contents></ListBucketResult>",
+        #"{"bucketsUsageInfo":{"a":{"objectsCount":1}},"Buckets":[{"name":"a","objects":2}]}"#,
         "<Error><Code>InvalidRegion</Code><Message>m</Message><Region>eu</Region></Error>",
     ].map { Array($0.utf8) }
 }
 
 /// The input as a listing, an error, and the headers of an object.
 private func feedSource(_ input: [UInt8]) {
+    _ = MinIOUsage.counts(in: input)
+    if let page = try? PlainListing.page(in: input) {
+        check(page.next != PlainListing.Position(), "a listing starts again")
+    }
     if let root = try? ListingDocument.root(of: MinIOMetadata.digested(input)),
         let document = try? ListingDocument(root)
     {
@@ -44,11 +51,13 @@ private func feedSource(_ input: [UInt8]) {
         let scope = ListingScope(request)
         for isMinIO in [false, true] {
             guard let cursor = try? ListingCursor(request.start, in: scope) else { continue }
-            let listing = OrderedListing(scope: scope, cursor: cursor, isMinIO: isMinIO)
+            let listing = OrderedListing(
+                scope: scope, cursor: cursor, isMinIO: isMinIO, usesTags: isMinIO)
             _ = listing.replacement(for: document)
             guard let page = try? listing.page(of: document) else { continue }
             check(page.versions.count + page.commonPrefixes.count <= request.limit, "a long page")
         }
+        _ = OrderedListing.showsTag(document)
         let history = CloudStorage.history(of: document.entries)
         check(history.count >= document.entries.count, "a generation was dropped")
     }

@@ -103,6 +103,8 @@ class Faults(CopyCase):
         proxy.clear()
         proxy.requests.clear()
         self.cluster.start()
+        # `finish` would interrupt the download of the last part, which is then repeated.
+        self.migrate("status", "--wait")
         self.migrate("finish")
         self.assertEqual(len(proxy.matching(download)), 1, proxy.requests)
         self.assert_same(bucket)

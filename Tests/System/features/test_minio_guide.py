@@ -96,7 +96,7 @@ class SwitchFirst(GuideCase):
         keys = [entry["Key"] for entry in object_listing(self.old, "photos")]
         self.assertEqual(
             {key: self.old.get_object(Bucket="photos", Key=key)["Body"].read() for key in keys},
-            {"added": b"new", "kept": b"old", "not-copied": b"old", "replaced": b"new"},
+            {"added": b"new", "deleted": b"old", "kept": b"old", "not-copied": b"old", "replaced": b"new"},
         )
         self.assertEqual(self.status()["state"], "cancelled")
 

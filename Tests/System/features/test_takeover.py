@@ -243,13 +243,18 @@ class Rollback(TakeoverCase):
         self.migrate("status", "--wait")
         self.new.put_object_legal_hold(Bucket="locked", Key="held", LegalHold={"Status": "OFF"})
         self.new.put_object(Bucket="locked", Key="both", Body=b"ours")
+        retention = {"Mode": "GOVERNANCE", "RetainUntilDate": "2100-01-01T00:00:00Z"}
+        self.new.put_object_retention(Bucket="locked", Key="held-later", Retention=retention)
         self.node.kill()
         self.minio.start()
         hold = {"Bucket": "locked", "Key": "held-later", "LegalHold": {"Status": "ON"}}
         self.old.put_object_legal_hold(**hold)
+        self.old.put_object_legal_hold(**hold | {"Key": "free"})
         self.old.put_object(Bucket="locked", Key="both", Body=b"theirs")
         self.restart()
         self.assertEqual(self.failures(), {"locked/both"})
+        self.assertEqual(self.new.head_object(Bucket="locked", Key="free")["ObjectLockLegalHoldStatus"], "ON")
+        self.assertEqual(self.new.head_object(Bucket="locked", Key="held-later")["ObjectLockMode"], "GOVERNANCE")
         self.new.put_object(Bucket="locked", Key="both", Body=b"merged")
         self.migrate("finish", "--accept-failures", code=2)
         self.assertEqual(self.failures(), {"locked/held-later"})

@@ -268,11 +268,11 @@ class Cluster:
         """0 where `dstnode status` finds all well, 2 where something is wrong."""
         return self._status().returncode
 
-    def dstnode(self, *arguments, gateway=0, seconds=180):
+    def dstnode(self, *arguments, gateway=0, seconds=180, **variables):
         """An operator's command, as it has ended: well or not."""
         return subprocess.run(
             [DSTNODE, *arguments],
-            env=self.client_environment(gateway),
+            env=self.client_environment(gateway) | variables,
             capture_output=True,
             text=True,
             timeout=seconds,

@@ -39,8 +39,8 @@ class MigrationCase(ClusterCase):
 
     @classmethod
     def make_source(cls):
-        """Not started."""
-        return MinIO()
+        """Not started. Its scanner must not count objects that a test deletes before its migration."""
+        return MinIO(MINIO_SCANNER_SPEED="slowest")
 
     @classmethod
     def setUpClass(cls):

@@ -179,6 +179,11 @@ class MinIO(SourceStore):
         }
         return self._run(installed("MINIO_CLIENT"), *arguments, stdin=stdin, **environment)
 
+    def await_targets(self, count):
+        """MinIO loads its event targets after it has begun to serve requests."""
+        wait_until("MinIO has its targets", lambda: self.mc("admin", "info", "--json", self.ALIAS).count("arn:minio:sqs") >= count)
+        return self
+
 
 class SeaweedFS(SourceStore):
     """It holds all writes but the first until 15 s after its start."""

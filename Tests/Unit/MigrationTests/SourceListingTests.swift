@@ -25,7 +25,9 @@ import Testing
             ListingDocument.root(of: MinIOMetadata.digested(Array(text.utf8))))
     }
 
-    private func listing(after page: SourcePage? = nil, isMinIO: Bool = false) throws
+    private func listing(
+        after page: SourcePage? = nil, isMinIO: Bool = false, usesTags: Bool? = nil
+    ) throws
         -> OrderedListing
     {
         let scope = ListingScope(SourceListRequest())
@@ -34,7 +36,7 @@ import Testing
         }
         return OrderedListing(
             scope: scope, cursor: try ListingCursor(start ?? .after([]), in: scope),
-            isMinIO: isMinIO)
+            isMinIO: isMinIO, usesTags: usesTags ?? isMinIO)
     }
 
     private func names(_ page: SourcePage) -> [String] {
@@ -48,6 +50,27 @@ import Testing
             try document(entry(key), "<EncodingType>url</EncodingType>").entries[0].name == [
                 97, 32, 43, 1, 255,
             ])
+    }
+
+    @Test func aTagIsSentOnlyToAServerThatHasSentOne() throws {
+        let last = try document(entry("A"))
+        #expect(try listing(isMinIO: true, usesTags: false).replacement(for: last) == nil)
+        #expect(try listing(isMinIO: true).replacement(for: last) != nil)
+        func showsTag(key: String, marker: String) throws -> Bool {
+            OrderedListing.showsTag(
+                try document(entry(key), "<NextKeyMarker>\(marker)</NextKeyMarker>"))
+        }
+        #expect(try showsTag(key: "a", marker: "a[minio_cache:v2,return:]"))
+        #expect(try !showsTag(key: "a", marker: "a[minio_cache:v1,id:1]"))
+        #expect(try !showsTag(key: "a[minio_cache:v2]", marker: "a[minio_cache:v2]"))
+    }
+
+    @Test func minIOMayListDeleteMarkersApart() throws {
+        let apart = try document(
+            entry("a", "3", second: 3), entry("a", "1", second: 1),
+            entry("a", "2", kind: "DeleteMarker", second: 2))
+        let page = try listing(isMinIO: true).page(of: apart)
+        #expect(page.versions.map(\.isMarker) == [false, true, false])
     }
 
     @Test func anIncompleteEntryFailsThePage() {
@@ -115,6 +138,18 @@ import Testing
                 != nil)
         #expect(
             second.replacement(for: try document(entry("b"), entry("d"), isTruncated: true)) == nil)
+    }
+
+    /// The tokens of a source repeat with that period; the longest stands for no repetition.
+    @Test(arguments: [1, 2, 7, Int.max]) func aPlainListingThatWouldNeverEndFails(period: Int) {
+        #expect(throws: SourceError.listingStuck) {
+            var position = PlainListing.Position()
+            for page in 0...Int(SourceLimits.emptyPages) {
+                var next = PlainListing.Position()
+                next.token = page < 5 ? "first \(page)" : "\(page % period)"
+                position = try position.advanced(to: next, isEmpty: period == .max)
+            }
+        }
     }
 
     @Test func anEmptyPageMustAdvance() throws {

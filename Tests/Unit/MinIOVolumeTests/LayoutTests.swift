@@ -21,22 +21,38 @@ struct LayoutTests {
         expect(.tooFewDrives(found: 1, of: 4), of: volume.paths)
     }
 
+    @Test func `a drive counts once MinIO has finished healing it`() throws {
+        func track(finished: UInt8) throws {
+            for drive in 0..<3 {
+                let map: [UInt8] = [0x81, 0xA8] + Array("Finished".utf8) + [finished]
+                try volume.write("\(drive)/.minio.sys/buckets/.healing.bin", map)
+            }
+        }
+        try track(finished: 0xC2)
+        expect(.tooFewDrives(found: 1, of: 4), of: volume.paths)
+        try track(finished: 0xC3)
+        #expect(try VolumeLayout.inspect(volume.paths)?.warnings == [])
+    }
+
     @Test func `other formats and deployments are refused`() throws {
         let other = try TestVolume(deployment: "other")
         expect(.mixedDeployments(volume.paths[0], other.paths[0]), of: volume.paths + other.paths)
-        try other.write("0/.minio.sys/format.json", Array(#"{"version":"1","format":"fs"}"#.utf8))
-        expect(.unknownFormat(drive: other.paths[0], format: "fs"), of: other.paths)
+        try other.write(
+            "0/.minio.sys/format.json",
+            Array(#"{"version":"1","format":"fs","fs":{"version":"3"}}"#.utf8))
+        expect(.unknownFormat(drive: other.paths[0], format: "fs 1.3"), of: other.paths)
         try other.delete("0/.minio.sys/format.json")
         try other.write("0/.minio.sys/buckets/bucket/policy.json", [])
         expect(.unknownFormat(drive: other.paths[0], format: "no format.json"), of: other.paths)
         withExtendedLifetime(other) {}
     }
 
-    @Test func `drives of several machines are refused`() throws {
+    @Test func `drives of several machines are needed together`() throws {
         expect(.tooFewDrives(found: 2, of: 4), of: volume.paths.suffix(2))
         for line in ["http://n{1...2}:9000/d{1...2}", "https://[::1]/d https://[::2]/d"] {
             try volume.putSystem("pool.bin", ["pls": [["cl": line]]])
             expect(.severalMachines(commandLine: line), of: volume.paths.suffix(2))
+            #expect(try VolumeLayout.inspect(volume.paths)?.drives == volume.paths)
         }
         try volume.putSystem("pool.bin", ["pls": [["cl": "http://n:900{1...2}/d{1...2}"]]])
         #expect(try VolumeLayout.inspect(volume.paths)?.driveCount == 4)

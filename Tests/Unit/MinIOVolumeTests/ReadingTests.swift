@@ -134,6 +134,41 @@ struct ReadingTests {
         #expect(await failure { try await store.get("k") } == "unavailable")
     }
 
+    @Test func `a plain file is not deleted if another of its size and date has replaced it`()
+        async throws
+    {
+        let format = #"{"version":"1","format":"fs","fs":{"version":"2"}}"#
+        try one.write("0/.minio.sys/format.json", Array(format.utf8))
+        for name in ["k", "other"] {
+            try one.write("0/bucket/\(name)", Array(name.utf8.prefix(1)))
+            try FileManager.default.setAttributes(
+                [.modificationDate: Date(timeIntervalSince1970: 1)],
+                ofItemAtPath: "\(one.root)/0/bucket/\(name)")
+        }
+        let (store, key) = (try one.store(), try ObjectKey("k"))
+        let listed = try await store.bucket("bucket").list(SourceListRequest()).versions[0]
+        func remove(_ stamp: [Int]) async throws {
+            try await store.removeFile(
+                key, from: "bucket", listed: listed, stamp: stamp,
+                firstStart: WallTime(milliseconds: 0))
+        }
+        let stamp = try await store.stamp(of: key, in: "bucket")
+        #expect(rename("\(one.root)/0/bucket/other", "\(one.root)/0/bucket/k") == 0)
+        await #expect(throws: SourceError.changed) { try await remove(stamp) }
+        #expect(try await store.keys().contains("k"))
+        try await remove(try await store.stamp(of: key, in: "bucket"))
+        #expect(try await !store.keys().contains("k"))
+    }
+
+    @Test func `a policy file of an early release does not override later settings`() async throws {
+        let policy = Array("{}".utf8)
+        try one.put("buckets/bucket/policy.json", [TestVersion(body: policy)], bucket: ".minio.sys")
+        #expect(try await one.store().document("policy", of: "bucket") == .found(policy))
+        let created = WallTime(milliseconds: 1_700_000_000_000)
+        try one.putSystem("buckets/bucket/.metadata.bin", ["Created": created])
+        #expect(try await one.store().document("policy", of: "bucket") == .absent)
+    }
+
     @Test func `damaged settings are not absent`() async throws {
         let store = try one.store()
         #expect(try await store.document("object-lock", of: "bucket") == .absent)

@@ -44,7 +44,7 @@ struct EarlierMigration {
             let refusal = S3Error.needsVersion(FeatureVersion.integrity, for: feature)
             throw MigrationFault(.permanent, refusal.message)
         }
-        notice = Self.notice(settings)
+        notice = Self.notice(settings, mayBeIncomplete: source.store.hasPlainMarkers)
     }
 
     private static func matches(
@@ -58,7 +58,7 @@ struct EarlierMigration {
         return try await source.matches(row) ?? (origin.url == source.store.url)
     }
 
-    private static func notice(_ settings: ProtoBucketSettings) -> String {
+    private static func notice(_ settings: ProtoBucketSettings, mayBeIncomplete: Bool) -> String {
         if settings.knowsChanges {
             return "It continues. What clients have written or deleted here stays so."
         }
@@ -66,7 +66,7 @@ struct EarlierMigration {
             return "It continues. What clients have written or deleted here stays so. The bucket "
                 + "has replicated, so only what the source has gained is copied."
         }
-        if settings.pastMigration.finishedMs != 0 {
+        if settings.pastMigration.finishedMs != 0, !mayBeIncomplete {
             return "It had finished. Everything here stays, and only what the source has gained "
                 + "since is copied. An older version that is missing here counts as deleted."
         }

@@ -127,9 +127,12 @@ extension MigrationJob {
             hidden: try await context.sources.hiddenNames(in: bucket))
         // A take-over also knows that time after accepted failures.
         let copiedMs = volume?.record.copiedUntilMs ?? 0
-        try await BucketAdoption(
-            objects: objects, target, finishedMs: copiedMs != 0 ? copiedMs : past.finishedMs
-        ).run()
+        // A key that an earlier release has skipped must not pass for one that was deleted here.
+        let finishedMs = source.store.hasPlainMarkers ? 0 : past.finishedMs
+        var adoption = BucketAdoption(
+            objects: objects, target, finishedMs: copiedMs != 0 ? copiedMs : finishedMs)
+        adoption.isSourceNewer = volume?.record.seenUntilMs != nil
+        try await adoption.run()
     }
 
     private func origin(of name: String, applied: Data) -> ProtoMigrationOrigin {
@@ -163,6 +166,9 @@ extension MigrationJob {
         record.applied = try await sync.apply(settings, to: bucket, applied: stored.applied)
         record.omissions = settings.omissions.map { omission in
             .with { ($0.subject, $0.reason) = (omission.subject, omission.reason) }
+        }
+        if let volume {
+            try await copyNotifications(of: bucket, from: volume, &record, stored: stored)
         }
         // No operator has seen a dry run of a take-over.
         for omission in record.omissions

@@ -103,13 +103,22 @@ extension MigrationJob {
             options.unreadable[Array(lost.address.key), default: []].insert(lost.address.version)
         }
         let observer = JournalObserver(journal: journal, start: start)
-        try await BucketPass(objects: context.objects, target, options: options, observer: observer)
-            .run(after: Array(start.cursor))
+        let pass = BucketPass(
+            objects: context.objects, target, options: options, observer: observer)
+        do {
+            try await pass.run(after: Array(start.cursor))
+        } catch ObjectStoreError.invalidBucketState(let text) where text.hasSuffix("been versioned")
+        {
+            try await allowVersions(in: bucket, source)
+            // The next attempt also copies a versioning that the source has just enabled.
+            throw MigrationFault(.cluster, text)
+        }
         try await reportSettingConflicts(in: bucket)
         if options.failsSuspects, record.hasMoreHiddenNames_p, checked.hidesKeys {
             throw MigrationFault(.permanent, Self.tooManyHiddenNames)
         }
         guard migration.phase == .lastPass else { return }
+        try await checkCompleteness(of: target, in: source.store)
         // A pass that continues may be past the versions that were found damaged since it began.
         let began: Int64 = journal.ledger.progress.pass.startedMs
         let met = Set(unreadable.filter { start.cursor.isEmpty || $0.foundMs <= began })
@@ -117,6 +126,20 @@ extension MigrationJob {
         if try await !met.isSuperset(of: unreadableVersions(in: bucket.id)) || unlisted > 0 {
             throw MigrationFault(.permanent, Self.lostMeanwhile)
         }
+    }
+
+    /// MinIO serves the versions in a directory that was moved to it without the bucket's settings.
+    /// A bucket with suspended versioning keeps them, and adds none.
+    private func allowVersions(in bucket: BucketInfo, _ source: SourceBuckets) async throws {
+        let settings = try await SourceSettings.read(
+            source.store, bucket: bucket.name, for: context.settingsTarget)
+        guard settings.versioning == .unversioned,
+            try await context.objects.settings(of: bucket).versioning == .unversioned
+        else { return }
+        try await context.objects.setVersioning(enabled: false, of: bucket)
+        context.logger.notice(
+            "versioning suspended: the source's bucket has versions, but no versioning",
+            metadata: ["bucket": "\(bucket.name)"])
     }
 
     /// The last pass waits until that list is complete, because the source is retired after it.

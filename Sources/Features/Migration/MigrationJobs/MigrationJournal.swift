@@ -29,6 +29,15 @@ final class MigrationJournal: Sendable {
         state.withLock { change(&$0) }
     }
 
+    func count(_ delta: PassCounts, in bucket: String) {
+        var delta = delta
+        if delta.recopiedVersions > 0, context.follower.state.featureVersion < FeatureVersion.upkeep
+        {
+            delta.recopiedVersions = 0
+        }
+        update { $0.count(delta, in: bucket) }
+    }
+
     /// Stores the ledger, which renews the lease. Saves run in order, and outlast their caller's
     /// cancellation. After one fails, all later ones do: it might still commit, so the job needs a
     /// new token.
@@ -94,7 +103,7 @@ struct JournalObserver: PassObserver {
 
     func charge(bytes: Int) async throws { try await journal.charge(bytes: bytes) }
 
-    func count(_ delta: PassCounts) { journal.update { $0.count(delta, in: start.name) } }
+    func count(_ delta: PassCounts) { journal.count(delta, in: start.name) }
 
     func failed(_ failure: ObjectFailure) async throws {
         if journal.update({ $0.add(failure, in: start.name) }) { try await journal.save() }

@@ -93,6 +93,7 @@ struct MigrationLedger {
         row.counts.removed += UInt64(delta.removedVersions)
         row.copied.versions += UInt64(delta.copiedVersions)
         row.copied.bytes += UInt64(delta.copiedBytes)
+        row.recopied += UInt64(delta.recopiedVersions)
         transferred.versions += UInt64(delta.copiedVersions)
         self[name] = row
     }
@@ -243,4 +244,9 @@ extension ProtoMigrationCounts {
         removed += other.removed
         failed += other.failed
     }
+}
+
+extension ProtoMigrationBucket {
+    /// The different versions that passes have copied, also those that have been deleted since.
+    package var distinctCopies: UInt64 { copied.versions - min(recopied, copied.versions) }
 }

@@ -13,14 +13,13 @@ package enum VolumeRefusal: Error, Equatable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .unknownFormat(let drive, "fs"):
-            "\(drive.printable) has the file-system format of MinIO's releases before mid-2022"
         case .unknownFormat(let drive, let format):
             "\(drive.printable) has an unknown MinIO format (\(format.printable.prefix(80)))"
         case .mixedDeployments(let first, let second):
             "\(first.printable) and \(second.printable) belong to different MinIO deployments"
         case .severalMachines(let line):
-            "the drives belong to a MinIO of several machines (\(line.printable))"
+            "the drives belong to a MinIO of several machines (\(line.printable)), and this node "
+                + "was not given all of them"
         case .tooFewDrives(let found, let total):
             "only \(found) of \(total) MinIO drives are usable: the others are missing, or belong "
                 + "to a MinIO of several machines"
@@ -32,7 +31,7 @@ package enum VolumeRefusal: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// The drives of a MinIO deployment on one machine.
+/// The drives of a MinIO deployment, which must all be on this machine.
 package struct VolumeLayout: Sendable {
     /// Precedes the format's name in `format.json` once files are deleted, so that MinIO does not
     /// start on the rest.
@@ -46,6 +45,8 @@ package struct VolumeLayout: Sendable {
 
     /// The paths of the drives that are read.
     package var drives: [String] { sets.flatMap(\.drives).map(\.path) }
+    /// Objects are plain files, which other programs may use.
+    package var isFileSystem: Bool { sets.first?.drives.first?.format.isFileSystem == true }
     /// With the missing ones.
     package var driveCount: Int { sets.reduce(0) { $0 + $1.width } }
 
@@ -80,7 +81,9 @@ package struct VolumeLayout: Sendable {
             do {
                 if let drive = try Drive(at: path) {
                     drives.append(drive)
-                    if drive.isHealing { warnings.append("\(path.printable) is not fully healed") }
+                    if drive.isHealing || drive.isIncomplete {
+                        warnings.append("\(path.printable) is not fully healed")
+                    }
                     continue
                 }
                 let system = try Drive.system(at: path)
@@ -121,7 +124,7 @@ package struct VolumeLayout: Sendable {
             try VolumeFault.catching { try system.contents(of: "pool.bin").map(PoolList.init) }
         }
         if case .success(let list?) = list {
-            if list.hasSeveralHosts {
+            if list.hasSeveralHosts, paths < driveCount {
                 throw VolumeRefusal.severalMachines(commandLine: list.commandLine)
             }
             if list.commandLines.count > pools {

@@ -8,6 +8,13 @@ enum VolumeLimits {
     static let setDrives = 32
     /// An `xl.meta` without its inline data: about 60,000 versions.
     static let metadataBytes = 32 << 20
+    /// From this size on, about 40 versions, an `xl.meta` gets an index.
+    static let indexedBytesMin = 16 << 10
+    /// Of each drive. The entries, about 50 bytes each, suffice for two keys of the largest size.
+    static let indexes = 256
+    static let indexEntries = 4 * elements
+    /// An `fs.json` with 10,000 parts.
+    static let fileMetadataBytes = 4 << 20
     /// The first read of an `xl.meta`, which covers most.
     static let metadataPrefixBytes = 4 << 10
     /// The elements of one MessagePack array or map, and the versions of one key.

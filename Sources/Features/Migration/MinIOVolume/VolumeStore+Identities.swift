@@ -10,14 +10,16 @@ extension VolumeStore {
     package func identities() async throws(SourceError) -> (archive: IAMArchive, problems: [String])
     {
         try await withSystem { [self] system in
-            var files = IAMFiles()
+            let format = Array("config/iam/format.json".utf8)
+            let versions = try VolumeFault.catching { try system.history(of: format) }
+            var files = IAMFiles(isEarlyLayout: (try? versions.get())?.isEmpty == true)
             var (count, size) = (0, 0)
             for kind in IAMFiles.Kind.allCases {
                 try forEachKey(under: kind.folder, in: system) { path in
                     do {
                         guard let stored = try system.contents(of: path) else { return }
                         size += stored.count
-                        files.add(kind, at: path, try staticKey.plaintext(of: stored, path: path))
+                        files.add(kind, at: path, try plaintext(of: stored, path: path))
                     } catch let fault as VolumeFault {
                         files.addUnreadable(kind, at: path, reason: fault.description)
                     }

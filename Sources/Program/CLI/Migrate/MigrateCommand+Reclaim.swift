@@ -14,6 +14,9 @@ extension MigrateCommand {
         private static let stepPause = Duration.seconds(1)
         /// The job retries at least every 10 s.
         private static let stallMax = Duration.seconds(30)
+        /// Steps after the take-over's end, for objects that clients changed during their
+        /// verification.
+        private static let extraStepsMax = 5
 
         static let configuration = CommandConfiguration(
             commandName: "reclaim",
@@ -33,6 +36,8 @@ extension MigrateCommand {
         var wait = false
         @Flag(help: "Begin although something cannot be copied. MinIO can then not serve it.")
         var acceptFailures = false
+        @Flag(help: "For a volume in file-system mode: no other program needs its files.")
+        var deletePlainFiles = false
         @Flag(help: "Do not ask for confirmation.")
         var yes = false
         @OptionGroup var options: ReportOptions
@@ -50,12 +55,19 @@ extension MigrateCommand {
             defer { Terminal.endProgress() }
             var status = ReclaimStatus()
             var (obstacle, movedAt) = (String?.none, ContinuousClock.now)
+            var extraSteps = 0
             while true {
                 // Read first, so that one more step follows the last copy.
                 let migration = try await client.call(adminAPI.migration.show)
                 let before = status.reclaimed
                 status = try await step(&client, adding: before)
                 guard wait, !status.isComplete, status.error == nil else { break }
+                if !migration.state.isActive, status.pending.versions > 0, status.keptCount == 0,
+                    extraSteps < Self.extraStepsMax
+                {
+                    extraSteps += 1
+                    continue
+                }
                 if status.reclaimed != before || migration.waitingReason == nil { movedAt = .now }
                 obstacle = Self.obstacle(migration, isStalled: .now > movedAt + Self.stallMax)
                 if obstacle != nil { break }
@@ -85,9 +97,9 @@ extension MigrateCommand {
         private func step(
             _ client: inout RetryingClient, adding earlier: MigrationStatus.Size
         ) async throws -> ReclaimStatus {
-            var status = try await client.call(
-                adminAPI.migration.reclaim.sending(
-                    ReclaimRequest(isDryRun: dryRun, acceptFailures: acceptFailures)))
+            var request = ReclaimRequest(isDryRun: dryRun, acceptFailures: acceptFailures)
+            if deletePlainFiles { request.deletePlainFiles = true }
+            var status = try await client.call(adminAPI.migration.reclaim.sending(request))
             var progress = ProgressLine()
             let id = status.id
             while true {
@@ -113,7 +125,8 @@ extension MigrateCommand {
                 lines.append("\(dryRun ? "Would delete" : "Deleted") MinIO's files of \(size).")
             }
             if status.pending.versions > 0 {
-                lines.append("Not copied yet: \(MigrationText.text(of: status.pending)).")
+                let pending = MigrationText.text(of: status.pending)
+                lines.append("Not copied yet, or just changed by clients: \(pending).")
             }
             if status.isComplete {
                 lines.append("None of MinIO's files are left.")

@@ -20,7 +20,8 @@ extension MigrateCommand {
             abstract: "Compare what is stored here with the source, and name each difference.",
             discussion: """
                 Compares bucket settings, and each version's id, order, time, size, ETag, parts, \
-                checksum, metadata, tags and lock. What clients have changed here is counted, and \
+                checksum, metadata, tags and lock. A second, plain listing and MinIO's own counts \
+                show what the first listing lacks. What clients have changed here is counted, and \
                 is not a difference. Exits with code 0 without differences, 2 with differences, \
                 and 1 if the comparison could not run.
 
@@ -48,6 +49,7 @@ extension MigrateCommand {
             client.hasResponded = false
             for name in scope.buckets {
                 var request = MigrationSliceRequest(source: source, bucket: name, deep: deep)
+                var named: Set<String> = []
                 repeat {
                     progress.show("comparing \(name): \(compared(report)) so far")
                     let page = try await client.call(
@@ -55,7 +57,7 @@ extension MigrateCommand {
                     report.versions += page.versions
                     report.comparedBytes += page.comparedBytes
                     report.localChanges += page.localChanges
-                    findings.add(page.differences, page.omissions)
+                    findings.add(Self.newDifferences(of: page, &named), page.omissions)
                     hasEnded = hasEnded || page.hasEnded
                     request.cursor = page.next
                 } while request.cursor != nil
@@ -70,6 +72,19 @@ extension MigrateCommand {
                 Terminal.say((findings.count > 0 ? "\n" : "") + lines.joined(separator: "\n"))
             }
             if findings.count > 0 { throw ExitCode(2) }
+        }
+
+        /// - Parameter named: The keys that have been reported, up to a limit.
+        private static func newDifferences(of page: MigrationVerifyPage, _ named: inout Set<String>)
+            -> [MigrationFinding]
+        {
+            guard page.isSecondListing == true else {
+                if named.count < MigrationFindings.keptMax {
+                    named.formUnion(page.differences.compactMap(\.key))
+                }
+                return page.differences
+            }
+            return page.differences.filter { !named.contains($0.key ?? "") }
         }
 
         private func compared(_ report: Report) -> String {

@@ -23,6 +23,7 @@ enum GatewayAssembly {
         settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
         settings.sealKeys = base.sealKeys
         settings.provisioning = configuration.provisioning.value
+        settings.targets = configuration.minio.targets.value
         settings.bucketDrives = bucketDrives(base)
         settings.volume = base.shared?.volume
         settings.startupFiles = StartupFiles(configuration.minio.startupFiles)

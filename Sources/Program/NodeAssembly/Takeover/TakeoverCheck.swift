@@ -11,7 +11,9 @@ enum TakeoverCheck {
 
     /// - Returns: `nil` if there is none to read.
     /// - Throws: `TakeoverRefusal`.
-    static func run(_ configuration: NodeConfiguration, logger: Logger) throws -> TakeoverVolume? {
+    static func run(_ configuration: inout NodeConfiguration, logger: Logger) throws
+        -> TakeoverVolume?
+    {
         // Otherwise no drive has MinIO's files, or the node was there first.
         guard configuration.minio.usesOwnDirectories else { return nil }
         let own = MinIOService.ownDirectoryName
@@ -41,9 +43,18 @@ enum TakeoverCheck {
         guard configuration.isStandalone || configuration.isAllInOne && hasStarted else {
             throw TakeoverRefusal("only a single node, without seeds or discovery, can do that")
         }
-        try refuseStoredRestrictions(
-            layout, configuration, isFirstStart: !hasStarted, logger: logger)
-        try requireStoppedMinIO(paths, drives, activity, isKnown: isKnown, logger: logger)
+        let store = VolumeStore(
+            layout, staticKey: configuration.minio.staticKey?.bytes.value,
+            rootCredentials: configuration.rootKey.map { "\($0.accessKey):\($0.secretKey.value)" },
+            checksETags: !configuration.minio.hasRandomETags)
+        try applyStoredSettings(
+            of: store, to: &configuration, isFirstStart: !hasStarted, isKnown: isKnown,
+            logger: logger)
+        // A MinIO in file-system mode holds a lock, and writes nothing while it is idle.
+        let isLocked = layout.isFileSystem ? drives.isLocked() : nil
+        if isLocked == true { throw TakeoverRefusal(inUse: "it holds its lock on format.json") }
+        try requireStoppedMinIO(
+            paths, drives, activity, isKnown: isKnown || isLocked == false, logger: logger)
         for warning in layout.warnings {
             logger.warning("cannot read MinIO's volume", metadata: ["reason": "\(warning)"])
         }
@@ -51,9 +62,6 @@ enum TakeoverCheck {
         for drive in layout.drives where mkdir("\(drive)/\(own)", 0o700) == 0 {
             try DurableFile.syncDirectory(drive)
         }
-        let store = VolumeStore(
-            layout, staticKey: configuration.minio.staticKey?.bytes.value,
-            checksETags: !configuration.minio.hasRandomETags)
         return TakeoverVolume(store, drives: drives, activity: activity.times)
     }
 

@@ -1,19 +1,23 @@
+import AdminAPI
+import Core
 import Foundation
 import NodeSettings
 
 /// The parts of a MinIO service's command and variables that no setting holds.
 package struct MinIOService: Sendable, Equatable {
-    /// `MINIO_KMS_SECRET_KEY`.
+    /// `MINIO_KMS_SECRET_KEY`, or the master key of releases before mid-2021.
     package struct StaticKey: Sendable, Equatable {
         package let name: String
         /// 32 bytes.
         package let bytes: Redacted<[UInt8]>
 
-        init?(_ text: String) {
+        init?(_ text: String, isHex: Bool = false) {
             let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 2, let key = Data(base64Encoded: String(parts[1])), key.count == 32
-            else { return nil }
-            (name, bytes) = (String(parts[0]), Redacted(Array(key)))
+            guard parts.count == 2 else { return nil }
+            let key =
+                isHex ? Hex.decode(parts[1]) : Data(base64Encoded: String(parts[1])).map(Array.init)
+            guard let key, key.count == 32 else { return nil }
+            (name, bytes) = (String(parts[0]), Redacted(key))
         }
     }
 
@@ -33,6 +37,10 @@ package struct MinIOService: Sendable, Equatable {
     package var hasRandomETags = false
     /// The secrets and missing certificates that are read only at the start.
     package var startupFiles: [String] = []
+    /// The event targets of `MINIO_NOTIFY_`, by name; `nil` for one that is switched off.
+    package var targets = Redacted([String: TargetChange?]())
+    /// MinIO's `certs/CAs`.
+    var authorityDirectory: String?
     /// Of each server in the URLs; empty unless they name several.
     var driveCounts: [Int] = []
     var erasure = ErasureRequest()

@@ -32,6 +32,16 @@ extension MinIOSettings {
     /// `nil` if its certificate would not be used.
     private var configDirectory: String? {
         guard arguments != nil, !isSet(.http.tlsCertFile) else { return nil }
+        return homeDirectory
+    }
+
+    /// Where MinIO looks for further CAs.
+    var authorityDirectory: String? {
+        let given = flag("certs-dir")?.text ?? environment["MINIO_CERTS_DIR"]
+        return (given ?? homeDirectory.map { $0 + "/certs" }).map { absolute($0) + "/CAs" }
+    }
+
+    private var homeDirectory: String? {
         let home = sources.machine.isImage ? "/root" : environment["HOME"]
         return flag("config-dir")?.text ?? home.map { $0 + "/.minio" }
     }

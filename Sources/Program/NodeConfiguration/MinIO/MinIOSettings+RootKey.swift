@@ -40,18 +40,19 @@ extension MinIOSettings {
 
     /// `NAME:BASE64`. During a rotation there are two, the new one first.
     mutating func translateStaticKey() {
-        guard
-            let given = credential("KMS_SECRET_KEY")
-                ?? (hasMinIODefaults ? defaultSecret("kms_master_key") : nil)
-        else { return }
+        let current =
+            credential("KMS_SECRET_KEY")
+            ?? (hasMinIODefaults ? defaultSecret("kms_master_key") : nil)
+        guard let given = current ?? take("KMS_MASTER_KEY", "SSE_MASTER_KEY") else { return }
         // Every object is encrypted in any case.
-        _ = take("KMS_AUTO_ENCRYPTION")
+        _ = (take("KMS_AUTO_ENCRYPTION"), take("SSE_AUTO_ENCRYPTION"))
         let keys = given.text.split(separator: ",", omittingEmptySubsequences: false)
-            .map { MinIOService.StaticKey($0.trimmed) }
+            .map { MinIOService.StaticKey($0.trimmed, isHex: current == nil) }
         guard keys.count <= 2, !keys.contains(nil) else {
             return refuse(
-                given.place, "is not a name, a colon and 32 bytes in Base64",
-                "`echo my-key:$(openssl rand -base64 32)` generates one")
+                given.place,
+                "is not a name, a colon and 32 bytes in \(current == nil ? "hex" : "Base64")",
+                "`echo my-key:$(openssl rand -base64 32)` generates a MINIO_KMS_SECRET_KEY")
         }
         service.staticKeys = keys.compactMap { $0 }
         if let key = service.staticKey, Set(key.bytes.value).count < 12 {

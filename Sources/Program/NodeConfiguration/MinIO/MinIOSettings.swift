@@ -76,6 +76,7 @@ struct MinIOSettings {
         translateCertificates()
         translateStaticKey()
         translateRedundancy()
+        translateTargets()
         if locatesData {
             translateDataPath(isBitnami: isBitnami || hasMinIODefaults && sources.machine.isImage)
         }
@@ -88,9 +89,19 @@ struct MinIOSettings {
                 of: name, in: environment, hasCommand: arguments != nil && service.serverCount == 0)
             {
                 refuse("environment \(name)", refusal.text, refusal.advice)
-            } else {
+            } else if !MinIOVariables.mayOverrideStoredSetting(name, environment[name]) {
                 warn("environment \(name)", "is ignored", MinIOVariables.advice(for: name))
             }
+        }
+    }
+
+    private mutating func translateTargets() {
+        service.authorityDirectory = authorityDirectory
+        let targets = MinIOTargets(environment, authorities: service.authorityDirectory)
+        service.targets = Redacted(targets.changes)
+        unread.removeAll(where: targets.read.contains)
+        for (variable, text, advice) in targets.warnings {
+            warn("environment \(variable)", text, advice)
         }
     }
 

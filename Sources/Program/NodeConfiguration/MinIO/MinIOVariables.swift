@@ -34,6 +34,24 @@ enum MinIOVariables {
         ["off", "false", "no", "0", "disabled", "ec:0"].contains(value?.lowercased())
     }
 
+    static func isOn(_ value: String?) -> Bool {
+        ["on", "true", "t", "1", "enabled"].contains(value?.lowercased())
+    }
+
+    /// Whether it switches off a protection, which a take-over needs if MinIO has stored that one.
+    static func mayOverrideStoredSetting(_ name: String, _ value: String?) -> Bool {
+        let bare = name.dropFirst(prefix.count)
+        if bare == "API_ROOT_ACCESS" { return isOn(value) }
+        return isOff(value) && (bare == "WORM" || bare.contains("_ENABLE"))
+            && (protections.flatMap(\.names) + ["ETCD_"]).contains(where: bare.hasPrefix)
+    }
+
+    /// As ``refusal(of:in:hasCommand:)``, for a variable that matters only to a take-over.
+    static func volumeRefusal(of name: String) -> (text: String, advice: String)? {
+        guard name == "MINIO_ETCD_ENDPOINTS" else { return nil }
+        return ("keeps the users in etcd, which is not read", "import them from an IAM export")
+    }
+
     /// Why a node must not start while it ignores the variable; `nil` if it may.
     static func refusal(
         of name: String, in environment: [String: String], hasCommand: Bool
@@ -68,7 +86,10 @@ enum MinIOVariables {
 
     /// What to do about a variable that is ignored.
     static func advice(for name: String) -> String {
-        if name.hasPrefix("MINIO_NOTIFY_") { return "add the target with `dstnode target add`" }
+        if name.hasPrefix("MINIO_NOTIFY_") {
+            return "it applies only to a webhook, Redis, NATS or Kafka target that is enabled, by "
+                + "a variable or by the stored settings of a volume that is taken over"
+        }
         if name.hasPrefix("MINIO_STORAGE_CLASS_") {
             return "ERASURE_CODING and REPLICATION_FACTOR apply to every storage class"
         }

@@ -13,8 +13,9 @@ extension NodeConfiguration {
             reader.refuse(
                 .node.seedNodes,
                 "\(drive) holds data of a MinIO with several servers, which cannot be taken over "
-                    + "in place; nothing was changed",
-                "keep MinIO running, start dstorage on empty volumes, and copy the objects with "
+                    + "in place by several nodes; nothing was changed",
+                "give one node all the drives as directories, or keep MinIO running, start "
+                    + "dstorage on empty volumes, and copy the objects with "
                     + "`dstnode migrate start`: see docs/deploy/minio-migration.md")
         }
         if let drive = contents.conflictingDrive {

@@ -583,6 +583,12 @@ package nonisolated struct ProtoMigrationBucket: @unchecked Sendable {
     set {_uniqueStorage()._notice = newValue}
   }
 
+  /// the versions of `copied` that replaced a copy; feature version 6
+  package var recopied: UInt64 {
+    get {_storage._recopied}
+    set {_uniqueStorage()._recopied = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum Stage: SwiftProtobuf.Enum, Swift.CaseIterable {
@@ -1587,7 +1593,7 @@ nonisolated extension ProtoMigrationState: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationBucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}stage\0\u{3}source_created_ms\0\u{1}pass\0\u{1}cursor\0\u{1}counts\0\u{3}is_pass_over\0\u{1}total\0\u{1}copied\0\u{3}last_failed\0\u{1}problem\0\u{1}notice\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}stage\0\u{3}source_created_ms\0\u{1}pass\0\u{1}cursor\0\u{1}counts\0\u{3}is_pass_over\0\u{1}total\0\u{1}copied\0\u{3}last_failed\0\u{1}problem\0\u{1}notice\0\u{1}recopied\0")
 
   fileprivate class _StorageClass {
     var _name: String = String()
@@ -1603,6 +1609,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
     var _lastFailed: UInt64 = 0
     var _problem: String = String()
     var _notice: String = String()
+    var _recopied: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1626,6 +1633,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
       _lastFailed = source._lastFailed
       _problem = source._problem
       _notice = source._notice
+      _recopied = source._recopied
     }
   }
 
@@ -1657,6 +1665,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
         case 11: try { try decoder.decodeSingularUInt64Field(value: &_storage._lastFailed) }()
         case 12: try { try decoder.decodeSingularStringField(value: &_storage._problem) }()
         case 13: try { try decoder.decodeSingularStringField(value: &_storage._notice) }()
+        case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._recopied) }()
         default: break
         }
       }
@@ -1708,6 +1717,9 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
       if !_storage._notice.isEmpty {
         try visitor.visitSingularStringField(value: _storage._notice, fieldNumber: 13)
       }
+      if _storage._recopied != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._recopied, fieldNumber: 14)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1730,6 +1742,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
         if _storage._lastFailed != rhs_storage._lastFailed {return false}
         if _storage._problem != rhs_storage._problem {return false}
         if _storage._notice != rhs_storage._notice {return false}
+        if _storage._recopied != rhs_storage._recopied {return false}
         return true
       }
       if !storagesAreEqual {return false}

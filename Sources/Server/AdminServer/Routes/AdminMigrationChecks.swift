@@ -159,7 +159,10 @@ struct AdminMigrationChecks: AdminHandlers {
         return try await verifier.page(
             request, of: bucket,
             applied: needsRecord ? try await migration.appliedSettings(of: request.bucket) : Data(),
-            migration: try await migration.current())
+            migration: try await migration.current()
+        ) {
+            try await migration.buckets().first { $0.name == request.bucket }?.distinctCopies ?? 0
+        }
     }
 }
 

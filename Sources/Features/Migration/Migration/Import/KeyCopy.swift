@@ -2,6 +2,7 @@ import Core
 import Foundation
 import Messages
 import ObjectStore
+import Synchronization
 
 /// Brings one key up to date for a pass. Each version that differs ends up imported, overridden,
 /// confirmed gone at the source, or reported as failed.
@@ -11,11 +12,14 @@ package struct KeyCopy: Sendable {
         + "a compliance retention: download it from the source and upload it here. Then delete "
         + "this version, or if it is locked, accept the failure"
 
+    private final class HeaderName: Sendable { let value = Mutex<String?>(nil) }
+
     private let context: ImportContext
     private let isThorough: Bool
     private let report: @Sendable (ImportOutcome) async throws -> Void
 
-    /// - Parameter isThorough: Compare the metadata of versions that have no fingerprint.
+    /// - Parameter isThorough: Compare the metadata of versions that have no fingerprint, and
+    ///   report headers that were copied with losses.
     package init(
         _ context: ImportContext, isThorough: Bool,
         report: @escaping @Sendable (ImportOutcome) async throws -> Void
@@ -105,8 +109,11 @@ package struct KeyCopy: Sendable {
     private func perform(_ step: ImportStep, isLastAttempt: Bool) async throws -> ImportFault? {
         let outcome: ImportOutcome
         if step.action != .put { try await context.charge(0) }
+        let undecoded = HeaderName()
         do {
-            outcome = try await VersionCopy(context, step).run()
+            var copy = try VersionCopy(context, step)
+            copy.noteUndecodedHeader = { name in undecoded.value.withLock { $0 = name } }
+            outcome = try await copy.run()
         } catch {
             try Task.checkCancellation()
             switch ImportFault.of(error) {
@@ -119,7 +126,12 @@ package struct KeyCopy: Sendable {
             }
         }
         try await report(outcome)
-        return nil
+        guard isThorough, let name = undecoded.value.withLock({ $0 }) else { return nil }
+        let reason =
+            "it is copied, but its header \(name.printable) is not UTF-8 and has lost characters. "
+            + "Correct the header at the source, or accept the failure"
+        try await report(.failed(version: VersionID(bytes: step.listed.version), reason: reason))
+        return .failed(reason)
     }
 }
 

@@ -108,6 +108,8 @@ package struct SourceObject: Equatable, Sendable {
     package var storageClass: String?
     /// What the source's HEAD shows in place of the ETag, if that is not the one of a GET.
     package var headETag: String?
+    /// The name of a header whose bytes the HTTP client has replaced, because they are not UTF-8.
+    package var undecodedHeader: String?
 
     package init(head: ProtoObjectHead, tags: [ProtoTag]? = nil) {
         self.head = head

@@ -7,7 +7,7 @@ import S3
 /// What an import did to one version.
 package enum ImportOutcome: Equatable, Sendable {
     case unchanged
-    case copied(bytes: Int)
+    case copied(bytes: Int, replacesCopy: Bool)
     case updated
     case removed
     /// `version` is `nil` if it concerns the whole key.
@@ -21,6 +21,8 @@ struct VersionCopy: Sendable {
     let step: ImportStep
     let key: ObjectKey
     let version: VersionID
+    /// Called with ``SourceObject/undecodedHeader``.
+    var noteUndecodedHeader: @Sendable (String) -> Void = { _ in }
 
     init(_ context: ImportContext, _ step: ImportStep) throws {
         if let reason = ImportBounds.refusal(of: step.listed) { throw ImportFault.failed(reason) }
@@ -37,11 +39,11 @@ struct VersionCopy: Sendable {
         switch step.action {
         case .put:
             try await put()
-            return .copied(bytes: size)
+            return .copied(bytes: size, replacesCopy: step.stored != nil)
         case .update: return try await context.retrying { try await update() }
         default:
             try await context.retrying { try await commit(command()) }
-            if step.action == .marker { return .copied(bytes: 0) }
+            if step.action == .marker { return .copied(bytes: 0, replacesCopy: step.stored != nil) }
             return step.action == .remove ? .removed : .updated
         }
     }
@@ -132,6 +134,7 @@ struct VersionCopy: Sendable {
             object.tags = try await context.source.tags(of: key, version: version)
         }
         if let reason = ImportBounds.refusal(of: object) { throw ImportFault.failed(reason) }
+        if let name = object.undecodedHeader { noteUndecodedHeader(name) }
         return object
     }
 

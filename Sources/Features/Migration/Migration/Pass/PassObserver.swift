@@ -38,6 +38,8 @@ package struct PassCounts: Equatable, Sendable {
     package var bytes = 0
     package var copiedVersions = 0
     package var copiedBytes = 0
+    /// Those of the copied versions that the source had overwritten.
+    package var recopiedVersions = 0
     /// Their metadata, or their place in the history, changed.
     package var updatedVersions = 0
     package var removedVersions = 0
@@ -58,7 +60,9 @@ package struct PassCounts: Equatable, Sendable {
     init(_ outcome: ImportOutcome) {
         switch outcome {
         case .unchanged: break
-        case .copied(let bytes): (copiedVersions, copiedBytes) = (1, bytes)
+        case .copied(let bytes, let replacesCopy):
+            (copiedVersions, copiedBytes) = (1, bytes)
+            recopiedVersions = replacesCopy ? 1 : 0
         case .updated: updatedVersions = 1
         case .removed: removedVersions = 1
         case .failed: failedVersions = 1
@@ -71,6 +75,7 @@ package struct PassCounts: Equatable, Sendable {
         sum.bytes += min(other.bytes, .max - sum.bytes)
         sum.copiedVersions += other.copiedVersions
         sum.copiedBytes += other.copiedBytes
+        sum.recopiedVersions += other.recopiedVersions
         sum.updatedVersions += other.updatedVersions
         sum.removedVersions += other.removedVersions
         sum.skippedVersions += other.skippedVersions

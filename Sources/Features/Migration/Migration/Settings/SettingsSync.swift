@@ -68,6 +68,27 @@ package struct SettingsSync: Sendable {
         return result
     }
 
+    /// Leaves only the Deny statements of the bucket's policy.
+    package func revokePolicy(of bucket: BucketInfo) async throws {
+        _ = try await change(try await current(bucket)) { bucket in
+            guard let document = bucket.content(of: .policy) else { return DocumentChange() }
+            var policy =
+                try JSONSerialization.jsonObject(with: Data(document)) as? [String: Any] ?? [:]
+            let statements = policy["Statement"] as? [Any] ?? [policy["Statement"] as Any]
+            let denials = statements.filter {
+                ($0 as? [String: Any])?["Effect"] as? String == "Deny"
+            }
+            if denials.isEmpty { return .delete(.policy) }
+            if denials.count == statements.count { return DocumentChange() }
+            policy["Statement"] = denials
+            return .put(
+                .policy,
+                Array(
+                    try JSONSerialization.data(
+                        withJSONObject: policy, options: .withoutEscapingSlashes)))
+        }
+    }
+
     /// The names of the settings that both sides have changed, in different ways.
     package func conflicts(
         with source: SourceSettings, in bucket: BucketInfo, applied: Data

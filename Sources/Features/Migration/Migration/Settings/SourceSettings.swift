@@ -28,6 +28,8 @@ package struct SourceSettings: Sendable {
     private static let omissionsPerSettingMax = 10
     private static let reasonBytesMax = 600
 
+    package static let notificationSubject = SourceSetting.notification.subject
+
     let bucket: String
     package private(set) var versioning = BucketVersioning.unversioned
     package private(set) var isLockEnabled = false

@@ -43,7 +43,8 @@ extension Translation {
         self.init()
         var kept: [TagSet.Tag] = []
         let root = try XMLElement(source: source, root: "Tagging")
-        for element in root.child("TagSet")?.children ?? [] {
+        // Before MinIO had tags, it reported one that is empty.
+        for element in root.child("TagSet")?.children ?? [] where !element.isBlank {
             let tag = TagSet.Tag(
                 key: element.text(of: "Key") ?? "", value: element.text(of: "Value") ?? "")
             do {

@@ -13,8 +13,10 @@ extension RemoteBucket {
         if connection.product == .seaweedFS {
             return try await walk(scope, after: cursor.position)
         }
+        let isMinIO = connection.product == .minIO
         var listing = OrderedListing(
-            scope: scope, cursor: cursor, isMinIO: connection.product == .minIO)
+            scope: scope, cursor: cursor, isMinIO: isMinIO,
+            usesTags: isMinIO ? try await tagsMarkers() : false)
         let isCloudStorage = connection.product == .cloudStorage
         let isPlain =
             isCloudStorage || lacks(.listVersions) ? try await !settings().mayHaveVersions : false
@@ -58,10 +60,29 @@ extension RemoteBucket {
     private func page(of listing: OrderedListing, from document: ListingDocument)
         async throws(SourceError) -> SourcePage
     {
-        guard let query = listing.replacement(for: document) else {
-            return try listing.page(of: document)
+        var document = document
+        if let query = listing.replacement(for: document) { document = try await fetch(query) }
+        let page = try listing.page(of: document)
+        return listing.isMinIO ? try await withETags(page) : page
+    }
+
+    /// Old releases of MinIO list no ETag for empty directories, and none at all with
+    /// `--no-compat`.
+    private func withETags(_ listed: SourcePage) async throws(SourceError) -> SourcePage {
+        var page = listed
+        for (index, entry) in listed.versions.enumerated()
+        where entry.etag.isEmpty && !entry.isMarker {
+            var request = SourceRequest(method: .head, bucket: name, key: Array(entry.key))
+            if let id = VersionID(bytes: entry.version), !id.isNull {
+                request.add("versionId", id.description)
+            }
+            // If it has just been deleted, reading it will say so.
+            if case .success(let headers) = try await connection.send(request, receive: \.headers) {
+                page.versions[index].etag = try SourceObject(minIOHeaders: headers).head.etag
+            }
+            page.versions[index].modifiedMs = max(0, entry.modifiedMs)
         }
-        return try listing.page(of: try await fetch(query))
+        return page
     }
 
     /// The listing's entry for a version, or for the newest one.
@@ -70,6 +91,13 @@ extension RemoteBucket {
     ) async throws(SourceError) -> ProtoListedVersion? {
         var request = SourceListRequest()
         (request.prefix, request.limit) = (key.bytes, 10)
+        if key.bytes.last == .slash, key.bytes.count > 1, connection.product == .minIO,
+            try await !tagsMarkers()
+        {
+            // Old releases leave an empty directory out of the listing of its own prefix.
+            request.prefix.removeLast()
+            request.start = .after((request.prefix + [.dot]).prefixEnd)
+        }
         let (name, id) = (key.data, version.map { Data($0.bytes) })
         for _ in 0..<SourceLimits.lookupPages {
             let page = try await list(request)
@@ -113,7 +141,7 @@ extension RemoteBucket {
         return nil
     }
 
-    private func response(
+    func response(
         to query: ListingQuery
     ) async throws(SourceError) -> SourceResponse<ListingDocument> {
         var request = query.request(bucket: name)
@@ -127,7 +155,15 @@ extension RemoteBucket {
             if query.withOwner {
                 connection.recognize(owner: root.child("Contents")?.child("Owner"))
             }
-            return .success(try ListingDocument(root))
+            let document = try ListingDocument(root)
+            if document.entries.first?.version?.origin.fingerprint ?? 0 != 0 {
+                connection.listsMetadata.store(true, ordering: .relaxed)
+            }
+            if document.isTruncated, connection.product == .minIO {
+                let isShown = OrderedListing.showsTag(document)
+                connection.tagsMarkers.withLock { $0 = isShown || $0 == true }
+            }
+            return .success(document)
         case .fault(let fault):
             // With a marker it is unknown which of the two the source rejects.
             guard fault.isInvalidName, !query.prefix.isEmpty else { return .fault(fault) }

@@ -156,6 +156,9 @@ extension RemoteBucket {
         var object = try SourceObject(headers, from: connection.product)
         try check(VersionID(bytes: object.head.version), is: version)
         if !connection.configuration.checksETags { object.isETagDigest = false }
+        object.undecodedHeader =
+            (object.head.headers + object.head.userMetadata)
+            .first { $0.value.unicodeScalars.contains("\u{FFFD}") }?.name
         if lacks(.tagging) { object.tags = [] }
         try await completeLock(of: key, in: &object.head)
         return object

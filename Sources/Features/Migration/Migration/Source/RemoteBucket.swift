@@ -18,6 +18,7 @@ final class RemoteBucket: ObjectSource {
     private struct State {
         var isIdentified = false
         var settings: Settings?
+        var nextMarkerProbe = ContinuousClock.now
         var unsupported: Set<Operation> = []
         var folders: [[UInt8]: (isKey: Bool, expires: ContinuousClock.Instant)] = [:]
     }
@@ -39,7 +40,20 @@ final class RemoteBucket: ObjectSource {
         state.withLock { _ = $0.unsupported.insert(operation) }
     }
 
-    var hidesKeys: Bool { connection.product == .minIO }
+    /// Whether this MinIO has shown that it tags its markers. Only a truncated page can show that,
+    /// so a bucket with one key is asked again later.
+    func tagsMarkers() async throws(SourceError) -> Bool {
+        if connection.tagsMarkers.withLock({ $0 == nil }),
+            state.withLock({ $0.nextMarkerProbe <= .now })
+        {
+            _ = try await response(to: ListingQuery(withVersions: false, limit: 1))
+            state.withLock { $0.nextMarkerProbe = .now + SourceLimits.settingsAge }
+        }
+        return connection.tagsMarkers.withLock { $0 == true }
+    }
+
+    /// Releases that list no versions refuse to store `a/b` beside `a`.
+    var hidesKeys: Bool { connection.product == .minIO && !lacks(.listVersions) }
 
     func hasKey(_ key: [UInt8]) async throws(SourceError) -> Bool {
         let path = key.last == .slash ? Array(key.dropLast()) : key

@@ -6,6 +6,7 @@ import Synchronization
 /// The S3 store that a migration copies from. It can send only GET and HEAD.
 package final class RemoteStore: SourceStore {
     private let connection: SourceConnection
+    private let usage = Mutex<(counts: [String: UInt64], expires: ContinuousClock.Instant)?>(nil)
     private let opened = Mutex<[String: RemoteBucket]>([:])
 
     /// Sends no request.
@@ -17,6 +18,11 @@ package final class RemoteStore: SourceStore {
     package var url: String { connection.endpoint.description }
 
     package var isMinIO: Bool { connection.product == .minIO }
+
+    package var hasPlainMarkers: Bool {
+        isMinIO && connection.tagsMarkers.withLock { $0 != true }
+            && !connection.listsMetadata.load(ordering: .relaxed)
+    }
 
     package func bucket(_ name: String) -> any ObjectSource { open(name) }
 
@@ -65,11 +71,38 @@ package final class RemoteStore: SourceStore {
     package func minIOQuota(of bucket: String) async throws(SourceError) -> SourceDocument {
         try await open(bucket).identifyProduct()
         guard isMinIO else { return .unsupported }
-        var request = SourceRequest(bucket: "minio", key: Array("admin/v3/get-bucket-quota".utf8))
-        request.add("bucket", bucket)
-        switch try await connection.document(request) {
-        case .success(let body): return .found(body)
-        case .fault(let fault) where fault.status == 403:
+        return try await minIOAdmin("get-bucket-quota", bucket: bucket)
+    }
+
+    package func plainListing(of bucket: String) -> PlainListing? {
+        PlainListing(bucket: bucket, connection: connection)
+    }
+
+    package func countedVersions(in bucket: String) async throws(SourceError) -> UInt64? {
+        guard isMinIO else { return nil }
+        if let known = usage.withLock({ $0 }), known.expires > .now { return known.counts[bucket] }
+        var counts: [String: UInt64] = [:]
+        // The second needs no admin right, and has no count of versions.
+        for route in ["datausageinfo", "accountinfo"] where counts.isEmpty {
+            guard case .found(let body) = try await minIOAdmin(route) else { continue }
+            counts = MinIOUsage.counts(in: body)
+        }
+        usage.withLock { [counts] in $0 = (counts, .now + SourceLimits.usageAge) }
+        return counts[bucket]
+    }
+
+    /// Releases before April 2020 take the path for an object, or send their console's page.
+    private func minIOAdmin(_ route: String, bucket: String? = nil) async throws(SourceError)
+        -> SourceDocument
+    {
+        var request = SourceRequest(bucket: "minio", key: Array("admin/v3/\(route)".utf8))
+        request.isForAdminAPI = true
+        if let bucket { request.add("bucket", bucket) }
+        switch try await connection.document(request, bytesMax: SourceLimits.listingBytes) {
+        case .success(let body):
+            return body.first == UInt8(ascii: "{") ? .found(body) : .unsupported
+        // Only S3's errors have a code.
+        case .fault(let fault) where fault.status == 403 && fault.code.isEmpty:
             return .denied("the source's key needs admin:GetBucketQuota")
         case .fault(let fault): return fault.status == 404 ? .absent : .unsupported
         }

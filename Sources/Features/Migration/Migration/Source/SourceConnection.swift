@@ -17,6 +17,8 @@ struct SourceRequest {
     /// It reads an object's bytes or headers, not a document about it.
     var readsObject = false
     var acceptsGzip = false
+    /// It is for MinIO's admin API, which a release or a proxy may answer in any way.
+    var isForAdminAPI = false
 
     mutating func add(_ name: String, _ value: String = "") {
         query.append((name, Array(value.utf8)))
@@ -49,7 +51,7 @@ enum SourceProduct {
     /// A reverse proxy may have replaced `Server`.
     init?(_ headers: S3Headers) {
         let server = headers["server"] ?? ""
-        if server.hasPrefix("MinIO") || headers.has("x-minio-error-code") {
+        if server.lowercased().hasPrefix("minio") || headers.has("x-minio-error-code") {
             self = .minIO
         } else if server.hasPrefix("SeaweedFS")
             || headers.contains(where: { $0.name.hasPrefix("seaweed-") })
@@ -72,6 +74,11 @@ final class SourceConnection: Sendable {
     private let firstRoute: S3Route
     private let routes = Mutex<[String: S3Route]>([:])
     private let recognized = Mutex<SourceProduct?>(nil)
+    /// Whether MinIO appends the tag of its listing cache to markers; `nil` until a truncated page
+    /// shows it. Other releases take such a tag for a part of the key, and skip keys.
+    let tagsMarkers = Mutex<Bool?>(nil)
+    /// Whether a listing of versions has had their metadata, as MinIO's have since 2023.
+    let listsMetadata = Atomic(false)
 
     init(_ configuration: SourceConfiguration) throws(SourceError) {
         let route = try configuration.route()
@@ -139,6 +146,7 @@ final class SourceConnection: Sendable {
             upTo: SourceLimits.errorBytes, within: SourceLimits.idle)
         let fault = RemoteFault(
             status: download.status, headers: download.headers, body: body ?? [])
+        if request.isForAdminAPI, fault.status < 500 || fault.status == 501 { return .fault(fault) }
         if mayMove, let moved = fault.region.flatMap(route.moved) {
             routes.withLock {
                 if $0.count >= SourceLimits.buckets { $0.removeAll() }

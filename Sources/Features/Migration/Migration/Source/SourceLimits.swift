@@ -10,6 +10,8 @@ enum SourceLimits {
     /// How long, and for how many folders, it is cached whether a key has the folder's name.
     static let folderAge = Duration.seconds(2)
     static let folders = 1_000
+    /// How long MinIO's counts, which cover all buckets, are cached.
+    static let usageAge = Duration.seconds(2)
 
     static let errorBytes = 64 << 10
     static let documentBytes = 4 << 20
@@ -20,6 +22,9 @@ enum SourceLimits {
 
     /// Pages that are searched for one version of a key.
     static let lookupPages = 200
+    /// Empty pages in a row of a plain listing. A store may return them while it skips deleted
+    /// keys.
+    static let emptyPages: UInt64 = 100_000
     /// Requests after which a directory walk returns a short page.
     static let walkRequests = 100
     /// Concurrent requests for the part sizes of one object.

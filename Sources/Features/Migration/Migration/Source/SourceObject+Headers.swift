@@ -28,6 +28,8 @@ struct ContentExtent {
 
 extension SourceObject {
     private static let metadataPrefix = "x-amz-meta-"
+    /// MinIO stores such headers too. Their copies are user metadata under the whole name.
+    package static let minIOMetadataPrefix = MinIOExtensions.metadataPrefix
 
     package init(minIOHeaders headers: S3Headers) throws(SourceError) {
         try self.init(headers, from: .minIO)
@@ -35,7 +37,9 @@ extension SourceObject {
 
     /// From the response to a GET or HEAD. Headers, metadata and tags are sorted by name.
     init(_ headers: S3Headers, from product: SourceProduct?) throws(SourceError) {
-        guard let etag = headers["etag"],
+        // MinIO's releases before April 2018 have none for a file that they did not write.
+        let absentETag = product == .minIO ? String(repeating: "0", count: 32) + "-1" : nil
+        guard let etag = headers["etag"] ?? absentETag,
             let modified = headers["last-modified"].flatMap(HTTPDate.parse)
         else { throw .unavailable("the source's response lacks an ETag or Last-Modified") }
         guard let version = VersionID(listed: headers["x-amz-version-id"]) else {
@@ -84,17 +88,24 @@ extension SourceObject {
             kmsKey = headers[KMSOptions.keyIDHeader] ?? ""
         }
         // Depending on its release, MinIO derives this one from the parts' encrypted ETags.
-        let isOpaque = product == .minIO && encryption != nil && head.partCount > 0
+        // Its random ones, which releases of 2019 and 2020 wrote by default, end in `-1`.
+        let isOpaque =
+            product == .minIO && (encryption != nil && head.partCount > 0 || head.partCount == 1)
         isETagDigest =
             Hex.decode(fields[0])?.count == 16 && (fields.count == 1 || head.partCount > 0)
             && kmsKey == nil && !isOpaque
     }
 
     private mutating func readAttributes(_ headers: S3Headers) {
-        let kept = headers.filter {
-            $0.name.hasPrefix(Self.metadataPrefix) || ObjectAttributes.headerNames.contains($0.name)
+        let kept: [(String, String)] = headers.compactMap { name, value in
+            if name.hasPrefix(Self.minIOMetadataPrefix), !headers.has(Self.metadataPrefix + name) {
+                return (Self.metadataPrefix + name, value)
+            }
+            return name.hasPrefix(Self.metadataPrefix)
+                || ObjectAttributes.headerNames.contains(name)
+                ? (name, value) : nil
         }
-        let joined = Dictionary(kept.map { ($0.name, $0.value) }) { $0 + "," + $1 }
+        let joined = Dictionary(kept) { $0 + "," + $1 }
         for (name, value) in joined.sorted(by: { $0.key < $1.key }) {
             var pair = ProtoNameValue()
             (pair.name, pair.value) = (name, value)

@@ -43,6 +43,9 @@ package enum SourceDocument: Equatable, Sendable {
             } else if fault.status == 404 || fault.code.hasPrefix("NoSuch") || fault.isDeleteMarker
             {
                 self = .absent
+            } else if fault.code == "XMinioObjectExistsAsDirectory" {
+                // In file-system mode, an object named `policy.json` takes the policy's place.
+                self = .absent
             } else if fault.isUnsupported || fault.status == 400 {
                 self = .unsupported
             } else {
@@ -59,6 +62,10 @@ package protocol SourceStore: Sendable {
 
     /// Whether its documents have MinIO's meaning. Known once a method has succeeded.
     var isMinIO: Bool { get }
+
+    /// Whether it may be a MinIO of which releases up to 0.4.0 skipped keys. A check of a bucket
+    /// with several keys settles that.
+    var hasPlainMarkers: Bool { get }
 
     /// Does no I/O.
     func bucket(_ name: String) -> any ObjectSource
@@ -80,9 +87,19 @@ package protocol SourceStore: Sendable {
 
     /// JSON, as MinIO's admin API returns it.
     func minIOQuota(of bucket: String) async throws(SourceError) -> SourceDocument
+
+    /// `nil` for a source that is no S3 server.
+    func plainListing(of bucket: String) -> PlainListing?
+
+    /// How many versions the store has itself counted, possibly long ago; `nil` if it does not say.
+    func countedVersions(in bucket: String) async throws(SourceError) -> UInt64?
 }
 
 extension SourceStore {
+    package var hasPlainMarkers: Bool { false }
+    package func plainListing(of bucket: String) -> PlainListing? { nil }
+    package func countedVersions(in bucket: String) async throws(SourceError) -> UInt64? { nil }
+
     package func document(
         _ subresource: String, of bucket: String
     ) async throws(SourceError) -> SourceDocument {

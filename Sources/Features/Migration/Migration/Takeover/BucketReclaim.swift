@@ -7,8 +7,16 @@ import ObjectStore
 package protocol ReclaimedSource: Sendable {
     /// Whether the absence of some of the key's versions here proves that a client deleted them.
     func confirmsDeletion(_ key: ObjectKey, _ history: KeyHistory) async throws -> Bool
+    /// Whether the key's files may hold other data than clients were served, whatever their dates.
+    func mayBeForeign(_ key: ObjectKey) async throws -> Bool
+    /// Unconverted, by their names in lower case.
+    func storedHeaders(of key: ObjectKey, version: VersionID) async throws -> [String: [UInt8]]
+    /// Changes whenever another program writes or replaces the key's file.
+    func stamp(of key: ObjectKey) async throws -> [Int]
     /// Deletes all versions of the key.
-    func remove(_ key: ObjectKey) async throws
+    ///
+    /// - Throws: `SourceError.changed` if they are no longer those of `history` and `stamp`.
+    func remove(_ key: ObjectKey, _ history: KeyHistory, stamp: [Int]) async throws
     /// Called once for each key.
     func record(_ verdict: BucketReclaim.Verdict, of history: KeyHistory)
 }
@@ -18,7 +26,7 @@ package protocol ReclaimedSource: Sendable {
 package struct BucketReclaim: Sendable {
     package enum Verdict: Equatable, Sendable {
         case reclaimable
-        /// A later run may find it copied.
+        /// A later run may find it copied, or a client has changed it during this one.
         case pending
         case kept(String)
     }
@@ -83,6 +91,11 @@ package struct BucketReclaim: Sendable {
         if uncopied.contains(where: { $0.local?.hasOrigin == true }) {
             return .kept("its copy here is of another write")
         }
+        // Before the checks, so that they hold for the file that is deleted.
+        let stamp = mode == .delete ? try await files.stamp(of: key) : []
+        if !uncopied.isEmpty, try await files.mayBeForeign(key) {
+            return .kept("it has no copy here, and another program may have written it")
+        }
         // The others have been replaced by a client.
         let missing = uncopied.filter { $0.local == nil }.compactMap(\.source)
         if !missing.isEmpty {
@@ -95,7 +108,43 @@ package struct BucketReclaim: Sendable {
         {
             return verdict
         }
-        if mode == .delete { try await files.remove(key) }
+        do {
+            if mode == .delete { try await files.remove(key, history, stamp: stamp) }
+        } catch SourceError.changed {
+            return .kept("another program has just changed it")
+        }
+        return .reclaimable
+    }
+
+    private func compareHeaders(_ history: KeyHistory, _ target: BucketImport) async throws
+        -> Verdict
+    {
+        for pair in VersionPair.all(of: history) {
+            // A client's copy onto the same key replaces the headers, and has a later time.
+            guard let copy = pair.copy, !copy.isMarker, copy.modifiedMs == pair.source?.modifiedMs
+            else { continue }
+            let (key, version) = try pair.name()
+            var query = ProtoGetObject()
+            (query.bucket, query.key, query.version) = (
+                target.bucket.id.rawValue, key.data, pair.id
+            )
+            do {
+                let head = try await objects.query(.getObject(query), bucket: target.bucket.id)
+                    .object.head
+                // A client has just replaced the copy.
+                guard head.modifiedMs == copy.modifiedMs else { return .pending }
+                let stored = try await files.storedHeaders(of: key, version: version)
+                guard let name = StoredHeaders.firstLost(of: stored, in: head) else { continue }
+                return .kept(
+                    "its copy lacks the header \(name.prefix(100).printable), or has another value")
+            } catch {
+                switch ImportFault.of(error) {
+                case .stale: return .pending
+                case .failed(let reason): return .kept(reason)
+                case nil: throw error
+                }
+            }
+        }
         return .reclaimable
     }
 
@@ -106,6 +155,8 @@ package struct BucketReclaim: Sendable {
         case .changed: return .pending
         case .differs(let failure): return .kept(failure.reason)
         }
+        let verdict = try await compareHeaders(history, target)
+        guard verdict == .reclaimable else { return verdict }
         // A pass removes a copy that is recorded as lost, to copy it again.
         let lost = try await objects.unreadableVersions(in: target.bucket.id)
         if lost.contains(where: { $0.address.key.elementsEqual(history.key) }) {

@@ -67,10 +67,7 @@ struct CopyCheck: Sendable {
         let theirs = try await target.source.head(key, version: version).head
         let address = ObjectAddress(bucket: target.bucket, key: key, version: version)
         let ours = try await verifier.stored(address).0.head
-        if theirs.legalHold == .on, ours.legalHold != .on { return true }
-        guard theirs.retention.untilMs > objects.clocks.wall.milliseconds else { return false }
-        return theirs.retention.untilMs > ours.retention.untilMs
-            || theirs.retention.mode == .compliance && ours.retention.mode != .compliance
+        return ours.lacksLock(of: theirs, at: objects.clocks.wall)
     }
 
     private func hasChanged(_ pair: VersionPair, _ copy: ProtoListedVersion) async throws -> Bool {
@@ -87,7 +84,27 @@ struct CopyCheck: Sendable {
     }
 }
 
+extension ProtoObjectHead {
+    /// Whether the other's legal hold or retention protects more than its own.
+    func lacksLock(of other: Self, at now: WallTime) -> Bool {
+        if other.legalHold == .on, legalHold != .on { return true }
+        guard other.retention.untilMs > now.milliseconds else { return false }
+        return other.retention.untilMs > retention.untilMs
+            || other.retention.mode == .compliance && retention.mode != .compliance
+    }
+}
+
 extension VersionPair {
+    /// The source has written the version again, or changed its metadata, since it was copied.
+    var isOutdatedCopy: Bool {
+        guard let source, let local, local.hasOrigin, !local.isMarker, !source.isMarker else {
+            return false
+        }
+        return source.modifiedMs > local.modifiedMs
+            || local.isSameWrite(as: source)
+                && ![0, source.origin.fingerprint].contains(local.origin.fingerprint)
+    }
+
     /// The stored version, if it is the source's write.
     var copy: ProtoListedVersion? {
         guard var source, let local else { return nil }

@@ -35,6 +35,9 @@ package struct TakeoverPass: Sendable {
             try await objects.detach(orphans, in: target)
             history = try await objects.refreshed(history, in: target)
         }
+        if try await reattach(history, context) {
+            history = try await objects.refreshed(history, in: target)
+        }
         let uncopied = VersionPair.all(of: history).filter { $0.copy == nil && !$0.isOverridden }
         let bytes = uncopied.compactMap(\.source).reduce(0) {
             $0 + max(1, min(Int(clamping: $1.size), Limits.objectBytesMax))
@@ -47,12 +50,36 @@ package struct TakeoverPass: Sendable {
         if let doubt = history.presumedDeletion, try await wasRewritten(history.key) {
             return doubt
         }
+        if !keepsCopies(), let revived = history.revivedVersion { return revived }
         guard verifies(history.key) else { return nil }
         if !uncopied.isEmpty { history = try await objects.refreshed(history, in: target) }
         let result = try await CopyCheck(objects: objects, target: target).run(history)
         guard case .differs(let failure) = result else { return nil }
         try await willFail(history.key)
         return failure
+    }
+
+    /// An earlier merge has marked every copy as edited. Those that ``BucketAdoption`` has now left
+    /// without an override lose that mark, by a move to the place that they have.
+    ///
+    /// - Returns: Whether there were any.
+    private func reattach(_ history: KeyHistory, _ context: ImportContext) async throws -> Bool {
+        guard seenUntilMs != .max else { return false }
+        let copies = VersionPair.all(of: history).filter(\.isOutdatedCopy).compactMap(\.local)
+            .filter(\.origin.isEdited)
+        let overrides = try await context.objects.overrides(
+            copies.map(\.name), in: context.bucket.id)
+        for (copy, isOverridden) in zip(copies, overrides) where !isOverridden {
+            let step = ImportStep(
+                action: .move, listed: copy, stored: copy, sequence: copy.origin.sequence)
+            do {
+                _ = try await VersionCopy(context, step).run()
+            } catch let error where ImportFault.of(error) != nil {
+                // A client has just changed it, and it stays that client's.
+                continue
+            }
+        }
+        return overrides.contains(false)
     }
 }
 
@@ -79,6 +106,20 @@ extension KeyHistory {
                     + "after the take-over began. If it is needed, download it from MinIO. Then "
                     + "accept the failure")
         }
+    }
+
+    /// A copy that no longer follows the source, which lacks its version after a rollback. It is
+    /// not deleted, because the version's files may also have been removed by hand, to free space.
+    var revivedVersion: ObjectFailure? {
+        let listed = Set(source.lazy.map(\.version))
+        return local.first { $0.hasOrigin && $0.origin.isEdited && !listed.contains($0.version) }
+            .map {
+                ObjectFailure(
+                    key: key, version: VersionID(bytes: $0.version),
+                    reason:
+                        "it was deleted in MinIO after the take-over began, and its copy is still "
+                        + "served. Delete it here too, or accept the failure")
+            }
     }
 
     /// Copies that follow a version which the source lacks.

@@ -15,8 +15,14 @@ struct SliceCursor: Codable, Equatable, Sendable {
     /// What a survey's first slice has learnt from the bucket's settings.
     var readsACLs = false
     var allowsAnonymous: Bool?
+    /// Of a verification: the source's versions so far, and then the place in its plain listing.
+    var sourceVersions: UInt64?
+    var plain: PlainListing.Position?
 
     init() {}
+
+    /// A gateway of an earlier release finds no key after this cursor.
+    init(plain: PlainListing.Position) { (after, self.plain) = (Data([0xFF]), plain) }
 
     init(_ text: String?) throws(S3Error) {
         guard let text else { return }

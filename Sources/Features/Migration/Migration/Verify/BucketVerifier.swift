@@ -5,7 +5,8 @@ import Foundation
 import Messages
 import ObjectStore
 
-/// One request of `dstnode migrate verify`: a bucket's settings, then slices of its versions.
+/// One request of `dstnode migrate verify`: a bucket's settings, then slices of its versions, and
+/// then those of a second listing.
 package struct BucketVerifier: Sendable {
     private let store: any SourceStore
     private let target: SettingsTarget
@@ -25,9 +26,10 @@ package struct BucketVerifier: Sendable {
     ///   - bucket: The one of that name here.
     ///   - applied: From ``SettingsSync``. If it is empty, no setting counts as a local change.
     ///   - migration: The running or last one.
+    ///   - copied: The versions that all its passes have copied into the bucket.
     package func page(
         _ request: MigrationSliceRequest, of bucket: BucketInfo?, applied: Data,
-        migration: ProtoMigration
+        migration: ProtoMigration, copied: () async throws -> UInt64
     ) async throws -> MigrationVerifyPage {
         let cursor = try SliceCursor(request.cursor)
         var page = MigrationVerifyPage()
@@ -46,6 +48,10 @@ package struct BucketVerifier: Sendable {
                 return page
             }
             page.hasEnded = bucket.migration == .ended
+            if let position = cursor.plain, let listing = store.plainListing(of: bucket.name) {
+                try await check(bucket, by: listing, at: position, into: &page)
+                return page
+            }
             if request.cursor == nil {
                 let settings = try await SourceSettings.read(
                     store, bucket: bucket.name, for: target)
@@ -58,11 +64,35 @@ package struct BucketVerifier: Sendable {
                 slice: BucketSlice(clocks: clocks))
             verifier.hidden = migration.hidden(in: bucket.name)
             verifier.acceptsHiddenKeys = migration.acceptsHiddenKeys && !migration.isCopying
-            try await verifier.run(from: cursor, isDeep: request.deep == true, into: &page)
+            let listed = try await verifier.run(
+                from: cursor, isDeep: request.deep == true, into: &page)
+            guard page.next == nil, store.plainListing(of: bucket.name) != nil else { return page }
+            if let counted = try await store.countedVersions(in: bucket.name), counted > listed,
+                let text = CompletenessCheck.compare(
+                    counted: counted, known: max(listed, try await copied()))
+            {
+                page.differences.append(finding(.missing, text))
+            }
+            page.next = try SliceCursor(plain: .init()).text()
         } catch SourceError.refused(let reason), SourceError.unreadable(let reason) {
             page.differences.append(finding(.notCompared, "cannot be compared: \(reason)"))
         }
         return page
+    }
+
+    private func check(
+        _ bucket: BucketInfo, by listing: PlainListing, at position: PlainListing.Position,
+        into page: inout MigrationVerifyPage
+    ) async throws {
+        let target = BucketImport(bucket: bucket, migration: 0, source: store.bucket(bucket.name))
+        let (missing, next) = try await CompletenessCheck(objects, target, listing).page(
+            at: position)
+        page.isSecondListing = true
+        page.differences = missing.map {
+            VersionPair(key: $0.key, id: Data())
+                .finding(.missing, CompletenessCheck.Missing.reason, in: bucket.name)
+        }
+        page.next = try next.map { try SliceCursor(plain: $0).text() }
     }
 
     static func compare(

@@ -32,8 +32,10 @@ struct VersionVerifier: Sendable {
         self.bucket = bucket.local
     }
 
+    /// - Returns: The source's versions up to the end of this slice.
+    @discardableResult
     func run(from start: SliceCursor, isDeep: Bool, into page: inout MigrationVerifyPage)
-        async throws
+        async throws -> UInt64
     {
         let target = BucketImport(bucket: bucket, migration: 0, source: source, hidden: hidden)
         var histories = KeyHistories(objects, target, after: Array(start.after))
@@ -66,7 +68,11 @@ struct VersionVerifier: Sendable {
         }
         for suspect in suspects { add(suspect, to: &page) }
         if isSettled, next?.offset != 0 { next?.offset = Limits.objectBytesMax }
+        let listed = outcomes.count { $0.isFirst && $0.pair.source != nil }
+        let total = (start.sourceVersions ?? 0) &+ UInt64(listed)
+        next?.sourceVersions = total
         page.next = try next?.text()
+        return total
     }
 
     private func add(_ suspect: SuspectFolder, to page: inout MigrationVerifyPage) {
@@ -153,6 +159,10 @@ struct VersionVerifier: Sendable {
         let (ours, parts) = try await stored(
             ObjectAddress(bucket: bucket, key: key, version: version))
         result.compare(head: theirs.head, ours.head)
+        if let name = theirs.undecodedHeader {
+            result.add(
+                .metadata, "its header \(name) is not UTF-8, so the copy lacks some characters")
+        }
         var tags = theirs.tags
         if tags == nil { tags = try await source.tags(of: key, version: version) }
         result.compare(tags: tags ?? [], ours.tags ?? [])

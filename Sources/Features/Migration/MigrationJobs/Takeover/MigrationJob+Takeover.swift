@@ -51,10 +51,7 @@ extension MigrationJob {
         let reason =
             "changed both in MinIO and here, where they stay: \(names.joined(separator: ", ")). "
             + "Repeat MinIO's changes here, and accept the failure"
-        journal.update {
-            _ = $0.add(ObjectFailure(key: [], version: nil, reason: reason), in: bucket.name)
-            $0[bucket.name].counts.failed += 1
-        }
+        try await fail(key: [], in: bucket.name, because: reason)
     }
 
     /// The pass over ``TakeoverRecord/systemRow``.

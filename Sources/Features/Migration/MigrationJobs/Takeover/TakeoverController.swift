@@ -160,6 +160,7 @@ struct TakeoverController: Sendable {
             )
         }
         try await TakeoverUsers(volume: volume, importer: importer, logger: context.logger).run()
+        try await closeDeletedBuckets()
         let buckets = try await selectBuckets(after: last)
         let id = last.isActive ? last.id : max(1, Randomness.system.next())
         let now = context.clocks.wall
@@ -181,6 +182,25 @@ struct TakeoverController: Sendable {
         try await volume.change { $0.needsStart = false }
         context.logger.notice(
             "taking over MinIO's volume", metadata: ["buckets": "\(buckets.count)"])
+    }
+
+    /// A bucket that MinIO has deleted during a rollback keeps its objects, since clients may have
+    /// written some here. It grants no anonymous access any more, and is a failure.
+    private func closeDeletedBuckets() async throws {
+        guard !volume.keepsCopies else { return }
+        let present = Set(try await volume.store.buckets().map(\.name))
+        for name in volume.record.buckets.subtracting(present).sorted() {
+            guard let bucket = try await volume.target(name, context)?.bucket else { continue }
+            try await SettingsSync(objects: context.objects, access: context.base.access)
+                .revokePolicy(of: bucket)
+            try await volume.change {
+                $0.buckets.remove(name)
+                $0.problems["buckets/\(name)"] =
+                    "the bucket was deleted in MinIO after the take-over began. Its objects are "
+                    + "kept here, and its policy allows nothing any more. Accept the failure, and "
+                    + "then delete the bucket or put its policy again"
+            }
+        }
     }
 
     /// Leaves out the buckets that were deleted here, or whose names other buckets have taken.

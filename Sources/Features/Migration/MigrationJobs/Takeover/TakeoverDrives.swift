@@ -59,6 +59,18 @@ package struct TakeoverDrives: Sendable {
         return activity
     }
 
+    /// Whether a MinIO in file-system mode holds its shared lock; `nil` if that cannot be tested.
+    package func isLocked() -> Bool? {
+        for drive in paths {
+            let descriptor = open(drive + Self.formatFile, O_RDONLY | O_CLOEXEC)
+            guard descriptor >= 0 else { continue }
+            defer { close(descriptor) }
+            if flock(descriptor, LOCK_EX | LOCK_NB) == 0 { return false }
+            return errno == EWOULDBLOCK ? true : nil
+        }
+        return nil
+    }
+
     /// Whether this node has served the volume, and MinIO has not run since.
     package func isKnown(_ activity: Activity) -> Bool {
         record().map { !$0.needsStart && $0.accounts(for: activity.times) } ?? false

@@ -17,6 +17,8 @@ enum TakeoverLimits {
     static let diskJobsMax = 1_024
     /// Problems in the record, and kept keys in the report of a reclaim.
     static let listedMax = 1_000
+    /// Notification rules of one bucket that are reported as left out.
+    static let ruleOmissionsMax = 10
 
     /// What the copy leaves to clients. It exceeds the catalogue's and the chunk store's reserves.
     static func reserveBytes(capacity: Int) -> Int { min(capacity / 10, 2 << 30) + 128 << 20 }

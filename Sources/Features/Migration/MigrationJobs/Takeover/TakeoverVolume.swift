@@ -1,6 +1,7 @@
 import AdminAPI
 import Core
 import Foundation
+import Messages
 import Migration
 import MinIOVolume
 import ObjectStore
@@ -97,18 +98,24 @@ package final class TakeoverVolume: Sendable {
         throw TakeoverRefusal(inUse: "it has written there since this node started")
     }
 
-    /// Call before a run of `reclaim` deletes its first file.
-    func beginDeleting() async throws {
-        try await requireStoppedMinIO()
-        try await change { $0.reclaims += 1 }
+    func lockOutMinIO() async throws {
         try await onDrives { [self] in
             try $0.lockOutMinIO(of: layout.drives, reclaims: record.reclaims)
             state.withLock { $0.reclaims = $0.record.reclaims }
         }
     }
 
-    /// A key has several files, so the intent is recorded for ``finishRemovals()``.
-    func remove(_ key: ObjectKey, from bucket: String) async throws {
+    /// A key has several files, so the intent is recorded for ``finishRemovals()``. A plain file is
+    /// gone at once, and what is there after a crash may be another program's.
+    func remove(_ key: ObjectKey, from bucket: String, listed: ProtoListedVersion?, stamp: [Int])
+        async throws
+    {
+        guard !layout.isFileSystem else {
+            let firstStart = WallTime(milliseconds: record.firstStartMs)
+            guard let listed else { return }
+            return try await store.removeFile(
+                key, from: bucket, listed: listed, stamp: stamp, firstStart: firstStart)
+        }
         let intent = try await onDrives { try $0.writeIntent(bucket: bucket, key: key.bytes) }
         _ = try await store.remove(key, from: bucket)
         try await onDrives { _ in try FileManager.default.removeItem(atPath: intent) }

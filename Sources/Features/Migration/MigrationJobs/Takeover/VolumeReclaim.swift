@@ -9,15 +9,22 @@ import ObjectStore
 import S3
 import Synchronization
 
-/// Runs `dstnode migrate reclaim` in the background, because one key can take longer to verify than
-/// a request may last. A restart ends the run.
+/// Performs the actions of a ``ReclaimMachine`` in the background, because one key can take longer
+/// to verify than a request may last. A restart ends the run.
 final class VolumeReclaim: Sendable {
+    private struct Run {
+        let situation: ReclaimMachine.Situation
+        let timeline: UInt64
+        let mayDelete: Bool
+    }
+
+    private struct NeedsLockOut: Error {}
+
     private let runner: MigrationRunner
     private let volume: TakeoverVolume
     private let requests = AsyncStream.makeStream(
         of: ReclaimRequest.self, bufferingPolicy: .bufferingNewest(1))
     private let shared = Mutex(ReclaimStatus())
-    private let lockOut = Mutex<Task<Void, any Error>?>(nil)
 
     private var context: MigrationContext { runner.context }
 
@@ -45,7 +52,6 @@ final class VolumeReclaim: Sendable {
     func run() async {
         for await request in requests.stream {
             var failure: String?
-            lockOut.withLock { $0 = nil }
             do {
                 if !volume.isRemoved { try await reclaimVolume(request) }
             } catch {
@@ -69,79 +75,106 @@ final class VolumeReclaim: Sendable {
     private func reclaimVolume(_ request: ReclaimRequest) async throws {
         let timeline = context.follower.state.timeline
         try requireTrustedCluster(timeline)
-        guard
-            volume.layout.drives.count == volume.layout.driveCount
-                || request.acceptFailures == true,
-            try await volume.onDrives({ [volume] in $0.areMounted(volume.layout.drives) })
-        else {
-            throw MigrationFault(
+        let situation = try await situation(of: request)
+        var (machine, findings) = (ReclaimMachine(situation), ReclaimMachine.Findings())
+        while let action = machine.next(after: findings) {
+            let before = status
+            let run = Run(situation: situation, timeline: timeline, mayDelete: machine.isLockedOut)
+            do {
+                try await perform(action, run)
+                findings.needsLockOut = false
+            } catch is NeedsLockOut {
+                // The bucket is compared again from its start.
+                shared.withLock { $0 = before }
+                findings.needsLockOut = true
+            }
+            (findings.hasKept, findings.hasPending) = (
+                status.keptCount > 0, status.pending.versions > 0
+            )
+        }
+    }
+
+    private func situation(of request: ReclaimRequest) async throws -> ReclaimMachine.Situation {
+        var situation = ReclaimMachine.Situation(
+            isDryRun: request.isDryRun, acceptsFailures: request.acceptFailures == true)
+        let layout = volume.layout
+        situation.lacksConsent = layout.isFileSystem && request.deletePlainFiles != true
+        let areMounted = try await volume.onDrives { $0.areMounted(layout.drives) }
+        situation.lacksDrive =
+            !areMounted || layout.drives.count < layout.driveCount && !situation.acceptsFailures
+        if situation.lacksDrive { return situation }
+        let migration = try await runner.readState().migration
+        try await volume.noteEnd(of: migration, context)
+        let record = volume.record
+        let isRunning =
+            migration.id == record.migration && migration.isActive && migration.phase != .cancelling
+        (situation.isFinished, situation.isCancelled) = (
+            record.isFinished, !record.isFinished && !isRunning
+        )
+        situation.hasBegun = volume.reclaims > 0
+        situation.needsMetadata = record.incomplete.contains(TakeoverRecord.systemRow)
+        situation.buckets = try await volume.store.buckets().map(\.name)
+        return situation
+    }
+
+    private func perform(_ action: ReclaimMachine.Action, _ run: Run) async throws {
+        switch action {
+        case .refuse(let refusal): throw fault(of: refusal)
+        case .finishRemovals:
+            try await volume.finishRemovals()
+            try await volume.onDrives { try $0.dropIntents() }
+        case .checkRemainingCopies: try await checkRemainingCopies(run.situation)
+        case .compare(let name, let mode):
+            do {
+                try await reclaim(name, run, mode)
+            } catch ObjectStoreError.invalidBucketState {
+                // The migration has just finished.
+                try await reclaim(name, run, mode)
+            } catch SourceError.unreadable(let reason), SourceError.refused(let reason) {
+                keep(name, because: reason)
+            }
+        case .reportKeptMetadata:
+            keep(TakeoverRecord.systemRow, because: "failures in it were accepted")
+        case .recordReclaim:
+            try requireTrustedCluster(run.timeline)
+            try await volume.requireStoppedMinIO()
+            try await volume.change { $0.reclaims += 1 }
+        case .lockOutMinIO: try await volume.lockOutMinIO()
+        case .removeDirectories(let name):
+            try requireTrustedCluster(run.timeline)
+            guard let file = try await volume.onDrives({ try $0.removeDirectories(of: name) })
+            else { return }
+            keep(
+                name,
+                because: "\(file) belongs to no object, and there may be more. Save what you need, "
+                    + "and delete the bucket's directory on each drive")
+        case .removeMetadata:
+            try requireTrustedCluster(run.timeline)
+            try await volume.removeMetadata(buckets: run.situation.buckets)
+        }
+    }
+
+    private func fault(of refusal: ReclaimMachine.Refusal) -> MigrationFault {
+        switch refusal {
+        case .noConsent:
+            MigrationFault(
+                .permanent,
+                "MinIO kept these objects as plain files, which other programs may read or write. "
+                    + "Nothing was deleted. If no program needs them, add --delete-plain-files")
+        case .missingDrive:
+            MigrationFault(
                 .permanent,
                 "one of MinIO's drives is missing: mount it, and restart this node. If it is lost "
                     + "permanently, restart and use --accept-failures. "
                     + volume.layout.warnings.joined(separator: "; "))
-        }
-        let migration = try await runner.readState().migration
-        try await volume.noteEnd(of: migration, context)
-        let record = volume.record
-        guard record.isFinished || migration.id == record.migration && migration.isActive,
-            record.isFinished || migration.phase != .cancelling
-        else {
-            throw MigrationFault(
+        case .cancelled:
+            MigrationFault(
                 .permanent, "the take-over was cancelled: restart this node to continue it")
-        }
-        if !status.isDryRun {
-            try await volume.finishRemovals()
-            try await volume.onDrives { try $0.dropIntents() }
-        }
-        let names = try await volume.store.buckets().map(\.name)
-        if !record.isFinished, volume.reclaims == 0 {
-            try await checkFirstRun(request, buckets: names)
-        }
-        if record.isFinished, volume.reclaims == 0, !status.isDryRun, request.acceptFailures != true
-        {
-            try await reclaim(names, timeline, .survey)
-            guard status.keptCount == 0 else { throw Self.refusal("some files must be kept") }
-        }
-        try await reclaim(names, timeline, status.isDryRun ? .dryRun : .delete)
-        guard record.isFinished, !status.isDryRun, status.keptCount == 0,
-            status.pending.versions == 0
-        else { return }
-        try await permitDeletion(timeline)
-        for name in names {
-            if let file = try await volume.onDrives({ try $0.removeDirectories(of: name) }) {
-                keep(
-                    name,
-                    because: "\(file) belongs to no object, and there may be more. Save what you "
-                        + "need, and delete the bucket's directory on each drive")
-            }
-        }
-        if status.keptCount == 0 { try await volume.removeMetadata(buckets: names) }
-    }
-
-    private func reclaim(_ names: [String], _ timeline: UInt64, _ mode: BucketReclaim.Mode)
-        async throws
-    {
-        for name in names {
-            do {
-                try await reclaim(name, timeline, mode)
-            } catch ObjectStoreError.invalidBucketState {
-                // The migration has just finished.
-                try await reclaim(name, timeline, mode)
-            } catch SourceError.unreadable(let reason), SourceError.refused(let reason) {
-                keep(name, because: reason)
-            }
-        }
-        let record = volume.record
-        if record.isFinished, status.keptCount == 0,
-            record.incomplete.contains(TakeoverRecord.systemRow)
-        {
-            keep(TakeoverRecord.systemRow, because: "failures in it were accepted")
+        case .filesMustStay: Self.refusal("some files must be kept")
         }
     }
 
-    private func reclaim(_ name: String, _ timeline: UInt64, _ mode: BucketReclaim.Mode)
-        async throws
-    {
+    private func reclaim(_ name: String, _ run: Run, _ mode: BucketReclaim.Mode) async throws {
         guard context.follower.state.nodeWithUnreadableData == nil else {
             throw MigrationFault(.cluster, "copied data is unavailable: see `dstnode status`")
         }
@@ -158,16 +191,15 @@ final class VolumeReclaim: Sendable {
             isWhole = settings.pastMigration.finishedMs != 0
         }
         let files = Files(
-            owner: self, bucket: name, timeline: timeline, isActive: isActive, isWhole: isWhole,
-            mode: mode)
+            owner: self, bucket: name, run: run, isActive: isActive, isWhole: isWhole, mode: mode)
         var reclaim = BucketReclaim(objects: context.objects, files: files)
         (reclaim.mode, reclaim.seenUntilMs) = (mode, record.seenUntilMs ?? .max)
         if let target { return try await reclaim.run(target) }
         try await reclaim.run(withoutCopy: volume.store.bucket(name))
     }
 
-    /// The first deletion ends the way back to MinIO, so the copy must be able to finish.
-    private func checkFirstRun(_ request: ReclaimRequest, buckets: [String]) async throws {
+    private func checkRemainingCopies(_ situation: ReclaimMachine.Situation) async throws {
+        let buckets = situation.buckets
         var remaining = RemainingCopies(seenUntilMs: volume.record.seenUntilMs ?? .max)
         for name in buckets {
             guard let target = try await volume.target(name, context) else { continue }
@@ -178,7 +210,7 @@ final class VolumeReclaim: Sendable {
         let hasFailed = progress.failures > 0 || progress.failedBuckets > 0
         let known: String? = record.problems.values.first ?? record.userProblems.first
         let failure = hasFailed ? "see `dstnode migrate failures`" : remaining.failure ?? known
-        if let failure, request.acceptFailures != true { throw Self.refusal(failure) }
+        if let failure, !situation.acceptsFailures { throw Self.refusal(failure) }
         let shortage = try await volume.shortage(for: remaining, buckets: buckets)
         guard shortage > 0 else { return }
         throw MigrationFault(
@@ -202,16 +234,6 @@ final class VolumeReclaim: Sendable {
         else { throw MigrationFault(.cluster, "the cluster is not healthy: see `dstnode status`") }
     }
 
-    private func permitDeletion(_ timeline: UInt64) async throws {
-        try requireTrustedCluster(timeline)
-        let task = lockOut.withLock { [volume] in
-            let task = $0 ?? Task { try await volume.beginDeleting() }
-            $0 = task
-            return task
-        }
-        try await task.value
-    }
-
     private func keep(_ bucket: String, key: String? = nil, because reason: String) {
         shared.withLock {
             $0.keptCount += 1
@@ -223,7 +245,7 @@ final class VolumeReclaim: Sendable {
     private struct Files: ReclaimedSource {
         let owner: VolumeReclaim
         let bucket: String
-        let timeline: UInt64
+        let run: Run
         let isActive: Bool
         /// The bucket here has lost nothing but what clients deleted.
         let isWhole: Bool
@@ -244,9 +266,27 @@ final class VolumeReclaim: Sendable {
             return changed <= (isFromRollback ? record.copiedUntilMs : record.firstStartMs)
         }
 
-        func remove(_ key: ObjectKey) async throws {
-            try await owner.permitDeletion(timeline)
-            try await owner.volume.remove(key, from: bucket)
+        /// `mv` and `cp -p` keep a file's date, but not the time of its last change.
+        func mayBeForeign(_ key: ObjectKey) async throws -> Bool {
+            guard owner.volume.layout.isFileSystem else { return false }
+            let changed = try await owner.volume.store.changeTime(of: key, in: bucket)
+            return changed.milliseconds > owner.volume.record.firstStartMs
+        }
+
+        func storedHeaders(of key: ObjectKey, version: VersionID) async throws -> [String: [UInt8]]
+        {
+            try await owner.volume.store.storedHeaders(of: key, version: version, in: bucket)
+        }
+
+        func stamp(of key: ObjectKey) async throws -> [Int] {
+            try await owner.volume.store.stamp(of: key, in: bucket)
+        }
+
+        func remove(_ key: ObjectKey, _ history: KeyHistory, stamp: [Int]) async throws {
+            guard run.mayDelete else { throw NeedsLockOut() }
+            try owner.requireTrustedCluster(run.timeline)
+            try await owner.volume.remove(
+                key, from: bucket, listed: history.source.first, stamp: stamp)
         }
 
         func record(_ verdict: BucketReclaim.Verdict, of history: KeyHistory) {

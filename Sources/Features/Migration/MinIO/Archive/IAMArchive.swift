@@ -35,7 +35,9 @@ package struct IAMArchive: Sendable {
 }
 
 extension IAMArchive {
-    private static let states = ["enabled": true, "on": true, "disabled": false, "off": false]
+    private static let states = [
+        "enabled": true, "on": true, "": true, "disabled": false, "off": false,
+    ]
     private static let externalClaims = ["ldapUser", "ldapUsername", "roleArn", "iss", "sub"]
 
     package init(zip bytes: [UInt8]) throws(FormatError) {

@@ -33,9 +33,30 @@ package struct IAMFiles {
     private var unreadable: [Kind: Set<String>] = [:]
     private var problems: [String] = []
 
-    package init() {}
+    private let isEarlyLayout: Bool
+    /// From `users/NAME/policy.json`. As in MinIO, they override `policydb`.
+    private var earlyPolicies: [String: [String]] = [:]
+
+    /// - Parameter isEarlyLayout: There is no `format.json`, as in releases before August 2019.
+    package init(isEarlyLayout: Bool = false) { self.isEarlyLayout = isEarlyLayout }
+
+    /// It has the name of one policy, as a JSON string.
+    private mutating func addEarlyPolicy(at path: String, _ content: [UInt8]) {
+        let user = String(path.dropFirst(Kind.users.folder.count).dropLast("/policy.json".count))
+        do {
+            try ArchiveReader.check(content.count, "bytes", MinIOLimits.entryBytesMax)
+            let name = try JSONValue.read(content).text()
+            earlyPolicies[user] = name.isEmpty ? [] : [name]
+            archive.userPolicies[user] = earlyPolicies[user]
+        } catch {
+            addUnreadable(.users, at: path, reason: "\(error)")
+        }
+    }
 
     package mutating func add(_ kind: Kind, at path: String, _ content: [UInt8]) {
+        if isEarlyLayout, kind == .users, path.hasSuffix("/policy.json") {
+            return addEarlyPolicy(at: path, content)
+        }
         guard let name = kind.name(at: path) else { return }
         do {
             try ArchiveReader.check(content.count, "bytes", MinIOLimits.entryBytesMax)
@@ -43,12 +64,15 @@ package struct IAMFiles {
             switch kind {
             case .policies: archive.policies[name] = try SourcePolicy(value["Policy"] ?? value)
             case .users:
-                archive.users[name] = try IAMArchive.credential(value.required("credentials"))
+                archive.users[name] = try IAMArchive.credential(
+                    isEarlyLayout ? value["credentials"] ?? value : value.required("credentials"))
             case .groups: archive.groups[name] = try IAMArchive.group(value)
             case .serviceAccounts:
                 archive.serviceAccounts[name] = try Self.serviceAccount(
                     value.required("credentials"))
-            case .userPolicies: archive.userPolicies[name] = try ArchiveReader.policyNames(value)
+            case .userPolicies:
+                archive.userPolicies[name] =
+                    try earlyPolicies[name] ?? ArchiveReader.policyNames(value)
             case .groupPolicies: archive.groupPolicies[name] = try ArchiveReader.policyNames(value)
             case .externalPolicies:
                 archive.externalPolicies[name] = try ArchiveReader.policyNames(value)
@@ -61,7 +85,10 @@ package struct IAMFiles {
     package mutating func addUnreadable(_ kind: Kind, at path: String, reason: String) {
         problems.append("\(path.printable) cannot be read: \(reason)")
         // A link in place of an entity's directory is reported without the file's name.
-        let name = kind.name(at: path) ?? String(path.dropFirst(kind.folder.count))
+        let rest = String(path.dropFirst(kind.folder.count))
+        let name =
+            kind.name(at: path)
+            ?? (kind == .users ? rest.replacing("/policy.json", with: "") : rest)
         unreadable[kind, default: []].insert(name)
         if kind == .policies { archive.policies[name] = nil }
     }

@@ -48,11 +48,14 @@ extension ImportPlanner {
             } else if archive.users[parent] != nil {
                 skip(id, source, because: "its parent \(parent) is skipped")
             } else {
+                // A take-over has the root user that MinIO had.
                 let reason =
-                    "its parent \(parent) is not in the archive; if that is MinIO's root user, "
-                    + "name it with --root-user"
+                    target.isTakeover
+                    ? "its parent \(parent) no longer exists, so it had no rights in MinIO either"
+                    : "its parent \(parent) is not in the archive; if that is MinIO's root user, "
+                        + "name it with --root-user"
                 // MinIO gives no rights to the service accounts of a former root user.
-                skip(id, source, because: reason, mayWork: root == nil)
+                skip(id, source, because: reason, mayWork: root == nil && !target.isTakeover)
             }
         }
     }

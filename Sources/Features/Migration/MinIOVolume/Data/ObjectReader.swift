@@ -1,4 +1,5 @@
 import Core
+import Migration
 import NIOCore
 
 /// Reads a range of one version, part by part. Blocks.
@@ -39,11 +40,20 @@ struct ObjectReader {
 struct LocatedObject: Sendable {
     let object: VolumeObject
     let bucket: String
-    let path: KeyDirectory
+    let key: [UInt8]
     let copies: [VersionQuorum.Copy]
 
     fileprivate func content(ofPart index: Int) throws -> any ByteRanges {
         let part = object.layout.parts[index]
+        if let stamp = object.version.fileStamp, let drive = copies.first?.drive {
+            guard let root = try drive.open().child(Array(bucket.utf8)),
+                let file = try FileBucket(name: bucket, drive: drive, root: root).file(key),
+                file.status.stamp == stamp
+            else { throw SourceError.changed }
+            let start = object.layout.parts[..<index].reduce(0) { $0 + $1.storedSize }
+            let stored = ByteSection(whole: file, start: start, count: part.storedSize)
+            return try object.content(ofPart: index, stored: stored)
+        }
         let stored = ErasurePart(count: part.storedSize, layout: object.layout) {
             try shardFile(slot: $0, part: part.number)
         }
@@ -52,14 +62,16 @@ struct LocatedObject: Sendable {
 
     private func shardFile(slot: Int, part: Int) throws -> any ByteRanges {
         let copy = copies.first { $0.shard.slot(at: $0.drive.format.position) == slot }
-        guard let (drive, shard) = copy,
+        guard let (drive, shard) = copy, let path = KeyDirectory(key: key),
             let directory = try Directory.root(drive.path)?
                 .descend([Array(bucket.utf8)] + path.names)
         else { throw VolumeFault("no drive has shard \(slot + 1)") }
         func inline() throws -> (any ByteRanges)? {
-            guard object.parts.count == 1 else { return nil }
-            return try directory.file(MetadataFile.name).map(MetadataFile.init)?
-                .inlineData(named: [object.version.id.description, shard.directory])
+            guard object.parts.count == 1, let file = try directory.file(MetadataFile.name) else {
+                return nil
+            }
+            return try drive.indexes.inlineData(
+                named: [object.version.id.description, shard.directory], in: file)
         }
         func separate() throws -> (any ByteRanges)? {
             try directory.child(Array(shard.directory.utf8))?.file(Array("part.\(part)".utf8))

@@ -18,6 +18,8 @@ struct StaticKey: Sendable {
     static let mismatch = VolumeFault(
         "it is encrypted, and MINIO_KMS_SECRET_KEY does not decrypt it")
 
+    static let unknownFormat = VolumeFault("it is encrypted in an unknown format")
+
     /// `nil`: it is not set.
     let bytes: [UInt8]?
 
@@ -25,7 +27,7 @@ struct StaticKey: Sendable {
     func objectKey(of version: StoredVersion, bucket: String, key: [UInt8]) throws -> [UInt8] {
         func field(_ name: String) throws -> [UInt8] {
             guard let data = version[encryption: name].flatMap({ Data(base64Encoded: $0.text) })
-            else { throw VolumeFault("it is encrypted in an unknown format") }
+            else { throw Self.unknownFormat }
             return Array(data)
         }
         if version[encryption: "sealed-key"] != nil {
@@ -41,7 +43,10 @@ struct StaticKey: Sendable {
             context = given
         }
         context[bucket] = context[bucket] ?? path
-        let dataKey = try dataKey(field("s3-kms-sealed-key"), contexts: [context])
+        let sealed = try field("s3-kms-sealed-key")
+        let dataKey =
+            try earlyDataKey(sealed, of: version, bucket: bucket, path: path)
+            ?? dataKey(sealed, contexts: [context])
         let binding = (version.isKMS ? "SSE-KMS" : "SSE-S3") + "DAREv2-HMAC-SHA256" + path
         let objectKey = try EncryptedPart.decrypt(
             field(version.isKMS ? "kms-sealed-key" : "s3-sealed-key"),
@@ -59,7 +64,7 @@ struct StaticKey: Sendable {
         guard try cursor.byte() == 1,
             let header = try? JSONDecoder().decode(
                 FileHeader.self, from: Data(cursor.take(cursor.littleEndian(4))))
-        else { throw VolumeFault("it is encrypted in an unknown format") }
+        else { throw Self.unknownFormat }
         let contexts = ["\(Drive.systemName)/\(path)", path].map { [Drive.systemName: $0] }
         let key = try dataKey(Array(header.kmskey), contexts: contexts)
         let cipher: SIOStream.Cipher =
@@ -69,6 +74,22 @@ struct StaticKey: Sendable {
             throw VolumeFault("its encrypted data fails authentication")
         }
         return plain
+    }
+
+    /// Under `MINIO_SSE_MASTER_KEY`, until April 2021, a data key was one DARE package.
+    ///
+    /// - Returns: `nil` if it has another form.
+    private func earlyDataKey(
+        _ stored: [UInt8], of version: StoredVersion, bucket: String, path: String
+    ) throws -> [UInt8]? {
+        guard stored.count == 64, let bytes else { return nil }
+        let id = version[encryption: "s3-kms-key-id"] ?? []
+        // The context has been escaped since early 2021.
+        for context in [Array(#"{"\#(bucket)":"\#(path)"}"#.utf8), Self.canonical([bucket: path])] {
+            let key = HMACSHA256.of(id + context, key: bytes)
+            if let dataKey = try? EncryptedPart.decrypt(stored, key: key) { return dataKey }
+        }
+        throw Self.mismatch
     }
 
     private func dataKey(_ stored: [UInt8], contexts: [[String: String]]) throws -> [UInt8] {

@@ -14,6 +14,8 @@ struct VolumeObject {
     private static let multipartFlag = 0x40
     private static let fullObjectFlag = 0x200
     private static let replicaHeader = "x-amz-replication-status"
+    /// The start of 2022, when releases from before 2021-02-24 had gone out of use.
+    private static let plainETagsSince = WallTime(milliseconds: 1_640_995_200_000)
 
     let version: StoredVersion
     let layout: StoredVersion.Layout
@@ -101,7 +103,11 @@ struct VolumeObject {
         ])
         for (name, bytes) in version.metadata where Self.isHeader(name, isEmpty: bytes.isEmpty) {
             // A form upload can store line breaks.
-            let value = bytes.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }.text
+            let line = bytes.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
+            // Browsers and Python send headers in Latin-1.
+            let value =
+                String(validating: line, as: UTF8.self)
+                ?? String(String.UnicodeScalarView(line.map(Unicode.Scalar.init)))
             let date = name == "expires" ? ISODate.parse(value) : nil
             headers.append(name, date.map(HTTPDate.format) ?? value)
         }
@@ -118,18 +124,25 @@ struct VolumeObject {
         return object
     }
 
-    /// A replica keeps its source's ETag. Random ones, which early releases wrote by default, end
-    /// in `-1` unless the object has parts. Encrypted data is authenticated instead.
+    /// A replica keeps its source's ETag. Encrypted data is authenticated instead. A file may have
+    /// been replaced without its `fs.json`.
+    ///
+    /// Compressed data has checksums, and its ETag can be that of the stored bytes: in early
+    /// releases, and in parts that MinIO has moved to another pool.
     private var hasDigestETag: Bool {
         let status = version[internal: "replica-status"] ?? version.metadata[Self.replicaHeader]
-        return status?.text != "REPLICA" && !etag.hasSuffix("-1") && objectKey == nil
-            && version.shard.directory != "legacy"
+        let mayCoverStoredBytes =
+            compression != nil && (etag.contains("-") || version.time < Self.plainETagsSince)
+        return status?.text != "REPLICA" && objectKey == nil && !mayCoverStoredBytes
+            && version.shard.directory != "legacy" && version.fileStamp == nil
     }
 
     private static func isHeader(_ name: String, isEmpty: Bool) -> Bool {
         // MinIO withholds these, which reveal the plaintext of client-side encryption.
         if name.hasPrefix("x-amz-meta-x-amz-unencrypted-content-") { return false }
-        if name.hasPrefix("x-amz-meta-") { return true }
+        if name.hasPrefix("x-amz-meta-") || name.hasPrefix(SourceObject.minIOMetadataPrefix) {
+            return true
+        }
         return !isEmpty
             && (name.hasPrefix("x-amz-object-lock-") || name == StorageClass.headerName
                 || ObjectAttributes.headerNames.contains(name))

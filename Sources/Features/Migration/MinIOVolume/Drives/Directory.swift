@@ -52,7 +52,7 @@ final class Directory {
         }
         let result = call(name) { openat(descriptor, $0, Self.flags | O_NOFOLLOW) }
         guard result >= 0 else { return try absent(name, -result) }
-        return RegularFile(result, count: Int(status.st_size), path: path(of: name))
+        return RegularFile(result, status: status, path: path(of: name))
     }
 
     func status(of name: [UInt8]) throws -> stat? {
@@ -61,13 +61,16 @@ final class Directory {
         return result == 0 ? status : try absent(name, -result)
     }
 
-    /// Changes when entries are added or removed.
-    func stamp() throws -> [Int] {
+    func status() throws -> stat {
         var status = stat()
         guard fstat(descriptor, &status) == 0 else { throw VolumeFault.system(errno, at: path) }
-        return [
-            Int(truncatingIfNeeded: status.st_ino), status.st_ctim.tv_sec, status.st_ctim.tv_nsec,
-        ]
+        return status
+    }
+
+    func isEmpty() throws -> Bool {
+        struct Found: Error {}
+        do { try forEachEntry { _, _ in throw Found() } } catch is Found { return false }
+        return true
     }
 
     /// - Parameter body: Gets each name, in no order, and its `S_IFMT` bits.
@@ -93,9 +96,32 @@ final class Directory {
         guard errno == 0 else { throw VolumeFault.system(errno, at: path) }
     }
 
+    /// Creates the directory unless it exists.
+    func makeChild(_ name: [UInt8]) throws -> Directory? {
+        try create(name) { mkdirat(descriptor, $0, 0o755) }
+        return try child(name)
+    }
+
+    /// Creates an empty file unless the name exists.
+    func makeFile(_ name: [UInt8]) throws {
+        try create(name) {
+            let file = openat(descriptor, $0, Self.flags | O_CREAT | O_EXCL, 0o644)
+            return file < 0 ? file : close(file)
+        }
+    }
+
+    private func create(_ name: [UInt8], _ body: (UnsafePointer<CChar>) -> Int32) throws {
+        let code = -call(name, body)
+        guard code == 0 || code == EEXIST else {
+            throw VolumeFault.system(code, at: path(of: name))
+        }
+    }
+
     /// - Returns: Its size; 0 if there is no such regular file.
-    func removeFile(_ name: [UInt8]) throws -> Int {
+    /// - Throws: `SourceError.changed` if it has another `stamp` than the given one.
+    func removeFile(_ name: [UInt8], stamp: [Int]? = nil) throws -> Int {
         guard let status = try status(of: name), status.type == S_IFREG else { return 0 }
+        guard stamp == nil || stamp == status.stamp else { throw SourceError.changed }
         let result = call(name) { unlinkat(descriptor, $0, 0) }
         return result == 0 ? Int(status.st_size) : try absent(name, -result) ?? 0
     }
@@ -128,11 +154,13 @@ final class Directory {
 /// A file that is open for reading.
 final class RegularFile: ByteRanges {
     private let descriptor: Int32
-    let count: Int
+    let status: stat
     let path: String
 
-    fileprivate init(_ descriptor: Int32, count: Int, path: String) {
-        (self.descriptor, self.count, self.path) = (descriptor, count, path)
+    var count: Int { Int(status.st_size) }
+
+    fileprivate init(_ descriptor: Int32, status: stat, path: String) {
+        (self.descriptor, self.status, self.path) = (descriptor, status, path)
     }
 
     deinit { close(descriptor) }
@@ -148,4 +176,12 @@ final class RegularFile: ByteRanges {
 
 extension stat {
     var type: mode_t { st_mode & S_IFMT }
+
+    /// Changes when a file is written or replaced, or a directory gains or loses an entry.
+    var stamp: [Int] { [Int(truncatingIfNeeded: st_ino), Int(st_size), st_ctim.nanoseconds] }
+}
+
+extension timespec {
+    /// Since 1970. Times before that year, or after 2242, count as those limits.
+    var nanoseconds: Int { tv_sec < 0 ? 0 : min(tv_sec, 1 << 33) * 1_000_000_000 + tv_nsec }
 }

@@ -8,6 +8,9 @@ struct Drive: Sendable {
     let format: DriveFormat
     /// MinIO had not finished filling this replacement, so what it lacks may still exist.
     let isHealing: Bool
+    /// MinIO has finished that, although some objects failed.
+    let isIncomplete: Bool
+    let indexes = MetadataIndexes()
     private let formatBytes: ArraySlice<UInt8>
 
     /// - Returns: `nil` without a `format.json`.
@@ -16,8 +19,11 @@ struct Drive: Sendable {
             return nil
         }
         (self.path, formatBytes, format) = (path, bytes, try DriveFormat(bytes, drive: path))
-        isHealing =
-            try system.child(Array("buckets".utf8))?.status(of: Array(".healing.bin".utf8)) != nil
+        let tracker = try system.child(Array("buckets".utf8))?.file(HealingTracker.name).map {
+            HealingTracker(try $0.cursor(at: 0, upTo: VolumeLimits.systemFileBytes).rest)
+        }
+        isHealing = tracker?.isFinished == false
+        isIncomplete = tracker?.hasFailures == true
     }
 
     static func system(at path: String) throws -> Directory? {
@@ -27,6 +33,15 @@ struct Drive: Sendable {
     private static func format(in system: Directory) throws -> ArraySlice<UInt8>? {
         try system.file(Array("format.json".utf8))?.cursor(at: 0, upTo: VolumeLimits.formatBytes)
             .rest
+    }
+
+    /// When a reclaim first changed the drive, in nanoseconds since 1970.
+    func reclaimStart() throws -> Int? {
+        guard let file = try Self.system(at: path)?.file(Array("format.json".utf8)),
+            try file.cursor(at: 0, upTo: VolumeLimits.formatBytes).rest
+                .firstRange(of: VolumeLayout.reclaimedPrefix.utf8) != nil
+        else { return nil }
+        return file.status.st_mtim.nanoseconds
     }
 
     /// - Throws: Unless the drive is still there.

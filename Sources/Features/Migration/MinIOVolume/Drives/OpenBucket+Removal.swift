@@ -13,11 +13,7 @@ extension OpenBucket {
         var size = 0
         for directory in directories { size += try directory.removeFile(MetadataFile.name) }
         for directory in directories { size += try Self.removeParts(in: directory) }
-        for root in roots {
-            for (depth, name) in path.names.enumerated().reversed() {
-                if try root.descend(path.names[..<depth])?.removeIfEmpty(name) == false { break }
-            }
-        }
+        for root in roots { try root.removeEmptyDirectories(path.names) }
         return size
     }
 
@@ -37,5 +33,28 @@ extension OpenBucket {
             _ = try directory.removeIfEmpty(name)
         }
         return size
+    }
+}
+
+extension FileBucket {
+    /// Deletes an object's file before its `fs.json`, so an interruption leaves no object that has
+    /// lost its headers.
+    func remove(_ key: [UInt8], stamp: [Int]) throws {
+        guard let (folders, name) = Self.path(of: key) else { return }
+        _ = try root.descend(folders)?.removeFile(name, stamp: stamp)
+        try root.removeEmptyDirectories(folders)
+        if !name.isEmpty, let metadata = try metadataRoot() {
+            _ = try metadata.descend(folders + [name])?.removeFile(FileMetadata.name)
+            try metadata.removeEmptyDirectories(folders + [name])
+        }
+    }
+}
+
+extension Directory {
+    /// From the innermost one of a path, up to the first that has other entries.
+    fileprivate func removeEmptyDirectories(_ names: [[UInt8]]) throws {
+        for (depth, name) in names.enumerated().reversed() {
+            if try descend(names[..<depth])?.removeIfEmpty(name) == false { return }
+        }
     }
 }

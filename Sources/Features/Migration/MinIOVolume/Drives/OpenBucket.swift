@@ -11,6 +11,14 @@ struct OpenBucket {
     /// Each has a quorum of members that are not healing.
     private(set) var sets: [(quorum: Int, members: [Member])] = []
 
+    /// `nil` unless MinIO ran in file-system mode.
+    var files: FileBucket? {
+        guard let (drive, root) = sets.first?.members.first, drive.format.isFileSystem else {
+            return nil
+        }
+        return FileBucket(name: name, drive: drive, root: root)
+    }
+
     /// Checks afterwards that the drives are still there, so their loss never reads as absence.
     static func with<Value>(
         _ name: String, on sets: [ErasureSet], staticKey: StaticKey = StaticKey(bytes: nil),
@@ -67,13 +75,18 @@ struct OpenBucket {
     }
 
     /// From the newest version to the oldest. A key is looked for in every set.
-    func history(at path: KeyDirectory, id: StoredID? = nil) throws -> [VersionQuorum.Decided] {
+    func history(of key: [UInt8], id: StoredID? = nil) throws -> [VersionQuorum.Decided] {
+        if let files {
+            guard id ?? .null == .null, let version = try files.version(of: key) else { return [] }
+            return [(version, [(files.drive, version.shard)])]
+        }
+        guard let path = KeyDirectory(key: key) else { return [] }
         let versions = try sets.flatMap { set in
             var quorum = VersionQuorum(quorum: set.quorum)
             for (drive, root) in set.members {
                 do {
                     let found = try root.descend(path.names).map {
-                        try Self.versions(in: $0, id: id)
+                        try Self.versions(in: $0, of: drive, id: id)
                     }
                     quorum.add(found ?? [], drive: drive)
                 } catch let fault as VolumeFault {
@@ -85,13 +98,16 @@ struct OpenBucket {
         return VersionQuorum.history(versions)
     }
 
-    private static func versions(in directory: Directory, id: StoredID?) throws -> [StoredVersion] {
+    private static func versions(in directory: Directory, of drive: Drive, id: StoredID?) throws
+        -> [StoredVersion]
+    {
         guard let file = try directory.file(MetadataFile.name) else {
             guard let old = try directory.file(MetadataFile.legacyName) else { return [] }
             throw VolumeFault("\(old.path.printable) has an early MinIO's unsupported format")
         }
         do {
-            return try MetadataFile(file).versions(id: id)
+            guard let id else { return try MetadataFile(file).versions() }
+            return try drive.indexes.versions(id: id, in: file)
         } catch let fault as VolumeFault {
             throw VolumeFault("\(file.path.printable) cannot be read: \(fault)")
         }
@@ -100,15 +116,15 @@ struct OpenBucket {
     /// - Parameter version: `nil`: the current one.
     func object(_ key: [UInt8], version: VersionID?) throws -> LocatedObject {
         let id = version.flatMap { StoredID(text: $0.description) }
-        guard version == nil || id != nil, let path = KeyDirectory(key: key),
-            let (stored, copies) = try history(at: path, id: id).first
+        guard version == nil || id != nil,
+            let (stored, copies) = try history(of: key, id: id).first
         else { throw SourceError.notFound }
         let object = try VolumeObject(stored, bucket: name, key: key, staticKey: staticKey)
         if let fault = object?.fault ?? stored.fault { throw fault }
         guard let object else {
             throw SourceError.deleteMarker(stored.id.versionID, modified: stored.time)
         }
-        return LocatedObject(object: object, bucket: name, path: path, copies: copies)
+        return LocatedObject(object: object, bucket: name, key: key, copies: copies)
     }
 
     /// A small object of `.minio.sys`; `nil` if there is none.

@@ -27,6 +27,8 @@ struct MessagePack {
 
     init(_ bytes: ArraySlice<UInt8>) { start = ByteCursor(bytes) }
 
+    /// With their positions in the array that they were read from.
+    var encoded: ArraySlice<UInt8> { start.rest }
     var isNull: Bool { start.rest.first == 0xC0 }
     var isTrue: Bool { start.rest.first == 0xC3 }
 

@@ -16,7 +16,11 @@ struct MetadataFile {
     private let file: any ByteRanges
     private let minor: Int
     private let content: ArraySlice<UInt8>
+    private let contentStart: Int
     private let inlineStart: Int
+
+    /// Without inline data.
+    var byteCount: Int { content.count }
 
     init(_ file: any ByteRanges) throws {
         self.file = file
@@ -42,6 +46,7 @@ struct MetadataFile {
         if minor >= 2, try cursor.value().integer() != Self.hash(content) & 0xFFFF_FFFF {
             throw VolumeFault("checksum mismatch")
         }
+        contentStart = start
         inlineStart = start + cursor.offset - content.startIndex
     }
 
@@ -54,6 +59,14 @@ struct MetadataFile {
     /// - Parameter id: Only this version, which spares decoding the others.
     func versions(id: StoredID? = nil) throws -> [StoredVersion] {
         try entries(id: id).map(StoredVersion.init).filter { id == nil || $0.id == id }
+    }
+
+    /// Where each version's entry is in the file.
+    func positions() throws -> [(id: StoredID, range: Range<Int>)] {
+        try entries(id: nil).map {
+            let start = contentStart + $0.encoded.startIndex - content.startIndex
+            return (try StoredVersion($0).id, start..<start + $0.encoded.count)
+        }
     }
 
     private func entries(id: StoredID?) throws -> [MessagePack] {
@@ -75,8 +88,13 @@ struct MetadataFile {
         }
     }
 
-    /// The shard of a small version. The section is the byte 1, and a map from names to shards.
+    /// The shard of a small version.
     func inlineData(named names: [String]) throws -> ByteSection? {
+        try inlineData { name, _ in names.contains(name) }
+    }
+
+    /// The first shard that matches. The section is the byte 1, and a map from names to shards.
+    func inlineData(where matches: (String, Range<Int>) -> Bool) throws -> ByteSection? {
         guard inlineStart < file.count else { return nil }
         var offset = inlineStart
         func header<Value>(_ parse: (inout ByteCursor) throws -> Value) throws -> Value {
@@ -89,7 +107,7 @@ struct MetadataFile {
         guard format == 1 else { throw VolumeFault("unknown format of inline data") }
         for _ in 0..<count {
             let (name, length) = try header { (try $0.value().bytes().text, try $0.byteCount()) }
-            if names.contains(name) {
+            if matches(name, offset..<offset + length) {
                 return ByteSection(whole: file, start: offset, count: length)
             }
             offset += length

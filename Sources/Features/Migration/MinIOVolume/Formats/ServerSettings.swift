@@ -10,30 +10,33 @@ package struct ServerSettings {
 
     private struct Entry: Decodable { let key, value: String }
 
-    /// By subsystem and target.
-    private var entries: [String: [String: [Entry]?]?] = [:]
+    /// By subsystem, target and key. The default target is `_`.
+    package let values: [String: [String: [String: String]]]
 
     init(_ bytes: [UInt8]) throws {
-        guard let decoded = try? JSONDecoder().decode(type(of: entries), from: Data(bytes)) else {
-            throw VolumeFault.invalid("JSON")
+        typealias Entries = [String: [String: [Entry]?]?]
+        if let entries = try? JSONDecoder().decode(Entries.self, from: Data(bytes)) {
+            values = entries.mapValues { targets in
+                (targets ?? [:]).mapValues { list in
+                    Dictionary((list ?? []).map { ($0.key, $0.value) }) { $0.isEmpty ? $1 : $0 }
+                }
+            }
+        } else {
+            values = try EarlySettings(bytes).values
         }
-        entries = decoded
     }
 
     /// Blocks.
     ///
     /// - Returns: `nil` if the volume has none.
     /// - Throws: ``WrongKey``, among others.
-    package static func read(_ layout: VolumeLayout, staticKey: [UInt8]?) throws -> ServerSettings?
-    {
+    package static func read(_ store: VolumeStore) throws -> ServerSettings? {
         let path = "config/config.json"
-        let stored = try OpenBucket.with(Drive.systemName, on: layout.sets) {
+        let stored = try OpenBucket.with(Drive.systemName, on: store.layout.sets) {
             try $0.contents(of: path)
         }
         do {
-            return try stored.map {
-                try ServerSettings(StaticKey(bytes: staticKey).plaintext(of: $0, path: path))
-            }
+            return try stored.map { try ServerSettings(store.plaintext(of: $0, path: path)) }
         } catch let fault as VolumeFault where fault == StaticKey.mismatch {
             throw WrongKey()
         }
@@ -46,10 +49,5 @@ package struct ServerSettings {
                 access("\(drive)/\(Drive.systemName)/\($0.folder)", F_OK) == 0
             }
         }
-    }
-
-    /// Of the default target; `nil` if it is empty.
-    package subscript(subsystem: String, key: String) -> String? {
-        entries[subsystem]??["_"]??.first { $0.key == key && !$0.value.isEmpty }?.value
     }
 }

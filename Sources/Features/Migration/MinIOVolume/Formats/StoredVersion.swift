@@ -12,6 +12,7 @@ struct StoredID: Hashable, CustomStringConvertible {
             .joined(separator: "-")
     }
 
+    var number: UInt128 { bytes.reduce(0) { $0 << 8 | UInt128($1) } }
     var description: String { self == .null ? "null" : uuid }
     var versionID: VersionID { VersionID(anyText: description) ?? .null }
 }
@@ -29,7 +30,7 @@ extension StoredID {
     }
 }
 
-/// One entry of an `xl.meta`.
+/// One entry of an `xl.meta`, or a file with its `fs.json`.
 struct StoredVersion {
     struct Part: Hashable {
         let number: Int
@@ -82,6 +83,8 @@ struct StoredVersion {
     var partIndexes: [[UInt8]] = []
     /// Why the version cannot be read, although it is listed.
     var fault: VolumeFault?
+    /// In file-system mode: identifies the state of the file.
+    var fileStamp: [Int]?
 
     subscript(internal name: String) -> [UInt8]? { metadata[Self.internalPrefix + name] }
 

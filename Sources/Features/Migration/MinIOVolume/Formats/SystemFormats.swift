@@ -4,11 +4,12 @@ import Foundation
 /// A `format.json`: the deployment that a drive belongs to, and its place there.
 struct DriveFormat: Equatable, Sendable {
     private struct Header: Decodable {
-        struct Erasure: Decodable { let version: String }
+        struct Mode: Decodable { let version: String }
 
         let version: String
         let format: String
-        let xl: Erasure?
+        let id: String?
+        let xl, fs: Mode?
     }
 
     private struct Body: Decodable {
@@ -27,6 +28,8 @@ struct DriveFormat: Equatable, Sendable {
     let sets: [[String]]
     /// In its erasure set.
     let position: Int
+    /// Objects are plain files, as in releases before mid-2022 that had one drive.
+    let isFileSystem: Bool
 
     /// - Throws: ``VolumeRefusal`` for another format, and `VolumeFault` for a damaged file.
     init(_ bytes: ArraySlice<UInt8>, drive: String) throws {
@@ -34,12 +37,19 @@ struct DriveFormat: Equatable, Sendable {
         guard let header = try? JSONDecoder().decode(Header.self, from: Data(bytes)) else {
             throw damage
         }
-        let known = ["xl", "xl-single"].flatMap { [$0, VolumeLayout.reclaimedPrefix + $0] }
-        guard header.version == "1", known.contains(header.format),
-            header.xl?.version == "3"
-        else {
-            let version = header.xl.map { " \(header.version).\($0.version)" } ?? ""
+        let name = String(header.format.trimmingPrefix(VolumeLayout.reclaimedPrefix))
+        isFileSystem = name == "fs"
+        let mode = (isFileSystem ? header.fs : header.xl)?.version
+        let known = ["fs": ["1", "2"], "xl": ["3"], "xl-single": ["3"]]
+        guard header.version == "1", let mode, known[name]?.contains(mode) == true else {
+            let version = mode.map { " \(header.version).\($0)" } ?? ""
             throw VolumeRefusal.unknownFormat(drive: drive, format: header.format + version)
+        }
+        if isFileSystem {
+            // Releases before mid-2018 wrote no id.
+            let id = header.id ?? "file-system"
+            (deploymentID, driveID, sets, position) = (id, id, [[id]], 0)
+            return
         }
         guard let body = try? JSONDecoder().decode(Body.self, from: Data(bytes)) else {
             throw damage
@@ -82,6 +92,21 @@ struct PoolList {
     }
 }
 
+/// A `.healing.bin`: how far MinIO has filled a replaced drive. It stays afterwards since 2024-08.
+struct HealingTracker {
+    static let name = Array(".healing.bin".utf8)
+
+    /// As in MinIO, a file that cannot be read counts as unfinished.
+    private(set) var isFinished: Bool = false
+    private(set) var hasFailures: Bool = false
+
+    init(_ bytes: ArraySlice<UInt8>) {
+        guard let fields = try? MessagePack(bytes).fields() else { return }
+        isFinished = fields["Finished"].isTrue
+        hasFailures = (try? fields["ItemsFailed"].integer()) ?? 0 != 0
+    }
+}
+
 /// A `.metadata.bin`: the settings of a bucket.
 struct BucketMetadata {
     /// By S3 subresource.
@@ -93,6 +118,18 @@ struct BucketMetadata {
         "quota": "QuotaConfigJSON",
     ]
 
+    /// Releases before mid-2020 kept each in a file of its own, beside the `.metadata.bin`.
+    static let fileNames = [
+        "policy": "policy.json", "notification": "notification.xml", "lifecycle": "lifecycle.xml",
+        "object-lock": "object-lock.xml", "encryption": "bucket-encryption.xml",
+        "tagging": "tagging.xml", "replication": "replication.xml", "quota": "quota.json",
+    ]
+    /// Of those releases, for a lock without a default retention.
+    static let lockFileName = "object-lock-enabled.json"
+    static let enabledLock = Array(
+        ("<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>"
+            + "</ObjectLockConfiguration>").utf8)
+
     let created: WallTime
     private(set) var documents: [String: [UInt8]]
 
@@ -102,9 +139,7 @@ struct BucketMetadata {
         documents = try Self.fieldNames.mapValues { Array(try fields[$0].bytes()) }
             .filter { !$0.value.isEmpty }
         if fields["LockEnabled"].isTrue, documents["object-lock"] == nil {
-            let element = "<ObjectLockEnabled>Enabled</ObjectLockEnabled>"
-            documents["object-lock"] = Array(
-                "<ObjectLockConfiguration>\(element)</ObjectLockConfiguration>".utf8)
+            documents["object-lock"] = Self.enabledLock
         }
         // MinIO keeps this element out of its responses.
         if let rules = documents["lifecycle"],

@@ -77,9 +77,8 @@ struct BucketWalk {
     }
 
     private func versions(of key: [UInt8]) throws -> [ProtoListedVersion] {
-        guard let path = KeyDirectory(key: key) else { return [] }
         let history =
-            switch try VolumeFault.catching({ try bucket.history(at: path) }) {
+            switch try VolumeFault.catching({ try bucket.history(of: key) }) {
             case .success(let history): history.map(\.version)
             case .failure(let fault): [StoredVersion(fault: fault)]
             }
@@ -109,7 +108,13 @@ struct BucketWalk {
         let hashes = version.metadata.map { name, value in
             MetadataFile.hash(ArraySlice("\(name):".utf8) + value)
         }
-        entry.origin.fingerprint = max(1, hashes.reduce(0, &+))
+        // Release 0.4.0 lost such headers. The other fingerprint makes a pass correct its copies.
+        let wasLossy = version.metadata.contains { name, value in
+            name.hasPrefix(SourceObject.minIOMetadataPrefix)
+                || !name.hasPrefix(StoredVersion.internalPrefix)
+                    && String(validating: value, as: UTF8.self) == nil
+        }
+        entry.origin.fingerprint = max(1, hashes.reduce(wasLossy ? 1 : 0, &+))
         return entry
     }
 }

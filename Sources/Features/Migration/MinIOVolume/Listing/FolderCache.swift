@@ -28,7 +28,7 @@ final class FolderCache: Sendable {
         let known = items.withLock { $0.filter { $0.path == path } }
         if let item = known.last(where: { $0.window.covers(position) }) {
             var stamp: [Int] = []
-            try bucket.forEachDirectory(at: folder) { stamp += try $0.stamp() }
+            try bucket.forEachDirectory(at: folder) { stamp += try $0.status().stamp }
             if stamp == item.stamp || .now < item.trustedUntil {
                 keep(item)
                 return item.window
@@ -48,10 +48,15 @@ final class FolderCache: Sendable {
         let began = ContinuousClock.now
         var (window, stamp) = (FolderWindow(start: start, bytesMax: windowBytes), [Int]())
         try bucket.forEachDirectory(at: folder) { directory in
-            stamp += try directory.stamp()
+            stamp += try directory.status().stamp
             try directory.forEachEntry { name, type in
                 // A link may stand for objects, so it is listed as an unreadable key.
-                if type == S_IFDIR || type == S_IFLNK { window.add(KeyDirectory.key(of: name)) }
+                if bucket.files != nil {
+                    if type == S_IFREG || type == S_IFLNK { window.add(name) }
+                    if type == S_IFDIR { window.add(name + [.slash]) }
+                } else if type == S_IFDIR || type == S_IFLNK {
+                    window.add(KeyDirectory.key(of: name))
+                }
                 if type == S_IFDIR { window.add(name + [.slash, 0]) }
             }
         }

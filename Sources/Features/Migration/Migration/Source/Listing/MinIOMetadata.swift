@@ -5,6 +5,8 @@ import S3
 enum MinIOMetadata {
     private static let opening = Array("<UserMetadata>".utf8)
     private static let closing = Array("</UserMetadata>".utf8)
+    /// MinIO lists it in place of a byte that is not UTF-8.
+    private static let replacement = Array("\u{FFFD}".utf8)
 
     /// Replaces the content of each `UserMetadata` by a hash. MinIO writes it in random order, and
     /// with header names as element names, which need not be valid XML.
@@ -19,7 +21,8 @@ enum MinIOMetadata {
                 $0 &+ hash($1)
             }
             output += rest[..<start]
-            output += String(sum).utf8
+            // Without a fingerprint, the last pass reads the headers, and reports what they lose.
+            if find(replacement, in: rest[start..<end]) == nil { output += String(sum).utf8 }
             rest = rest[end...]
         }
         output += rest

@@ -18,6 +18,17 @@ struct OrderedListing {
     var scope: ListingScope
     let cursor: ListingCursor
     let isMinIO: Bool
+    /// The source has shown that it understands ``minIOTag``.
+    let usesTags: Bool
+
+    /// Whether the server has added its tag to the marker of a truncated page.
+    static func showsTag(_ document: ListingDocument) -> Bool {
+        let token = document.nextToken.flatMap { Base64.decode($0) }
+        guard let marker = token ?? document.nextMarker, !tag(of: marker).isEmpty else {
+            return false
+        }
+        return !document.entries.contains { $0.name == marker }
+    }
 
     var query: ListingQuery {
         var query = ListingQuery(
@@ -42,7 +53,7 @@ struct OrderedListing {
     /// - Returns: A request to send instead, if `document` may be affected.
     func replacement(for document: ListingDocument) -> ListingQuery? {
         var query = query
-        guard isMinIO, query.token == nil else { return nil }
+        guard usesTags, query.token == nil else { return nil }
         let tag = Self.tag(of: query.marker)
         let isNested = query.marker.dropFirst(query.prefix.count).contains(.slash)
         let isWholeBucket =
@@ -93,7 +104,7 @@ struct OrderedListing {
 
     private func ordered(_ entries: [ListingEntry]) throws(SourceError) -> [ListingEntry] {
         var versions = entries.filter { $0.version != nil }
-        if !isMinIO { versions = Self.interleaved(versions) }
+        if !isMinIO || !Self.isInOrder(versions) { versions = Self.interleaved(versions) }
         // A key before the position was missing from an earlier page.
         var previous = cursor.position.last == 0xFF ? cursor.position.dropLast() : cursor.position
         for entry in versions {
@@ -113,7 +124,16 @@ struct OrderedListing {
         }
     }
 
-    /// Some stores list all delete markers of a page before or after its versions.
+    private static func isInOrder(_ entries: [ListingEntry]) -> Bool {
+        zip(entries, entries.dropFirst()).allSatisfy { first, second in
+            guard first.name == second.name, let newer = first.version, let older = second.version
+            else { return first.name.precedes(second.name) }
+            return !older.isLatest && older.modifiedMs <= newer.modifiedMs
+        }
+    }
+
+    /// Some stores list all delete markers of a page before or after its versions, as MinIO did
+    /// from August to October 2022.
     private static func interleaved(_ entries: [ListingEntry]) -> [ListingEntry] {
         let kind = entries.first?.version?.isMarker
         var first = entries.prefix { $0.version?.isMarker == kind }
@@ -156,7 +176,8 @@ struct OrderedListing {
     private func after(_ entry: ListingEntry, in document: ListingDocument) -> ListingCursor {
         let position = scope.position(after: entry.name)
         // Only for full pages: the tag makes MinIO scan and cache the whole prefix.
-        let tag = scope.limit == S3Limits.pageMax ? Self.tag(of: document.nextMarker ?? []) : []
+        let isTagged = usesTags && scope.limit == S3Limits.pageMax
+        let tag = isTagged ? Self.tag(of: document.nextMarker ?? []) : []
         return ListingCursor(position: position, marker: marker(at: position, tag: tag))
     }
 
@@ -195,6 +216,7 @@ struct OrderedListing {
         if let end = marker.dotSegment?.upperBound, end < marker.count {
             marker = (Array(marker[..<end]) + [marker[end] - 1]).prefixEnd.asMarker
         }
+        guard usesTags else { return marker }
         // An empty tag protects a final `..`, and a key that looks like a tag.
         let needsTag = marker.dotSegment != nil || marker.firstRange(of: Self.minIOTag) != nil
         return marker + (tag.isEmpty && needsTag ? Self.minIOTag + [UInt8(ascii: "]")] : tag)

@@ -3,8 +3,8 @@ import S3
 
 /// Argon2id with the parameters of MinIO's admin API, from the system's library. That is loaded on
 /// use, so a node starts without it, and installing it needs no restart.
-enum Argon2 {
-    static let memoryBytes = 64 << 20
+package enum Argon2 {
+    package static let memoryBytes = 64 << 20
     private static let passes: UInt32 = 1
     private static let lanes: UInt32 = 4
     private static let keyBytes = 32
@@ -16,7 +16,7 @@ enum Argon2 {
         ) -> Int32
 
     /// Blocks.
-    static func key(password: [UInt8], salt: [UInt8]) throws -> [UInt8] {
+    package static func key(password: [UInt8], salt: [UInt8]) throws -> [UInt8] {
         let library = dlopen("libargon2.so.1", RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE)
         defer { if let library { dlclose(library) } }
         guard let library, let symbol = dlsym(library, "argon2id_hash_raw") else {
