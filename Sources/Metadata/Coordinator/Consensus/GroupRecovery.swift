@@ -94,12 +94,11 @@ struct GroupRecovery {
         applied = LogPosition(index: index, term: term)
         let membership = log.membership(range, at: index) ?? first
         self.note = StoreNote(term: term, membership: membership)
-        let bytesMax = Mutation.isOn(.restartReadsOnePage) ? 64 << 10 : Int.max
         do {
             recovery = RaftRecovery(
                 hardState: group.hardState, membership: membership,
                 firstIndex: group.mark.position.index.next, start: applied,
-                entries: try log.entries(range, from: index.next, bytesMax: bytesMax),
+                entries: try log.entries(range, from: index.next, bytesMax: .max),
                 applied: index)
         } catch { throw .log(error) }
     }

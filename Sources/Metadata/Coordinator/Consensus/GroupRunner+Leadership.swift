@@ -78,9 +78,7 @@ extension GroupRunner {
         var successors = successors(now: now)
         switch reason {
         case .stop: isHandingOver = true
-        case .departure(let staying):
-            if Mutation.isOn(.departingRefuses) { isHandingOver = true }
-            successors.removeAll { !staying.contains($0.node) }
+        case .departure(let staying): successors.removeAll { !staying.contains($0.node) }
         }
         let best = successors.max { ($0.match, $1.node) < ($1.match, $0.node) }
         guard let best else { return false }

@@ -92,8 +92,7 @@ extension GroupRunner {
         isPinning: Bool, isShortOfRoom: Bool, now: MonotonicTime, _ effects: inout HostEffects
     ) {
         var index = min(checkpoint.durable, applied.index)
-        let isKept = !isShortOfRoom && !Mutation.isOn(.snapshotFloorForgotten)
-        if isKept, let floor = lowestSnapshotFloor(below: index, now: now) { index = floor }
+        if !isShortOfRoom, let floor = lowestSnapshotFloor(below: index, now: now) { index = floor }
         if !isPinning {
             let kept = UInt64(policy.keptEntries)
             index = min(

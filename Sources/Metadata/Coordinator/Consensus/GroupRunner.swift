@@ -97,9 +97,7 @@ final class GroupRunner {
         if !backlog.isEmpty, !mayKeepBacklog { applyBacklog() }
         // The rest waits for the next turn, and others with it.
         if look({ $0.hasReady }) { isDirty = true }
-        for snapshot in received where !Mutation.isOn(.unwantedSnapshotStays) {
-            effects.uselessFiles.append(snapshot.path)
-        }
+        for snapshot in received { effects.uselessFiles.append(snapshot.path) }
         received = []
         // Without waiting for the monitor's next round, in which time it could be elected again.
         if stalled != nil, !node.isLeader { followStall(true, now: now) }
@@ -161,7 +159,7 @@ final class GroupRunner {
     private func publish(now: MonotonicTime, _ effects: inout HostEffects) {
         let (term, isLeader, voters) = look { ($0.term, $0.isLeader, $0.membership.voters) }
         handle.lastIndex.store(look { $0.lastPosition.index.rawValue }, ordering: .releasing)
-        let isCurrent = applied.term == term || Mutation.isOn(.serveBeforeApplied)
+        let isCurrent = applied.term == term
         let isServing = isLeader && isCurrent && suspendedAt == nil
         let isOpen = isServing && !isHandingOver
         handle.fence.open(until: isOpen ? look { $0.leaseEnd(now: now) } : nil)
@@ -255,11 +253,9 @@ final class GroupRunner {
         guard !isLeader || pending.contains(where: { $0.value.term != term }),
             !Mutation.isOn(.ackByIndex)
         else { return }
-        let outcome: ConsensusOutcome =
-            Mutation.isOn(.lostProposalRefused) ? .notLeader(hint) : .uncertain
         for (index, proposal) in pending where !isLeader || proposal.term != term {
             pending[index] = nil
-            effects.answers.append((proposal.done, outcome))
+            effects.answers.append((proposal.done, .uncertain))
         }
     }
 
@@ -346,7 +342,7 @@ final class GroupRunner {
         let index = applied.index
         var kept: [(index: LogIndex, request: HostRequest)] = []
         for read in waiting {
-            if read.index <= index || Mutation.isOn(.readBeforeApplied) {
+            if read.index <= index {
                 effects.reads.append((read.request, handle))
             } else {
                 kept.append(read)

@@ -165,13 +165,11 @@ final class LogLane: Sendable {
         let rest = try log.appendWhatFits(writes)
         let begun = NIODeadline.now()
         // Segments go once it is durable that nobody needs them: the next try finds their room.
-        let isSkipped =
-            Mutation.isOn(.ackBeforeLogSync) && !writes.isEmpty && rest.isEmpty
-            || Mutation.isOn(.fullLogStaysFull) && !rest.isEmpty
+        let isSkipped = Mutation.isOn(.ackBeforeLogSync) && !writes.isEmpty && rest.isEmpty
         if !isSkipped { try log.sync() }
         report.syncMicroseconds = UInt64((NIODeadline.now() - begun).nanoseconds / 1_000)
         var waiting = zip(rest, report.acknowledgements.suffix(rest.count)).map(Request.write)
-        if !Mutation.isOn(.fullLogAcknowledges) { report.acknowledgements.removeLast(rest.count) }
+        report.acknowledgements.removeLast(rest.count)
         for case .read(let range, let wanted) in requests {
             if rest.isEmpty {
                 report.supplies.append(supply(range, wanted))

@@ -211,10 +211,9 @@ enum RaftCodec {
             case .membership(let membership): payload = .membership(try decode(membership))
             case nil: payload = .empty
             }
-            let term = Mutation.isOn(.entriesTakeSendersTerm) ? leaderTerm : entry.term
             entries.append(
                 RaftEntry(
-                    term: Term(rawValue: term), index: previous.index + entries.count + 1,
+                    term: Term(rawValue: entry.term), index: previous.index + entries.count + 1,
                     payload: payload))
         }
         return RaftMessage.AppendRequest(

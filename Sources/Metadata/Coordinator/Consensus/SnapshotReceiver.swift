@@ -125,14 +125,8 @@ final class SnapshotReceiver: Sendable {
         let mark = try RaftCodec.decode(snapshot.mark)
         let term = try RaftCodec.term(snapshot.term)
         guard busy.withLock({ $0.insert(range).inserted }) else { throw SnapshotRefusal.busy }
-        var isStored = false
-        defer {
-            if isStored || !Mutation.isOn(.brokenSnapshotStaysBusy) {
-                _ = busy.withLock { $0.remove(range) }
-            }
-        }
+        defer { _ = busy.withLock { $0.remove(range) } }
         let path = try await store(snapshot, range, next)
-        isStored = true
         let received = ReceivedSnapshot(
             range: range, from: node, term: term, mark: mark, path: path)
         // No leader has term zero: it marks a replacement, which the Raft core is not told of.
