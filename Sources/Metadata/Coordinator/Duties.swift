@@ -194,8 +194,7 @@ final class LeadershipRelay: ConsensusObserver {
     func take() -> (isApplied: Bool, ledTerm: UInt64?) {
         pending.withLock { pending in
             defer {
-                let led = Mutation.isOn(.ledTermStays) ? pending.ledTerm : nil
-                pending = Pending(isApplied: false, ledTerm: led, takeCount: pending.takeCount + 1)
+                pending = Pending(isApplied: false, ledTerm: nil, takeCount: pending.takeCount + 1)
             }
             return (pending.isApplied, pending.ledTerm)
         }

@@ -136,7 +136,7 @@ package struct FormationCore: Equatable, Sendable {
 
     /// A probe was not answered.
     package mutating func lost(_ node: NodeID) {
-        if !Mutation.isOn(.goneFounderCounted) { peers[node] = nil }
+        peers[node] = nil
     }
 
     /// Time has passed: propose, ask again, or give up.
@@ -151,7 +151,6 @@ package struct FormationCore: Equatable, Sendable {
             return proposal.members
                 .filter { $0.node != me.node && !acceptedBy.contains($0.node) }
                 .map { .propose(to: $0, proposal) }
-        case .accepted where now >= deadline && Mutation.isOn(.promiseExpires): return release()
         case .accepted, .formed: return []
         }
     }
@@ -168,7 +167,7 @@ package struct FormationCore: Equatable, Sendable {
                 FormationProposal.sharedLabel(among: proposal.members) == nil
             else { return (false, []) }
             record.phase = .accepted(proposal)
-            return (true, Mutation.isOn(.acceptanceUnsaved) ? [] : [.persist(record)])
+            return (true, [.persist(record)])
         case .accepted where Mutation.isOn(.acceptSecondProposal):
             record.phase = .accepted(proposal)
             return (true, [.persist(record)])
@@ -241,7 +240,7 @@ package struct FormationCore: Equatable, Sendable {
 
     private mutating func withdraw(_ proposal: FormationProposal, now: UInt64) -> [Action] {
         record.phase = .blank
-        if !Mutation.isOn(.withdrawalNotRecorded) { record.withdrawn.append(proposal.id) }
+        record.withdrawn.append(proposal.id)
         if record.withdrawn.count > FormationRecord.withdrawnCountMax {
             record.withdrawn.removeFirst()
         }

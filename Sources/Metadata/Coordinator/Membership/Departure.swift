@@ -30,10 +30,7 @@ struct Departure {
     private func obstacle(in range: RangeID, _ voters: [NodeID]) -> String? {
         guard voters.contains(me) else { return nil }
         let others = voters.count { $0 != me && stays($0) }
-        let isEnough =
-            Mutation.isOn(.halfMayStay)
-            ? others >= voters.count / 2 : others > voters.count / 2
-        if isEnough { return nil }
+        if others > voters.count / 2 { return nil }
         return "without it only \(others) of the \(voters.count) voters of \(range) remain, "
             + "which is not a quorum"
     }

@@ -151,9 +151,7 @@ package struct Liveness: Equatable, Sendable {
 
     /// Whether requests would be routed or refused differently.
     private static func differsUrgently(_ before: Entry, _ after: Entry) -> Bool {
-        let isMoved =
-            before.state != after.state && !(after.state == .up && Mutation.isOn(.returnUntold))
-        return isMoved || before.isHeard != after.isHeard
+        before.state != after.state || before.isHeard != after.isHeard
             || before.report.refusesWrites != after.report.refusesWrites
             || before.report.isBehind != after.report.isBehind
             || before.report.isShortOfRoom != after.report.isShortOfRoom

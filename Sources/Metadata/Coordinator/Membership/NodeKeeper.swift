@@ -44,7 +44,7 @@ actor NodeKeeper {
     /// This node has become the system range's leader.
     func leads(term: UInt64) {
         self.term = term
-        if !Mutation.isOn(.oldLivenessKept) { liveness = Liveness() }
+        liveness = Liveness()
         repairDelay = RepairDelayPlan()
         tickedAt = nil
         expectKnown()
@@ -204,17 +204,13 @@ actor NodeKeeper {
         }
         guard !isLeaving, !registering.contains(node.id) else { return nil }
         registering.insert(node.id)
-        var isRefused = false
-        defer { if !isRefused { registering.remove(node.id) } }
+        defer { registering.remove(node.id) }
         if known.map({ isSame($0, node) }) != true {
-            if let refusal = await put(node, message) {
-                isRefused = Mutation.isOn(.refusedStaysRegistering)
-                return refusal
-            }
+            if let refusal = await put(node, message) { return refusal }
             // The upgrade controller polls, and would miss a short rollback.
             if let known, node.rules < known.rules { await recordUpgradeReady(since: 0) }
         }
-        if let known, known.membership == .lost, !Mutation.isOn(.lostNodeStaysLost) {
+        if let known, known.membership == .lost {
             // Its label may have passed to a replacement meanwhile.
             if let refusal = await claimLabel(of: node) { return refusal }
             logger.notice("lost node rejoined", metadata: ["node": "\(node.label) \(node.id)"])
@@ -255,8 +251,7 @@ actor NodeKeeper {
     }
 
     private func isSame(_ known: ClusterState.Node, _ said: ClusterState.Node) -> Bool {
-        known.label == said.label && known.zone == said.zone
-            && (known.address == said.address || Mutation.isOn(.newAddressUnseen))
+        known.label == said.label && known.zone == said.zone && known.address == said.address
             && known.capacityBytes == said.capacityBytes && known.version == said.version
             && known.rules == said.rules && known.machine == said.machine && known.disk == said.disk
     }
@@ -391,9 +386,7 @@ actor NodeKeeper {
                 let heardAt = liveness.entries[node]?.heardAt,
                 now >= heardAt + repairDelay.silenceMilliseconds(of: known.role, now: now)
             else { continue }
-            if known.membership == .draining,
-                state.partitionCount(of: node) == 0 || Mutation.isOn(.halfDrainedRemoved)
-            {
+            if known.membership == .draining, state.partitionCount(of: node) == 0 {
                 logger.notice(
                     "drained node removed: no heartbeat within REPAIR_DELAY",
                     metadata: ["node": "\(known.label) \(node)"])
@@ -409,10 +402,7 @@ actor NodeKeeper {
 
     private func expectKnown() {
         let now = clocks.monotonic.milliseconds
-        for node in mirror.state.nodes.values
-        where node.isMember
-            || node.membership == .draining && !Mutation.isOn(.drainingNotExpected)
-        {
+        for node in mirror.state.nodes.values where node.isMember || node.membership == .draining {
             liveness.expect(node.id, now: now)
         }
     }

@@ -130,7 +130,7 @@ package struct VoterPlan: Equatable, Sendable {
         let failed = lost + voters.filter { health($0) == .down }
         guard let first = failed.first else { return nil }
         if !readyLearners.isEmpty { return .remove(first) }
-        guard voters.count > floorCount || Mutation.isOn(.votersShrink) else { return nil }
+        guard voters.count > floorCount else { return nil }
         // While the group tolerates another failure, a voter that is down may just be restarting.
         let toleratesFailure = (voters.count - failed.count - 1) * 2 > voters.count
         return lost.isEmpty && toleratesFailure ? nil : .remove(first)

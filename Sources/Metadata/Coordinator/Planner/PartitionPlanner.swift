@@ -70,10 +70,7 @@ package struct PartitionPlanner: Sendable {
         places = state.allPlaces
         living = Set(
             state.nodes(of: .storage)
-                .filter {
-                    $0.membership == .member
-                        || $0.membership == .draining && !Mutation.isOn(.drainingNotASource)
-                }.map(\.id))
+                .filter { $0.membership == .member || $0.membership == .draining }.map(\.id))
         lost = Set(state.nodes(of: .storage).filter { $0.membership == .lost }.map(\.id))
     }
 
@@ -90,16 +87,12 @@ package struct PartitionPlanner: Sendable {
     /// `allPlaces`.
     func plan(isSettled: Bool) -> (change: Change?, target: [[NodeID]]) {
         guard state.replicationFactor > 0 else { return (nil, []) }
-        let candidates = state.nodes(of: .storage).filter {
-            $0.isMember || Mutation.isOn(.plannerCountsGone) && $0.membership != .left
-        }
+        let candidates = state.nodes(of: .storage).filter(\.isMember)
         // Before the first map, which lets writes begin.
         if let pool = newPool(on: candidates) { return (Change(command: pool, putOff: []), []) }
         if isAssigned { return plan(with: candidates) }
         let ready = candidates.filter { up.contains($0.id) }
-        let factor = state.targetReplicationFactor
-        let least = Mutation.isOn(.assignedTooEarly) ? Redundancy.writeQuorum(of: factor) : factor
-        guard isSettled, ready.count >= least else { return (nil, []) }
+        guard isSettled, ready.count >= state.targetReplicationFactor else { return (nil, []) }
         return plan(with: ready)
     }
 
@@ -119,7 +112,7 @@ package struct PartitionPlanner: Sendable {
 
     private func layoutNode(_ node: ClusterState.Node) -> LayoutNode {
         LayoutNode(
-            id: node.id, zone: Mutation.isOn(.copiesShareZone) ? "" : node.zone,
+            id: node.id, zone: node.zone,
             machine: node.machine, capacityBytes: node.capacityBytes,
             roomBytes: disks[node.id]?.roomBytes, usedBytes: disks[node.id]?.usedBytes,
             isFull: full.contains(node.id))

@@ -143,7 +143,7 @@ struct PullQueue {
 
     /// Nodes that could take no more when they last tried, or that could not be asked for long.
     func unable(now: UInt64) -> Set<NodeID> {
-        Set(unableUntil.filter { $0.value > now || Mutation.isOn(.fullForGood) }.keys)
+        Set(unableUntil.filter { $0.value > now }.keys)
     }
 
     /// What the next plan should know of moves that fail again and again.
