@@ -120,7 +120,8 @@ package final class Coordinator: Service {
             directory: configuration.directory, pool: base.pool, clocks: base.clocks,
             logger: base.logger, discover: base.seeds)
         // It may lead itself, and where it is alone nobody else names it.
-        let (seeds, own) = (base.seeds, configuration.me.address)
+        let seeds = base.seeds
+        let own = configuration.me.address
         follower = ClusterFollower(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
             seeds: {
@@ -413,7 +414,8 @@ extension ProtoNode {
             $0.role = .coordinator
             $0.address = configuration.me.address
             $0.zone = configuration.me.zone
-            ($0.machine, $0.disk) = (configuration.machine, configuration.disk)
+            $0.machine = configuration.machine
+            $0.disk = configuration.disk
             $0.membership = .member
             $0.version = configuration.version
             $0.rules = UInt32(configuration.rules.newest)

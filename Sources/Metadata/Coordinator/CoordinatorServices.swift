@@ -27,8 +27,10 @@ struct CoordinatorServices: Sendable {
         proposal: FormationProposal, keeper: NodeKeeper, changed: ChangeSignal,
         obstacles: MoveObstacles
     ) {
-        let (consensus, mirror) = (context.consensus, context.mirror)
-        let (clocks, logger) = (context.clocks, context.logger)
+        let consensus = context.consensus
+        let mirror = context.mirror
+        let clocks = context.clocks
+        let logger = context.logger
         self.context = context
         stalls =
             configuration.eventLoops == nil
@@ -62,7 +64,8 @@ struct CoordinatorServices: Sendable {
     }
 
     func addRoutes(to routes: inout WireRoutes) {
-        let (consensus, mirror) = (context.consensus, context.mirror)
+        let consensus = context.consensus
+        let mirror = context.mirror
         let compare = CompareService(consensus: consensus, history: consensus, mirror: mirror)
         let control = ControlService(
             consensus: consensus, mirror: mirror, upgrade: upgrade, rollback: rollback)
@@ -133,5 +136,33 @@ struct CoordinatorServices: Sendable {
         if let upgrade = await upgrade.status() { reply.upgrade = upgrade }
         reply.unresolvedRollback = await rollback.unresolved ?? ""
         return reply
+    }
+}
+
+/// Answers `cluster.control`: decisions of an operator that only the system leader can carry out.
+struct ControlService: Sendable {
+    let consensus: any Consensus
+    let mirror: SystemMirror
+    let upgrade: UpgradeController
+    let rollback: RollbackDetector
+
+    func answer(_ request: ProtoControlRequest) async throws -> ProtoControlReply {
+        guard await upgrade.status() != nil else {
+            let leader = await consensus.state(of: .system)?.leader
+            return .with {
+                ($0.status, $0.leader) = ConsensusOutcome.notLeader(leader).statusAndLeader
+            }
+        }
+        let refusal =
+            switch request.action {
+            case .finalizeUpgrade: await upgrade.finalize()
+            case .acceptRollback: await rollback.accept()
+            case .unknown, .UNRECOGNIZED: throw WireFailure(.badRequest, "the action is unknown")
+            }
+        return .with {
+            $0.status = .done
+            $0.refusal = refusal ?? ""
+            $0.revision = mirror.state.revision
+        }
     }
 }

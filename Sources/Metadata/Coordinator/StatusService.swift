@@ -92,7 +92,8 @@ struct StatusService: Sendable {
         guard case .usage(let usage) = try await ask(.with { $0.usage = .init() }).kind else {
             return
         }
-        (group.objectCount, group.objectBytes) = (usage.objectCount, usage.objectBytes)
+        group.objectCount = usage.objectCount
+        group.objectBytes = usage.objectBytes
         group.fenceAheadS = UInt32(
             clamping: Int64(usage.sweepFenceS) - clocks.wall.milliseconds / 1000)
         guard usage.repairCount > 0, consensus.isLeader(range) else { return }

@@ -220,7 +220,8 @@ package actor Formation {
             case .propose(let member, let proposal):
                 let isAccepted = await propose(proposal, to: member)
                 guard let isAccepted else { continue }
-                let (node, now) = (member.node, clocks.monotonic.milliseconds)
+                let node = member.node
+                let now = clocks.monotonic.milliseconds
                 try await perform(
                     change {
                         $0.answered(

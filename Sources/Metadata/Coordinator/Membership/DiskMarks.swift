@@ -35,7 +35,8 @@ actor DiskMarks {
 
     /// Stores the marks that have risen, so that the next leader has them.
     func flush() async {
-        let (consensus, known) = (context.consensus, context.mirror.state.nodes)
+        let consensus = context.consensus
+        let known = context.mirror.state.nodes
         marks = marks.filter { known[$0.key] != nil }
         let risen = marks.filter { $0.value.value > $0.value.stored }.mapValues(\.value)
         guard !risen.isEmpty, consensus.isLeader(.system),

@@ -20,7 +20,8 @@ actor EncryptionKeyController {
         let state = context.mirror.state
         let ring = state.keyRing
         if reportedAt != (state.timeline, ring.generation) {
-            (values, reportedAt) = ([:], (state.timeline, ring.generation))
+            values = [:]
+            reportedAt = (state.timeline, ring.generation)
         }
         values[gateway] = Array(reported.prefix(KeyRingLimits.valuesMax))
         if values.count > state.nodes.count {

@@ -239,10 +239,16 @@ actor NodeKeeper {
             else { continue }
             let result = await propose { command in
                 command.putNode.node = .with {
-                    ($0.id, $0.label, $0.role) = (id.data, node.label, .coordinator)
-                    ($0.address, $0.zone, $0.version) = (node.address, node.zone, node.version)
-                    ($0.rules, $0.upgradeReadyMs) = (UInt32(node.rules), time)
-                    ($0.machine, $0.disk) = (node.machine, node.disk)
+                    $0.id = id.data
+                    $0.label = node.label
+                    $0.role = .coordinator
+                    $0.address = node.address
+                    $0.zone = node.zone
+                    $0.version = node.version
+                    $0.rules = UInt32(node.rules)
+                    $0.upgradeReadyMs = time
+                    $0.machine = node.machine
+                    $0.disk = node.disk
                 }
             }
             if let result { await mirror.reached(revision: result.revision) }

@@ -77,7 +77,8 @@ struct ProcessLedger: Sendable {
                 process: claim.process,
                 startedAt: now - Int64(min(claim.uptimeMilliseconds, 1 << 48)), firstAt: now,
                 lastAt: now, isLeaving: false)
-        (sender.lastAt, sender.isLeaving) = (now, claim.isLeaving)
+        sender.lastAt = now
+        sender.isLeaving = claim.isLeaving
         sender.firstAt = sender.firstAt ?? now
         let verdict = verdict(on: sender, claim, owner: entry.owner, now: now)
         entry.others.removeAll { $0.process == claim.process }

@@ -14,7 +14,8 @@ package struct RepairDelayPlan: Sendable {
     package mutating func observe(_ state: ClusterState, now: UInt64) {
         wasChanged = state.wasRepairDelayChanged
         guard state.repairDelayMilliseconds != delay else { return }
-        (delay, seenAt) = (state.repairDelayMilliseconds, now)
+        delay = state.repairDelayMilliseconds
+        seenAt = now
     }
 
     /// How long a node must have been without a heartbeat to be marked lost.

@@ -31,7 +31,8 @@ final class SystemMirror: Sendable {
     var own: ClusterState { shared.withLock { $0 } }
 
     var state: ClusterState {
-        let (own, told) = (own, told())
+        let own = self.own
+        let told = self.told()
         return told.revision > own.revision ? told : own
     }
 

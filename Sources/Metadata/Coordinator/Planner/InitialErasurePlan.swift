@@ -25,7 +25,8 @@ enum InitialErasurePlan {
             let lastJoin = nodes.map(\.joinedMilliseconds).max()
         else { return nil }
         let ready = nodes.filter { $0.isMember && up.contains($0.id) }
-        let (fitting, current) = (state.topology(of: ready).auto, state.erasureProfile)
+        let fitting = state.topology(of: ready).auto
+        let current = state.erasureProfile
         // A failure is no reason to narrow the profile, nor its replacement one to widen it.
         let isWider = fitting?.width ?? 0 > current?.width ?? 0
         let profile = isWider || ready.count == nodes.count ? fitting : current
@@ -46,7 +47,8 @@ enum InitialErasurePlan {
     private static func set(_ profile: ErasureProfile?, isFinal: Bool) -> ProtoSetErasureCoding {
         .with {
             $0.profile = UInt32(profile?.code ?? 0)
-            ($0.isInitial, $0.isProvisional) = (true, !isFinal)
+            $0.isInitial = true
+            $0.isProvisional = !isFinal
         }
     }
 }

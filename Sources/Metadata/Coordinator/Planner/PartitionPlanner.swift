@@ -120,7 +120,8 @@ package struct PartitionPlanner: Sendable {
 
     private func target(of profile: ErasureProfile?, on nodes: [LayoutNode]) -> [[NodeID]] {
         let pool = state.pool(of: profile)
-        let (base, bytes) = (MovePlan.base(of: pool), DiskUse.partitionBytes(of: pool, on: disks))
+        let base = MovePlan.base(of: pool)
+        let bytes = DiskUse.partitionBytes(of: pool, on: disks)
         guard let profile else {
             return Layout.target(
                 current: base, nodes: nodes, replicas: state.targetReplicationFactor,

@@ -81,7 +81,8 @@ struct PullQueue {
     mutating func next(now: UInt64) -> Pull? {
         let isByNeed = beginCount % 2 == 0
         func rank(_ index: Int) -> (Int, Int) {
-            let (spare, turn) = (waiting[index].lossesTolerated, turns[waiting[index].arrival] ?? 0)
+            let spare = waiting[index].lossesTolerated
+            let turn = turns[waiting[index].arrival] ?? 0
             return isByNeed ? (spare, turn) : (turn, spare)
         }
         var busy: [NodeID: Int] = [:]
