@@ -48,7 +48,7 @@ package final class BodyReader {
     }
 
     /// From the next byte to return on.
-    var rest: ReadCursor { Mutation.isOn(.lookAheadLost) ? cursor : ahead?.before ?? cursor }
+    var rest: ReadCursor { ahead?.before ?? cursor }
 
     deinit { ahead?.transfer?.cancel() }
 
@@ -192,7 +192,6 @@ package final class BodyReader {
             all.removeAll { snapshot.health[$0]?.state ?? .down == .down }
         }
         guard let failed, failed.chunk == chunk else { return all }
-        if Mutation.isOn(.readOneCopy) { return [] }
         return all.filter { !failed.nodes.contains($0) }
     }
 
@@ -246,9 +245,8 @@ package final class BodyReader {
             }
             if Task.isCancelled { throw .slowDown("cancelled") }
             guard let node = try await nextNode(for: span.chunk, &search) else { continue }
-            let from = Mutation.isOn(.switchReadsAgain) ? span.blocks.lowerBound : block
             let fetch = fetch(
-                span.chunk, from..<span.blocks.upperBound, from: node, into: decryptor)
+                span.chunk, block..<span.blocks.upperBound, from: node, into: decryptor)
             if let reply = await fetch.take() { answer = (fetch, reply) }
         }
         if let stranger = search.stranger {

@@ -163,9 +163,7 @@ extension ObjectService {
         } catch .noSuchBucket {
             guard case .named = reference else { throw .noSuchBucket }
             let fresh = try await lookUp(reference)
-            guard fresh.id != bucket.id, !Mutation.isOn(.bucketMadeAgainUnseen) else {
-                throw .noSuchBucket
-            }
+            guard fresh.id != bucket.id else { throw .noSuchBucket }
             return try await body(fresh)
         }
     }

@@ -96,8 +96,8 @@ final class ChunkFanOut: Sendable {
     func send(_ pieces: [[ByteBuffer]], end: Bool) async throws -> Decision? {
         let now = clocks.monotonic.milliseconds
         let live: [(Int, any ChunkWriteStream)] = state.withLock { state in
-            if end { state.sentAt = now }
-            if end, !Mutation.isOn(.stuckDiskWaitedFor) {
+            if end {
+                state.sentAt = now
                 state.answerBy = now + ObjectStoreLimits.writeAnswer
             }
             guard state.decision == nil else { return [] }

@@ -70,7 +70,7 @@ struct ChunkSeries {
     /// Nothing will name these chunks.
     func discard() {
         current?.upload.discard()
-        if !Mutation.isOn(.refusedBodyStaysWatched) { previous?.upload.discard() }
+        previous?.upload.discard()
         writing.discard(settled)
     }
 

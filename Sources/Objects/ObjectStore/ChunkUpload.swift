@@ -209,7 +209,7 @@ struct ChunkUpload {
             let wasCoded = attempt.isFallback || fanOut.chunk.profile != nil
             attempt = try Self.begin(writing, sealedBytes: sealedBytes, owner: owner, layout)
             if wasCoded { attempt.isFallback = fanOut.chunk.profile == nil }
-            if !Mutation.isOn(.resendKeepsName) { chunk = fanOut.chunk }
+            chunk = fanOut.chunk
             for (index, bytes) in kept.enumerated() {
                 let end = isEnded && index == kept.count - 1
                 if case .lost(let why) = try await attempt.send(bytes, end: end) {

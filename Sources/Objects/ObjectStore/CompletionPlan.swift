@@ -33,10 +33,7 @@ struct CompletionPlan {
         for part in parts {
             guard next < requested.count else { return }
             let wanted = requested[next]
-            if part.number < wanted.number {
-                size += Mutation.isOn(.completeCountsUnused) ? part.size : 0
-                continue
-            }
+            if part.number < wanted.number { continue }
             guard part.number == wanted.number, part.etag.utf8.elementsEqual(wanted.etag.utf8)
             else { throw .invalidPart(number: wanted.number) }
             let isLast = next == requested.count - 1

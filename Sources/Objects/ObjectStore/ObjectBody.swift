@@ -31,7 +31,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
         init(_ reader: BodyReader, _ reading: ChunkReading, blocksMax: Int) {
             (self.reading, self.blocksMax) = (reading, blocksMax)
             (cursor, stray) = (reader.rest, reader.stray)
-            started = Mutex(Mutation.isOn(.lookAheadLost) ? nil : Started(reader: reader))
+            started = Mutex(Started(reader: reader))
         }
 
         /// The first iterator continues with that reader; any other starts its own.

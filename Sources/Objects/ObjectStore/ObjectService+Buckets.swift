@@ -106,8 +106,7 @@ extension ObjectService {
     /// HeadBucket and GetBucketLocation: asked of the catalogue, so that no gateway lags behind.
     package func bucket(_ bucket: some BucketReferring) async throws(ObjectStoreError) -> BucketInfo
     {
-        let name = bucket.bucketReference
-        return try await Mutation.isOn(.bucketFromWatch) ? resolve(name) : lookUp(name)
+        try await lookUp(bucket.bucketReference)
     }
 
     /// DeleteBucket: fenced first, so that nothing can be put in meanwhile; then removed. A crash
@@ -152,8 +151,6 @@ extension ObjectService {
                 return
             } catch .noSuchBucket {
                 // Fenced before by somebody who did not come to the end.
-                return
-            } catch .uncertain where Mutation.isOn(.fenceUnknownIsDone) {
                 return
             } catch .bucketNotEmpty {
                 try await abortUploads(in: bucket, until: deadline)

@@ -34,9 +34,7 @@ extension ObjectService {
         do {
             return try await complete(request, bucket)
         } catch .noSuchUpload {
-            guard let info = try await completedBefore(request, bucket),
-                !Mutation.isOn(.repeatedCompleteFails)
-            else { throw .noSuchUpload }
+            guard let info = try await completedBefore(request, bucket) else { throw .noSuchUpload }
             try Self.check(request, size: info.size, checksum: info.checksum)
             return info
         }
@@ -59,10 +57,7 @@ extension ObjectService {
         while true {
             try plan.add(page.parts.lazy.map { PartInfo($0, encryption) })
             guard page.isTruncated, !plan.isComplete, let last = page.parts.last else { break }
-            page = try await parts(
-                of: address, bucket,
-                after: Int(last.number) + (Mutation.isOn(.partsPageSkipsOne) ? 1 : 0),
-                limit: limit)
+            page = try await parts(of: address, bucket, after: Int(last.number), limit: limit)
         }
         try plan.finish()
         let checksum = plan.objectChecksum
@@ -93,9 +88,7 @@ extension ObjectService {
         command.head.partCount = UInt32(request.parts.count)
         command.head.checksum = checksum?.proto ?? ProtoObjectChecksum()
         command.head = encryption.encrypt(command.head)
-        if !Mutation.isOn(.completeForgetsCondition) {
-            command.precondition = request.conditions.proto
-        }
+        command.precondition = request.conditions.proto
         let head = command.head
         let result = try await commit(
             write: .completeUpload(command), in: bucket, conditions: request.conditions)

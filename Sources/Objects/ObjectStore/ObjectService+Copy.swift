@@ -87,13 +87,12 @@ extension ObjectService {
         put.access = request.access
         put.customerKey = request.customerKey
         (put.kms, put.kmsKeys) = (request.kms, request.kmsKeys)
-        if !Mutation.isOn(.copyCommitsAnyway) { put.conditions = request.conditions }
+        put.conditions = request.conditions
         put.checksum =
             request.checksum ?? ObjectChecksum.Algorithm(info.head.checksum.algorithm) ?? .crc64nvme
         put.tags = request.tags ?? info.tags ?? []
         put.protection = request.protection
-        let isPinned = replacesSource && !Mutation.isOn(.selfCopyRewrites)
-        if isPinned {
+        if replacesSource {
             try request.conditions.check(info)
             put.conditions = WriteConditions(ifMatch: info.etag)
             if cluster.snapshot.hasVersions { put.conditions.expected = info.expected }
@@ -105,7 +104,7 @@ extension ObjectService {
                 put, body: BodySource(body, request.checkAccess), hasMemory: true)
             copy.sourceVersion = info.version
             return copy
-        } catch ObjectStoreError.preconditionFailed where isPinned {
+        } catch ObjectStoreError.preconditionFailed where replacesSource {
             throw ObjectStoreError.versionChanged
         }
     }
@@ -171,7 +170,7 @@ extension ObjectService {
         var head = info.head
         try request.sourceConditions.checkSource(info)
         try Self.checkSourceSize(info)
-        if !Mutation.isOn(.selfCopyUnconditional) { try request.conditions.check(info) }
+        try request.conditions.check(info)
         if let algorithm = request.checksum,
             algorithm != ObjectChecksum.Algorithm(head.checksum.algorithm)
         {

@@ -20,7 +20,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> GetResult {
         do {
             return try await get(request, bucket)
-        } catch .damaged where !Mutation.isOn(.heldUpReaderFails) {
+        } catch .damaged {
             return try await get(request, bucket)
         }
     }

@@ -23,9 +23,7 @@ extension ObjectService {
             question.withOwners = request.withOwners
             let list = try await visibleObjects(question, in: bucket)
             // S3 calls a page that was asked to be empty complete.
-            let isTruncated =
-                list.isTruncated && limit > 0
-                && !(Mutation.isOn(.listEndsAtPrefixes) && list.objects.isEmpty)
+            let isTruncated = list.isTruncated && limit > 0
             let next = isTruncated ? Array(list.nextAfter) : []
             return ListPage(
                 objects: list.objects.map(ListedObject.init),

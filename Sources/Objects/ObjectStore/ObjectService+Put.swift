@@ -74,9 +74,7 @@ extension ObjectService {
     package static func memoryForWrite(of length: Int, _ profile: ErasureProfile?) -> Int {
         let streamBytes =
             ObjectStoreLimits.putStreamBytes + ObjectStoreLimits.putStreamExtraBytes(for: profile)
-        return min(
-            Mutation.isOn(.putsUncounted) ? 0 : streamBytes,
-            max(ObjectStoreLimits.smallStreamBytesMin, 2 * length))
+        return min(streamBytes, max(ObjectStoreLimits.smallStreamBytesMin, 2 * length))
     }
 
     func head(_ stored: StoredBody, _ attributes: ObjectAttributes) -> ProtoObjectHead {

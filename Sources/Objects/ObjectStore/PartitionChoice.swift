@@ -103,9 +103,7 @@ struct PartitionChoice: Hashable, Sendable {
                 if self == .all && avoiding.contains(node) { return true }
                 return health.state != .up || !health.acceptsWrites
             }
-            let ackedCountMin =
-                Mutation.isOn(.quorumOfHalf)
-                ? max(1, factor / 2) : Redundancy.writeQuorum(of: factor)
+            let ackedCountMin = Redundancy.writeQuorum(of: factor)
             if self == .quorum {
                 guard replicas.count - absent.count >= ackedCountMin else { return nil }
             } else {

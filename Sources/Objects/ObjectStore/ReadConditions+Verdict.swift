@@ -16,8 +16,7 @@ extension ReadConditions {
         } else if let limit = ifUnmodifiedSince, modified > limit.seconds {
             return .failed(condition: "If-Unmodified-Since")
         }
-        let isByDate = ifModifiedSince != nil && Mutation.isOn(.dateOverrulesTag)
-        if !ifNoneMatch.isEmpty, !isByDate {
+        if !ifNoneMatch.isEmpty {
             if Self.matches(ifNoneMatch, info.etag) { return .notModified }
         } else if let limit = ifModifiedSince, modified <= limit.seconds {
             return .notModified
@@ -78,8 +77,7 @@ extension ByteRange {
         switch self {
         case .closed(let first, let last):
             guard first >= 0, first <= last, first < size else { throw .invalidRange(size: size) }
-            let end = Mutation.isOn(.rangeLosesLastByte) ? size - 2 : size - 1
-            return first..<min(last, end) + 1
+            return first..<min(last, size - 1) + 1
         case .from(let first):
             guard first >= 0, first < size else { throw .invalidRange(size: size) }
             return first..<size

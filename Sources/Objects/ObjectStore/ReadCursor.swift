@@ -96,7 +96,7 @@ struct ReadCursor: Sendable {
         guard position < end else { return .end }
         while segment < segments.count, position >= segments[segment].range.upperBound {
             segment += 1
-            if !Mutation.isOn(.partKeepsChunk) { chunk = 0 }
+            chunk = 0
             if segment < segments.count { chunkStart = segments[segment].range.lowerBound }
         }
         guard segment < segments.count else {
@@ -133,7 +133,7 @@ struct ReadCursor: Sendable {
         else { throw .damaged("a chunk reference is invalid") }
         let first = (position - chunkStart) / Limits.blockBytes
         let wantedEnd = min(end - chunkStart, chunkBytes)
-        let last = (wantedEnd - (Mutation.isOn(.readPassesBorder) ? 0 : 1)) / Limits.blockBytes
+        let last = (wantedEnd - 1) / Limits.blockBytes
         let fetchable = ObjectStoreLimits.fetchBlocksMax * (id.profile?.dataCount ?? 1)
         var blocks = first..<min(last + 1, first + blocksMax, first + fetchable)
         // A step ends with a stripe, so that a degraded read fetches no stripe twice.
@@ -147,12 +147,9 @@ struct ReadCursor: Sendable {
         let skipped = position - chunkStart - first * Limits.blockBytes
         let taken = min(wantedEnd, blocks.upperBound * Limits.blockBytes) - (position - chunkStart)
         position += taken
-        let firstBlock =
-            Mutation.isOn(.blocksByOffset)
-            ? (chunkStart - range.lowerBound) / Limits.blockBytes : chunk * blocksPerChunk
         return BlockSpan(
             chunk: id, chunkBytes: chunkBytes, key: chunked.key,
-            firstBlock: firstBlock, blocks: blocks, skippedBytes: skipped,
+            firstBlock: chunk * blocksPerChunk, blocks: blocks, skippedBytes: skipped,
             takenBytes: taken)
     }
 }

@@ -83,8 +83,6 @@ package struct WriteQuorum: Hashable, Sendable {
 
     private mutating func commit() -> Action {
         isDecided = true
-        let isSure = Mutation.isOn(.stragglerNotMissing)
-        return .commit(
-            missing: replicas.filter { isSure ? failed.contains($0) : !acked.contains($0) })
+        return .commit(missing: replicas.filter { !acked.contains($0) })
     }
 }
