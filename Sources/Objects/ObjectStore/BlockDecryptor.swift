@@ -61,7 +61,8 @@ final class BlockDecryptor: Sendable {
     var output: ByteBuffer { state.withLock { $0.output } }
 
     private func receive(_ bytes: UnsafeRawBufferPointer, _ state: inout State) {
-        var (bytes, output) = (bytes, ByteBuffer())
+        var bytes = bytes
+        var output = ByteBuffer()
         swap(&output, &state.output)
         defer { swap(&output, &state.output) }
         while !bytes.isEmpty, state.nextBlock < blocks.upperBound, !state.isCorrupt {

@@ -31,7 +31,8 @@ struct BlockStream: ~Copyable {
         into place: UnsafeMutableRawBufferPointer
     ) -> Bool? {
         let plainBytes = span.plainBytes(ofBlock: block)
-        let (start, end) = (offset, min(offset + input.count, plainBytes + BlockCipher.tagBytes))
+        let start = offset
+        let end = min(offset + input.count, plainBytes + BlockCipher.tagBytes)
         let piece = UnsafeRawBufferPointer(rebasing: input[..<(end - start)])
         input = UnsafeRawBufferPointer(rebasing: input[piece.count...])
         if start == 0 { cipher?.begin(nonce: blockNonce(span.firstBlock + block), encrypts: false) }

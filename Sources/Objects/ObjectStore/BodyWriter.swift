@@ -17,8 +17,12 @@ package struct BodyOwner: Sendable {
         bucket: BucketInfo, key: ObjectKey, headers: [ProtoNameValue], upload: UploadID? = nil,
         part: Int = 0, encryption: BodyEncryption = .standard
     ) {
-        (self.bucket, self.key, self.headers) = (bucket, key, headers)
-        (self.upload, self.part, self.encryption) = (upload, part, encryption)
+        self.bucket = bucket
+        self.key = key
+        self.headers = headers
+        self.upload = upload
+        self.part = part
+        self.encryption = encryption
     }
 }
 
@@ -34,8 +38,10 @@ package struct BodyClaims: Sendable {
         contentMD5: [UInt8]? = nil, checksum: ObjectChecksum.Algorithm? = nil,
         declared: ObjectChecksum? = nil, needsDefaultCRC: Bool = false
     ) {
-        (self.contentMD5, self.checksum) = (contentMD5, checksum)
-        (self.declared, self.needsDefaultCRC) = (declared, needsDefaultCRC)
+        self.contentMD5 = contentMD5
+        self.checksum = checksum
+        self.declared = declared
+        self.needsDefaultCRC = needsDefaultCRC
     }
 }
 
@@ -213,5 +219,30 @@ private struct SendBuffers {
             buffers[turn] = buffer
             turn = (turn + 1) % buffers.count
         }
+    }
+}
+
+/// How long a chunk to make for a client that sends at some pace: it must be through well before
+/// ``ObjectStoreLimits/chunkWrite``, for as long as it is written its partition cannot move. Pure.
+struct ChunkPace: Hashable, Sendable {
+    let bytes: Int
+    let milliseconds: UInt64
+
+    /// - Parameter bytes: What came between the two times.
+    init(bytes: Int, from: MonotonicTime, to: MonotonicTime) {
+        self.bytes = bytes
+        milliseconds = to.milliseconds - min(to.milliseconds, from.milliseconds)
+    }
+
+    /// Plaintext bytes: the longest chunk, halved until it takes no longer than it should, or is as
+    /// short as it may be.
+    var chunkBytes: Int {
+        var size = Limits.chunkBytesMax
+        while size > ObjectStoreLimits.chunkBytesMin,
+            size * Int(milliseconds) / max(1, bytes) > Int(ObjectStoreLimits.chunkWriteWanted)
+        {
+            size /= 2
+        }
+        return size
     }
 }

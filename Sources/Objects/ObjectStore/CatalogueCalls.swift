@@ -26,7 +26,8 @@ extension ObjectService {
         command.id = random.identifier(CommandID.self).data
         command.timeMs = clocks.wall.milliseconds
         if Mutation.isOn(.reuseCommandID) {
-            (command.id, command.timeMs) = (Data(count: 16), command.timeMs / 1_000 * 1_000)
+            command.id = Data(count: 16)
+            command.timeMs = command.timeMs / 1_000 * 1_000
         }
         command.kind = kind
         if let requester = ChangeOrigin.requester { command.requester = requester }

@@ -27,7 +27,8 @@ struct ChunkReading: Sendable {
     /// Nodes that failed or were slow a moment ago.
     var avoidedNodes: Set<NodeID> {
         let now = clocks.monotonic
-        let (failed, slow) = (avoided.current(now: now), stragglers.slowNodes.slow(now: now))
+        let failed = avoided.current(now: now)
+        let slow = stragglers.slowNodes.slow(now: now)
         return slow.isEmpty ? failed : failed.union(slow)
     }
 

@@ -88,7 +88,9 @@ package struct CopyCheck: Sendable {
         lacking: [NodeID] = []
     ) {
         var found = ProtoFinding()
-        (found.address, found.witness, found.damage) = (entry.address, witness, damage)
+        found.address = entry.address
+        found.witness = witness
+        found.damage = damage
         found.lacking = lacking.map(\.data)
         let old = entry.damage
         if isVerified, old.witness == witness, old.damage.needsReading, old.damage != damage {

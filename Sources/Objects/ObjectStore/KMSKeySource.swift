@@ -41,7 +41,10 @@ package struct KMSDataKey: Sendable {
             (1...Self.ciphertextBytesMax).contains(ciphertext.utf8.count)
         else { return nil }
         self.plaintext = key
-        encrypted = .with { ($0.name, $0.ciphertext) = (name, ciphertext) }
+        encrypted = .with {
+            $0.name = name
+            $0.ciphertext = ciphertext
+        }
     }
 }
 
@@ -68,7 +71,8 @@ package struct RequestKeys: Sendable {
     var kms: (any KMSKeySource)?
 
     package init(customer: CustomerKey? = nil, kms: (any KMSKeySource)? = nil) {
-        (self.customer, self.kms) = (customer, kms)
+        self.customer = customer
+        self.kms = kms
     }
 
     /// Of a new object or upload.

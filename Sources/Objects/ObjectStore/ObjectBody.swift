@@ -29,8 +29,10 @@ package struct ObjectBody: AsyncSequence, Sendable {
 
         /// - Parameter reader: Has read the first bytes, and may be fetching the next.
         init(_ reader: BodyReader, _ reading: ChunkReading, blocksMax: Int) {
-            (self.reading, self.blocksMax) = (reading, blocksMax)
-            (cursor, stray) = (reader.rest, reader.stray)
+            self.reading = reading
+            self.blocksMax = blocksMax
+            cursor = reader.rest
+            stray = reader.stray
             started = Mutex(Started(reader: reader))
         }
 
@@ -55,8 +57,11 @@ package struct ObjectBody: AsyncSequence, Sendable {
         length: Int, first: ByteBuffer?, download: (any RemoteStream)?,
         reservation: MemoryBudget.Reservation
     ) {
-        (self.length, self.first, rest) = (length, first, nil)
-        (self.download, self.reservation) = (download, reservation)
+        self.length = length
+        self.first = first
+        rest = nil
+        self.download = download
+        self.reservation = reservation
     }
 
     /// All of the body, when it is here already: no iteration needed.

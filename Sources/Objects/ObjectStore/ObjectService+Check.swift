@@ -52,9 +52,11 @@ extension ObjectService {
         _ bucket: BucketID
     ) async -> String? {
         var finding = ProtoFinding()
-        (finding.address.bucket, finding.address.key) = (bucket.rawValue, key.data)
+        finding.address.bucket = bucket.rawValue
+        finding.address.key = key.data
         finding.address.version = version.data
-        (finding.witness, finding.damage) = (chunk.data, damage)
+        finding.witness = chunk.data
+        finding.damage = damage
         do {
             _ = try await commit(.recordFindings(.with { $0.findings = [finding] }), bucket: bucket)
             return nil

@@ -11,7 +11,10 @@ extension ObjectService {
         let reservation = try await budget.reserve(min(memoryForCopy, 3 * size))
         defer { withExtendedLifetime(reservation) {} }
         let reader = try ciphertextReader(
-            of: .with { ($0.id, $0.bytes) = (chunk.id.data, UInt32(chunk.plainBytes)) },
+            of: .with {
+                $0.id = chunk.id.data
+                $0.bytes = UInt32(chunk.plainBytes)
+            },
             at: chunk.position, key: chunk.key)
         var pieces: [ByteBuffer] = []
         while let piece = try await reader.next() { pieces.append(piece) }

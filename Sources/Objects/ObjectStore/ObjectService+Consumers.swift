@@ -11,8 +11,10 @@ extension ObjectService {
         of bucket: BucketID
     ) async throws(ObjectStoreError) {
         var command = ProtoSetConsumers()
-        (command.bucket, command.kind) = (bucket.rawValue, kind)
-        (command.document, command.consumers) = (Data(document), consumers)
+        command.bucket = bucket.rawValue
+        command.kind = kind
+        command.document = Data(document)
+        command.consumers = consumers
         _ = try await commit(.setConsumers(command), bucket: bucket)
     }
 
@@ -22,7 +24,10 @@ extension ObjectService {
     package func consumerDocument(
         _ kind: ProtoConsumerKind, of bucket: BucketID
     ) async throws(ObjectStoreError) -> [UInt8]? {
-        let query = ProtoGetConsumerDocument.with { ($0.bucket, $0.kind) = (bucket.rawValue, kind) }
+        let query = ProtoGetConsumerDocument.with {
+            $0.bucket = bucket.rawValue
+            $0.kind = kind
+        }
         let document = try await ask(.getConsumerDocument(query), bucket: bucket).consumerDocument
         return document.isEmpty ? nil : Array(document)
     }

@@ -86,7 +86,8 @@ extension ObjectService {
         put.attributes = request.attributes(ofCopyOf: info)
         put.access = request.access
         put.customerKey = request.customerKey
-        (put.kms, put.kmsKeys) = (request.kms, request.kmsKeys)
+        put.kms = request.kms
+        put.kmsKeys = request.kmsKeys
         put.conditions = request.conditions
         put.checksum =
             request.checksum ?? ObjectChecksum.Algorithm(info.head.checksum.algorithm) ?? .crc64nvme

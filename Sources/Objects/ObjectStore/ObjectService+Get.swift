@@ -89,7 +89,9 @@ extension ObjectService {
         var headETag: String?
         if bucket.readsThrough {
             let visible = try await requireReadThrough().lookUp(question, in: bucket, of: self)
-            (answer, remote, headETag) = (visible.answer, visible.remote, visible.headETag)
+            answer = visible.answer
+            remote = visible.remote
+            headETag = visible.headETag
         } else {
             answer = try await query(.getObject(question), bucket: bucket.id)
         }
@@ -104,7 +106,8 @@ extension ObjectService {
         }
         if let authorize, !authorize(found.info) { throw .accessDenied }
         if lacksLock { throw .objectLockNotEnabled }
-        (found.remote, found.headETag) = (remote, headETag)
+        found.remote = remote
+        found.headETag = headETag
         if withParts { try await found.loadRemoteParts() }
         return found
     }
@@ -145,7 +148,8 @@ extension ObjectService {
         if found.remote != nil {
             let rest = found.remoteParts.drop { $0.number <= after }
             return .with {
-                ($0.parts, $0.isTruncated) = (Array(rest.prefix(limit)), rest.count > limit)
+                $0.parts = Array(rest.prefix(limit))
+                $0.isTruncated = rest.count > limit
             }
         }
         var question = ProtoListParts()

@@ -10,7 +10,9 @@ extension ObjectService {
         _ bucket: BucketID, migration: UInt64, outcome: ProtoEndImport.Outcome = .unknown
     ) async throws(ObjectStoreError) {
         var command = ProtoEndImport()
-        (command.bucket, command.migration, command.outcome) = (bucket.rawValue, migration, outcome)
+        command.bucket = bucket.rawValue
+        command.migration = migration
+        command.outcome = outcome
         while try await commit(.endImport(command), bucket: bucket).deletedCount > 0 {
             if Task.isCancelled { throw .slowDown("cancelled") }
         }
@@ -39,8 +41,11 @@ extension ObjectService {
         in bucket: BucketID, prefix: Data = Data(), after page: ProtoUploadList = .init()
     ) async throws(ObjectStoreError) -> ProtoUploadList {
         var query = ProtoListUploads()
-        (query.bucket, query.prefix, query.listsImports) = (bucket.rawValue, prefix, true)
-        (query.afterKey, query.afterUpload) = (page.nextAfterKey, page.nextAfterUpload)
+        query.bucket = bucket.rawValue
+        query.prefix = prefix
+        query.listsImports = true
+        query.afterKey = page.nextAfterKey
+        query.afterUpload = page.nextAfterUpload
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
         return try await ask(.listUploads(query), bucket: bucket).uploads
     }
@@ -49,7 +54,9 @@ extension ObjectService {
         _ id: Data, of key: Data, in bucket: BucketID
     ) async throws(ObjectStoreError) {
         var command = ProtoAbortUpload()
-        (command.bucket, command.key, command.upload) = (bucket.rawValue, key, id)
+        command.bucket = bucket.rawValue
+        command.key = key
+        command.upload = id
         do {
             _ = try await commit(.abortUpload(command), bucket: bucket)
         } catch .noSuchUpload {

@@ -60,7 +60,10 @@ extension ObjectService {
             throw failure
         }
         return chunks.indices.compactMap { written[$0] }.map { chunk in
-            .with { ($0.id, $0.lacking) = (chunk.chunk.data, chunk.lacking.map(\.data)) }
+            .with {
+                $0.id = chunk.chunk.data
+                $0.lacking = chunk.lacking.map(\.data)
+            }
         }
     }
 
@@ -100,9 +103,12 @@ extension ObjectService {
         var record = OwnerRecord(
             bucket: bucket.id, key: try ObjectKey(Array(chunk.key)), write: write,
             bodyBytes: Int(clamping: chunk.bodyBytes), written: clocks.wall, wrappedKey: key)
-        (record.upload, record.part) = (UploadID(bytes: chunk.upload), Int(chunk.part))
-        (record.chunk, record.chunkBytes) = (Int(chunk.position), Int(chunk.plainBytes))
-        (record.bucketName, record.contentType) = (bucket.name, chunk.contentType)
+        record.upload = UploadID(bytes: chunk.upload)
+        record.part = Int(chunk.part)
+        record.chunk = Int(chunk.position)
+        record.chunkBytes = Int(chunk.plainBytes)
+        record.bucketName = bucket.name
+        record.contentType = chunk.contentType
         return record
     }
 

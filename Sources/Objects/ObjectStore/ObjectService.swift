@@ -104,7 +104,8 @@ package final class ObjectService: Sendable {
 
     /// For reading a body of any size and profile while writing it again.
     package var memoryForCopy: Int {
-        let (profile, length) = (widestProfile, Limits.chunkBytesMax)
+        let profile = widestProfile
+        let length = Limits.chunkBytesMax
         let stepBytes = ObjectStoreLimits.fetchBlocksMax * Limits.blockBytes
         return ObjectStoreLimits.getStreamBytes + Self.memoryForWrite(of: length, profile)
             + FragmentReader.memory(profile, stepBytes: stepBytes, length: length)

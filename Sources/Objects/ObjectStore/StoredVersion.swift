@@ -14,13 +14,18 @@ package struct StoredVersion: Sendable {
         of service: ObjectService
     ) async throws(ObjectStoreError) {
         var answer = ProtoRangeAnswer()
-        answer.object = .with { ($0.head, $0.body) = (item.head, item.body) }
+        answer.object = .with {
+            $0.head = item.head
+            $0.body = item.body
+        }
         answer.versioning = .enabled
         let locked = try FoundVersion(answer, to: ProtoGetObject())
         if locked.info.kms != nil, service.importKeys == nil { throw .kms(.kmsNotConfigured) }
         found = try await locked.unlocked(
             by: RequestKeys(kms: service.importKeys), at: ObjectAddress(bucket: bucket, key: key))
-        (self.service, self.bucket, self.key) = (service, bucket, key)
+        self.service = service
+        self.bucket = bucket
+        self.key = key
     }
 
     /// With its checksum decrypted.

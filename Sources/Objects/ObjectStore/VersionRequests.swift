@@ -78,7 +78,8 @@ package struct DeleteResult: Hashable, Sendable {
     package var isDeleteMarker: Bool
 
     package init(version: VersionID? = nil, isDeleteMarker: Bool = false) {
-        (self.version, self.isDeleteMarker) = (version, isDeleteMarker)
+        self.version = version
+        self.isDeleteMarker = isDeleteMarker
     }
 }
 

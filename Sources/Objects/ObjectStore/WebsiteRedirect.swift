@@ -9,7 +9,11 @@ extension ObjectAttributes {
         set {
             headers.removeAll { $0.name == Self.websiteRedirectName }
             guard let newValue, !newValue.isEmpty else { return }
-            headers.append(.with { ($0.name, $0.value) = (Self.websiteRedirectName, newValue) })
+            headers.append(
+                .with {
+                    $0.name = Self.websiteRedirectName
+                    $0.value = newValue
+                })
         }
     }
 

@@ -69,13 +69,24 @@ extension ProtoCheckQuota {
     fileprivate init?(_ kind: ProtoRangeCommand.OneOf_Kind) {
         self.init()
         switch kind {
-        case .putObject(let put): (bucket, key, size) = (put.bucket, put.key, put.head.size)
-        case .importVersion(let put): (bucket, key, size) = (put.bucket, put.key, put.head.size)
+        case .putObject(let put):
+            bucket = put.bucket
+            key = put.key
+            size = put.head.size
+        case .importVersion(let put):
+            bucket = put.bucket
+            key = put.key
+            size = put.head.size
         case .storeReplica(let put):
-            (bucket, key, size) = (put.version.bucket, put.version.key, put.version.head.size)
+            bucket = put.version.bucket
+            key = put.version.key
+            size = put.version.head.size
         case .putPart(let put):
-            (bucket, key, size) = (put.bucket, put.key, put.part.size)
-            (upload, part) = (put.upload, put.part.number)
+            bucket = put.bucket
+            key = put.key
+            size = put.part.size
+            upload = put.upload
+            part = put.part.number
         default: return nil
         }
     }

@@ -30,7 +30,10 @@ struct ChunkRewrite {
         let reservation = try await objects.budget.reserve(objects.memoryForCopy)
         defer { withExtendedLifetime(reservation) {} }
         let reader = try objects.ciphertextReader(
-            of: .with { ($0.id, $0.bytes) = (old.data, UInt32(plainBytes)) }, at: position, key: key
+            of: .with {
+                $0.id = old.data
+                $0.bytes = UInt32(plainBytes)
+            }, at: position, key: key
         )
         var next = try await reading { try await reader.next() }
         var left = Limits.sealedBytes(ofPlain: plainBytes)

@@ -39,7 +39,8 @@ package struct Conversion: Sendable {
         in bucket: BucketID, to policy: ErasureProfile?
     ) async throws -> ConversionTotals {
         var task = ProtoConversionTask()
-        (task.bucket, task.profile) = (bucket.rawValue, UInt32(policy?.code ?? 0))
+        task.bucket = bucket.rawValue
+        task.profile = UInt32(policy?.code ?? 0)
         var totals = ConversionTotals()
         while true {
             let page = try await page(of: task)
@@ -82,8 +83,10 @@ package struct Conversion: Sendable {
             return isReferenced ? .skipped(error.reason) : .outdated
         }
         var swap = ProtoSwapChunk()
-        (swap.address, swap.position) = (entry.address, entry.firstChunk)
-        (swap.oldChunk, swap.newChunk) = (ref.id, new.chunk.data)
+        swap.address = entry.address
+        swap.position = entry.firstChunk
+        swap.oldChunk = ref.id
+        swap.newChunk = new.chunk.data
         swap.lacking = new.lacking.map(\.data)
         do throws(ObjectStoreError) {
             _ = try await objects.commit(
@@ -103,8 +106,11 @@ package struct Conversion: Sendable {
         guard let body = try await objects.currentBody(at: address) else { return [] }
         guard case .multipart(let multipart) = body.kind else { return body.chunked.chunks }
         var query = ProtoListParts()
-        (query.bucket, query.upload) = (address.bucket, multipart.upload)
-        (query.afterNumber, query.limit, query.withBodies) = (max(1, address.part) - 1, 1, true)
+        query.bucket = address.bucket
+        query.upload = multipart.upload
+        query.afterNumber = max(1, address.part) - 1
+        query.limit = 1
+        query.withBodies = true
         return try await objects.ask(.listParts(query), bucket: BucketID(rawValue: address.bucket))
             .parts.parts.flatMap(\.body.chunked.chunks)
     }

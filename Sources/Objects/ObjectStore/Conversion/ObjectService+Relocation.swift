@@ -7,7 +7,9 @@ extension ObjectService {
     /// - Returns: `nil` if the version or its bucket was deleted.
     func currentBody(at address: ProtoBodyAddress) async throws(ObjectStoreError) -> ProtoBody? {
         var lookup = ProtoGetObject()
-        (lookup.bucket, lookup.key, lookup.version) = (address.bucket, address.key, address.version)
+        lookup.bucket = address.bucket
+        lookup.key = address.key
+        lookup.version = address.version
         lookup.withBody = true
         let answer = try await query(.getObject(lookup), bucket: BucketID(rawValue: address.bucket))
         do {
@@ -30,7 +32,8 @@ extension ObjectService {
             try cursor.add(try await reading(bucket).parts(upload, rest.lowerBound))
         } else {
             var address = ProtoBodyAddress()
-            (address.bucket, address.key) = (bucket.rawValue, key.data)
+            address.bucket = bucket.rawValue
+            address.key = key.data
             address.version = found.info.head.version
             // Each write has its own data key, so an overwritten null version does not match.
             guard let body = try await currentBody(at: address),

@@ -38,7 +38,8 @@ final class FragmentFetches: HedgedFetch {
         }
         began = reading.clocks.monotonic.milliseconds
         state = Mutex(State(outcomes: plan.fetches.map { $0.stripes.isEmpty ? .complete : nil }))
-        let (clocks, watch) = (reading.clocks, reading.stragglers)
+        let clocks = reading.clocks
+        let watch = reading.stragglers
         let ticket = watch.add(self)
         for (index, receiver) in receivers.enumerated() where !receiver.fetch.stripes.isEmpty {
             let request = ChunkFetchRequest(

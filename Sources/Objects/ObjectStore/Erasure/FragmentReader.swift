@@ -50,7 +50,8 @@ final class FragmentReader {
     func finish(_ transfer: Transfer) async throws(ObjectStoreError) -> ByteBuffer {
         let assembler = transfer.assembler
         var fetches = transfer.fetches ?? fetch(assembler, isSurveyed: false)
-        var (isSurveyed, rounds) = (false, 1)
+        var isSurveyed = false
+        var rounds = 1
         while true {
             if let fetches {
                 await collect(fetches, into: assembler)
@@ -62,7 +63,8 @@ final class FragmentReader {
                 let pause = Duration.milliseconds(ObjectStoreLimits.readRoundPause)
                 try? await reading.clocks.sleep(for: pause)
                 search = FragmentSearch(search.chunk, search.layout)
-                (isSurveyed, rounds) = (false, rounds + 1)
+                isSurveyed = false
+                rounds = rounds + 1
             } else {
                 let verdict = search.verdict(in: reading.cluster.snapshot)
                 throw await reading.recording(search.damage, of: search.chunk, verdict)
@@ -114,8 +116,10 @@ final class FragmentReader {
 
     /// Computes the missing blocks of each stripe for which all sources have arrived.
     private func reconstruct(from fetches: FragmentFetches, into assembler: SpanAssembler) {
-        let (layout, plan) = (search.layout, fetches.plan)
-        let (count, sources) = (layout.profile.dataCount, plan.fetches.map(\.slot))
+        let layout = search.layout
+        let plan = fetches.plan
+        let count = layout.profile.dataCount
+        let sources = plan.fetches.map(\.slot)
         let code =
             plan.targets.isEmpty
             ? nil : ReedSolomon(layout.profile, sources: sources, targets: plan.targets)

@@ -54,7 +54,8 @@ final class FragmentReceiver: Sendable {
     private func receive(_ bytes: UnsafeRawBufferPointer, _ state: inout State) {
         var start = 0
         while start < bytes.count, state.stripe < fetch.stripes.upperBound, !state.isCorrupt {
-            let (stripe, count) = (state.stripe, layout.profile.dataCount)
+            let stripe = state.stripe
+            let count = layout.profile.dataCount
             let length = layout.blockBytes(slot: fetch.slot, stripe: stripe)
             let end = min(start + length - state.offset, bytes.count)
             var part = UnsafeRawBufferPointer(rebasing: bytes[start..<end])

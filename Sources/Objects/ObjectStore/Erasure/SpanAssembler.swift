@@ -69,7 +69,8 @@ final class SpanAssembler: Sendable {
     ///
     /// - Returns: `false` if one fails verification.
     func add(from first: Int, _ pieces: [ByteBuffer], by stream: inout BlockStream) -> Bool {
-        var (block, skipped) = (first, 0)
+        var block = first
+        var skipped = 0
         for var piece in pieces {
             while piece.readableBytes > 0, block < span.blocks.upperBound {
                 guard lacks(block) else {

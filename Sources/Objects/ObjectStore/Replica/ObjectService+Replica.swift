@@ -5,7 +5,8 @@ import Messages
 extension ObjectService {
     /// Stores a version that has no parts.
     package func putReplica(_ request: ReplicaRequest, body: sending some ByteSource) async throws {
-        let (bucket, head) = (request.bucket, request.replica.head)
+        let bucket = request.bucket
+        let head = request.replica.head
         guard request.size <= Limits.partBytesMax else {
             throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
         }
@@ -25,7 +26,8 @@ extension ObjectService {
             claims: BodyClaims(contentMD5: Array(request.replica.md5), declared: request.checksum))
         var command = request.command(.put)
         command.version.head = encryption.encrypt(command.version.head)
-        (command.version.body, command.version.missing) = (stored.body, stored.missing)
+        command.version.body = stored.body
+        command.version.missing = stored.missing
         do {
             _ = try await name(stored, in: bucket, by: .storeReplica(command))
         } catch {
@@ -58,7 +60,8 @@ extension ObjectService {
     func prepareBucket(for request: ReplicaRequest) async throws(ObjectStoreError) {
         guard request.version.isForeign, !request.bucket.allowsForeignVersions else { return }
         var command = ProtoChangeBucketDocuments()
-        (command.bucket, command.allowsForeignVersions) = (request.bucket.id.rawValue, true)
+        command.bucket = request.bucket.id.rawValue
+        command.allowsForeignVersions = true
         let result = try await commit(system: .changeBucketDocuments(command))
         if let error = ObjectStoreError(result.failure, detail: result.detail) { throw error }
     }

@@ -10,7 +10,8 @@ extension ObjectService {
         _ request: ReplicaRequest, policyHeaders: [ProtoNameValue]
     ) async throws(ObjectStoreError) -> ProtoReplicaUpload {
         var query = ProtoListUploads()
-        (query.bucket, query.prefix) = (request.bucket.id.rawValue, request.key.data)
+        query.bucket = request.bucket.id.rawValue
+        query.prefix = request.key.data
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
         let owner = request.uploadOwner
         let earlier = try await ask(.listUploads(query), bucket: request.bucket.id).uploads.uploads
@@ -19,7 +20,11 @@ extension ObjectService {
         if let id = earlier.flatMap({ UploadID(bytes: $0.id) }) {
             upload.id = id.data
             upload.parts = try await allParts(of: id, request).parts.map { part in
-                .with { ($0.number, $0.size, $0.etag) = (part.number, part.size, part.etag) }
+                .with {
+                    $0.number = part.number
+                    $0.size = part.size
+                    $0.etag = part.etag
+                }
             }
             return upload
         }
@@ -28,8 +33,10 @@ extension ObjectService {
         create.attributes.headers = request.replica.head.headers.filter {
             $0.name == "content-type"
         }
-        (create.initiator, create.policyHeaders) = (request.initiator, policyHeaders)
-        (create.kms, create.kmsKeys) = (request.kms, request.kmsKeys)
+        create.initiator = request.initiator
+        create.policyHeaders = policyHeaders
+        create.kms = request.kms
+        create.kmsKeys = request.kmsKeys
         create.checksum = request.checksum?.algorithm
         upload.id = try await createUpload(create).upload.data
         return upload
@@ -70,7 +77,8 @@ extension ObjectService {
             let page = try await parts(
                 of: address, request.bucket, after: Int(all.parts.last?.number ?? 0),
                 limit: ObjectStoreLimits.partsPerPage)
-            (all.upload, all.isTruncated) = (page.upload, page.isTruncated && !page.parts.isEmpty)
+            all.upload = page.upload
+            all.isTruncated = page.isTruncated && !page.parts.isEmpty
             all.parts += page.parts
         } while all.isTruncated
         return all

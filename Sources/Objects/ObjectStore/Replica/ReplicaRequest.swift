@@ -31,7 +31,10 @@ package struct ReplicaRequest: Sendable {
         if let flaw = Self.flaw(in: replica) ?? Self.flaw(in: replica.head) {
             throw .invalidRequest("The replica cannot be stored: \(flaw).")
         }
-        (self.bucket, self.key, self.version, self.replica) = (bucket, key, version, replica)
+        self.bucket = bucket
+        self.key = key
+        self.version = version
+        self.replica = replica
     }
 
     var address: ObjectAddress { ObjectAddress(bucket: bucket, key: key) }
@@ -40,11 +43,15 @@ package struct ReplicaRequest: Sendable {
 
     func command(_ action: ProtoImportVersion.Action) -> ProtoStoreReplica {
         var command = ProtoStoreReplica()
-        (command.sequence, command.bypassesGovernance) = (replica.sequence, bypassesGovernance)
+        command.sequence = replica.sequence
+        command.bypassesGovernance = bypassesGovernance
         command.reportsDeletion = replica.reportsDeletion
         command.version = .with {
-            ($0.bucket, $0.key, $0.action) = (bucket.id.rawValue, key.data, action)
-            ($0.head, $0.tags) = (replica.head, replica.tags)
+            $0.bucket = bucket.id.rawValue
+            $0.key = key.data
+            $0.action = action
+            $0.head = replica.head
+            $0.tags = replica.tags
             $0.head.version = version.data
             if replica.isImported { $0.head.origin = ProtoOrigin() }
         }

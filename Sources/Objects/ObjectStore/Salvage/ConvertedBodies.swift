@@ -45,7 +45,9 @@ struct ConvertedBodies {
     /// Of the version with the owner's data key; none if the catalogue does not have it.
     private func chunks(of owner: OwnerRecord) async throws -> [ProtoChunkRef] {
         var walk = ProtoWalkObjects()
-        (walk.limit, walk.withBodies, walk.skipsInline) = (Self.rowsPerPage, true, true)
+        walk.limit = Self.rowsPerPage
+        walk.withBodies = true
+        walk.skipsInline = true
         walk.from.isPastUploads = true
         let start = (owner.bucket.rawValue, owner.key.data)
         walk.from.address = .with { ($0.bucket, $0.key) = start }

@@ -36,7 +36,10 @@ struct LostBody: Sendable {
         return .with { body in
             body.chunked.key = wrappedKey
             body.chunked.chunks = ordered.map { chunk in
-                .with { ($0.id, $0.bytes) = (chunk.id.data, UInt32(chunk.bytes)) }
+                .with {
+                    $0.id = chunk.id.data
+                    $0.bytes = UInt32(chunk.bytes)
+                }
             }
         }
     }

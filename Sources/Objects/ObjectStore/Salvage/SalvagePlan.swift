@@ -144,6 +144,9 @@ struct SalvagePlan: Sendable {
     }
 
     private static func pair(_ name: String, _ value: String) -> ProtoNameValue {
-        .with { ($0.name, $0.value) = (name, value) }
+        .with {
+            $0.name = name
+            $0.value = value
+        }
     }
 }
