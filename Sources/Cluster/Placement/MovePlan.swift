@@ -108,9 +108,7 @@ package struct MovePlan: Equatable, Sendable {
                 partition: partition,
                 nodes: Self.keeping(lost, of: place.nodes, in: target[number], upTo: replicas))
             if !place.next.isEmpty {
-                if Self.isPointless(place, living, lost, full, replicas),
-                    !Mutation.isOn(.moveWaitsForGone)
-                {
+                if Self.isPointless(place, living, lost, full, replicas) {
                     cancel.append(partition)
                 } else {
                     let takers = place.receivers(among: living)
@@ -131,7 +129,7 @@ package struct MovePlan: Equatable, Sendable {
                 } else if Set(place.nodes) == Set(step.nodes) {
                     reorder.append(step)
                 } else if step.nodes.count(where: { !lost.contains($0) })
-                    < (Mutation.isOn(.drainGivesUpCopy) ? 1 : min(replicas, redundancy.available))
+                    < min(replicas, redundancy.available)
                 {
                     // Never give up a living copy for want of nodes: a drain waits.
                     waitingCount += 1
@@ -207,7 +205,7 @@ package struct MovePlan: Equatable, Sendable {
         _ step: Step, withoutCopiesOn holders: [NodeID], _ lost: Set<NodeID>
     ) {
         let mayReturn = holders.contains(where: lost.contains)
-        if step.nodes.isEmpty || mayReturn && !Mutation.isOn(.lostCopiesGivenUp) {
+        if step.nodes.isEmpty || mayReturn {
             stranded.append(step.partition)
         } else {
             renew.append(step)
@@ -250,9 +248,7 @@ package struct MovePlan: Equatable, Sendable {
         return !place.hasSources(among: living) || !receivers.allSatisfy(living.contains)
             || place.profile == nil && place.next.count > replicas
             || place.next.contains {
-                isGone($0, from: place, living, lost)
-                    || full.contains($0) && !Mutation.isOn(.moveWaitsForFull)
-                        && (receivers.contains($0) || Mutation.isOn(.fullHolderEndsMove))
+                isGone($0, from: place, living, lost) || full.contains($0) && receivers.contains($0)
             }
     }
 
@@ -262,7 +258,6 @@ package struct MovePlan: Equatable, Sendable {
     ) -> Bool {
         if living.contains(node) { return false }
         if place.profile != nil { return !place.nodes.contains(node) }
-        if Mutation.isOn(.lostHolderCancelsMove) { return true }
         return !(place.nodes.contains(node) && lost.contains(node))
     }
 

@@ -104,7 +104,6 @@ struct Progress: Hashable, Sendable {
         defer { matchAtHeartbeat = match }
         switch state {
         case .probe:
-            if Mutation.isOn(.lostProbeStays) { return false }
             isProbeOut = false
             return true
         case .replicate: return match < last && matchAtHeartbeat == match

@@ -1,10 +1,6 @@
-import Core
-
 /// Majorities. Groups are small, so counting beats sorting, and nothing is allocated.
 enum Quorum {
-    static func majority(of count: Int) -> Int {
-        Mutation.isOn(.halfIsMajority) ? (count + 1) / 2 : count / 2 + 1
-    }
+    static func majority(of count: Int) -> Int { count / 2 + 1 }
 
     /// The greatest value that a majority of `values` reaches; nil if there are no values.
     static func reached<Value: Comparable>(_ values: some Sequence<Value>) -> Value? {

@@ -6,8 +6,7 @@ struct VoteTally: Hashable, Sendable {
     private var refused: [NodeID] = []
 
     mutating func record(_ node: NodeID, isGranted: Bool) {
-        let isCounted = granted.contains(node) && !Mutation.isOn(.doubleCountedVote)
-        if isCounted || refused.contains(node) { return }
+        if granted.contains(node) || refused.contains(node) { return }
         if isGranted { granted.append(node) } else { refused.append(node) }
     }
 
@@ -27,8 +26,7 @@ extension RaftNode {
         var random = SeededRandom(seed: randomState)
         randomState = random.next()
         let timeout = configuration.electionTimeoutMilliseconds
-        let most = Mutation.isOn(.electionsCollide) ? timeout + 1 : timeout * 2
-        electionDeadline = now + .random(in: timeout..<most, using: &random)
+        electionDeadline = now + .random(in: timeout..<timeout * 2, using: &random)
         isElectionSlow = false
     }
 
@@ -65,10 +63,7 @@ extension RaftNode {
     /// Whether the disk here stands still. To campaign is in vain then: requests for votes would
     /// wait behind the same write.
     func isDiskStuck(now: UInt64) -> Bool {
-        let isYoungest = Mutation.isOn(.youngestWriteCounts)
-        guard let oldest = isYoungest ? pendingWrites.last : pendingWrites.first else {
-            return false
-        }
+        guard let oldest = pendingWrites.first else { return false }
         return now >= oldest.at + timeoutMilliseconds * RaftLimits.stuckTimeoutsMax
             + slowDiskMilliseconds
     }
@@ -104,7 +99,7 @@ extension RaftNode {
     }
 
     private mutating func startTally(now: UInt64) {
-        if role != .candidate || !Mutation.isOn(.preVotesCount) { votes = VoteTally() }
+        votes = VoteTally()
         resetElectionDeadline(now: now)
     }
 

@@ -18,9 +18,7 @@ extension RaftNode {
         heardOf(max(heartbeat.commit, heartbeat.leaderCommit))
         if installing == nil {
             // The leader names nothing that this node has not said to be durable in this term.
-            if heartbeat.commit > log.last.index, !Mutation.isOn(.olderCopyUnnoticed) {
-                forgotten = heartbeat.commit
-            }
+            if heartbeat.commit > log.last.index { forgotten = heartbeat.commit }
             learnCommit(min(heartbeat.commit, log.last.index))
         }
         send(.heartbeatReply(.init(stamp: heartbeat.stamp)), to: node)
@@ -109,7 +107,7 @@ extension RaftNode {
         unappliedBytes -= log.truncate(from: index)
         _ = memberships.truncate(from: index)
         let last = log.last.index
-        if !Mutation.isOn(.replacedStaysWritten) { written = min(written, last) }
+        written = min(written, last)
         durable = min(durable, last)
         for slot in pendingWrites.indices {
             pendingWrites[slot].last = min(pendingWrites[slot].last, last)
@@ -144,9 +142,7 @@ extension RaftNode {
         installing = nil
         let index = mark.position.index
         log.reset(to: mark.position)
-        if !Mutation.isOn(.installKeepsMembers) {
-            memberships = MembershipHistory(base: mark.membership, at: index)
-        }
+        memberships = MembershipHistory(base: mark.membership, at: index)
         (commit, handedOut, applied, written, durable) = (index, index, index, index, index)
         (unappliedBytes, handedOutBytes) = (0, 0)
         for slot in pendingWrites.indices {

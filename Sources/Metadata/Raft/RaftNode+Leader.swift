@@ -8,8 +8,7 @@ extension RaftNode {
         progress = []
         isLeaseForfeited = false
         heartbeatDue = now
-        let isKept = termStart > .zero && Mutation.isOn(.termStartKept)
-        if !isKept { termStart = log.last.index.next }
+        termStart = log.last.index.next
         rebuildProgress(now: now)
         // 3.6.2, 6.4: what older terms left is committed by an entry of this one.
         appendOwn(.empty)
@@ -39,9 +38,7 @@ extension RaftNode {
             becomeFollower(term: term, leader: nil, now: now)
             return
         }
-        if let transfer, now >= transfer.deadline, !Mutation.isOn(.transferNeverGivenUp) {
-            self.transfer = nil
-        }
+        if let transfer, now >= transfer.deadline { self.transfer = nil }
         if now >= heartbeatDue { isHeartbeatWanted = true }
     }
 
@@ -55,7 +52,7 @@ extension RaftNode {
                 now < ackedAt + timeoutMilliseconds
             else { return false }
             let isUnfed = peer.isWaitingForDisk || peer.state == .snapshot
-            return peer.match > durable || isUnfed && !Mutation.isOn(.unfedNotCounted)
+            return peer.match > durable || isUnfed
         }
         return able >= Quorum.majority(of: membership.voters.count)
     }
@@ -203,7 +200,7 @@ extension RaftNode {
         now: MonotonicTime
     ) {
         guard let slot = slot(of: wanted.node), progress[slot].isWaitingForDisk else { return }
-        progress[slot].isWaitingForDisk = Mutation.isOn(.fetchNeverEnds)
+        progress[slot].isWaitingForDisk = false
         isAppendWanted = true
         guard progress[slot].next == wanted.from, progress[slot].canSend(configuration) else {
             return
@@ -226,7 +223,6 @@ extension RaftNode {
         to node: NodeID, mark: SnapshotMark, isDelivered: Bool, now: MonotonicTime
     ) {
         guard let slot = slot(of: node), progress[slot].state == .snapshot else { return }
-        if !isDelivered, Mutation.isOn(.failedSnapshotStays) { return }
         let next = isDelivered ? mark.position.index.next : progress[slot].match.next
         progress[slot].becomeProbe(next: min(next, log.last.index.next))
         // The next heartbeat's reply starts the probing: time to install, or a pause.
@@ -282,9 +278,7 @@ extension RaftNode {
 
     mutating func receive(_ reply: RaftMessage.HeartbeatReply, from node: NodeID, now: UInt64) {
         guard role == .leader, let slot = slot(of: node) else { return }
-        var stamp = reply.stamp
-        if Mutation.isOn(.leaseFromAnswer) { stamp = .init(sentAt: now, round: stamp.round) }
-        progress[slot].acknowledge(stamp)
+        progress[slot].acknowledge(reply.stamp)
         if progress[slot].heartbeatAnswered(last: log.last.index) {
             if progress[slot].state == .probe {
                 isAppendWanted = true
@@ -298,7 +292,7 @@ extension RaftNode {
     /// A follower answers heartbeats, and acknowledges nothing: what it was sent may be lost.
     private mutating func findOut(slot: Int, now: UInt64) {
         let isInMemory = progress[slot].next > log.start.index
-        if isInMemory || Mutation.isOn(.fullWindowStays) {
+        if isInMemory {
             sendAppend(slot: slot, isEmpty: true, now: now)
         } else {
             // Nothing in memory can ask there, and behind a full window nothing is read from disk.
@@ -309,8 +303,7 @@ extension RaftNode {
 
     mutating func recordOwnProgress() {
         guard let slot = slot(of: id) else { return }
-        let own = Mutation.isOn(.unwrittenCounts) ? log.last.index : durable
-        _ = progress[slot].matched(own)
+        _ = progress[slot].matched(durable)
     }
 
     // MARK: Commit

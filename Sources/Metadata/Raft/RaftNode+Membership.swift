@@ -95,7 +95,7 @@ extension RaftNode {
             transfer.to == progress[slot].node, progress[slot].match == log.last.index
         else { return }
         // From here on the lease says nothing, even if the transfer is given up (6.4.1).
-        isLeaseForfeited = !Mutation.isOn(.leaseSurvivesTransfer)
+        isLeaseForfeited = true
         self.transfer?.isSent = true
         send(.timeoutNow, to: transfer.to)
     }

@@ -10,8 +10,7 @@ extension RaftNode {
         isRoundWanted = true
         // Before its first entry is committed a leader does not know what is (6.4, step 1).
         let index = Mutation.isOn(.readBeforeOwnEntry) ? commit : max(commit, termStart)
-        let next = Mutation.isOn(.readByLastRound) ? round : round + 1
-        pendingReads.append(PendingRead(token: token, index: index, round: next))
+        pendingReads.append(PendingRead(token: token, index: index, round: round + 1))
         if membership.voters == [id] || Mutation.isOn(.readWithoutRound) { concludeReads() }
     }
 

@@ -47,8 +47,7 @@ extension RaftNode {
         swap(&ready.messagesNow, &outbox.messagesNow)
         swap(&ready.messagesAfterPersist, &outbox.messagesAfterPersist)
         let isWriting = ready.hardState != nil || !ready.entries.isEmpty
-        let isBehindWrites = !pendingWrites.isEmpty && !Mutation.isOn(.promiseOvertakesWrite)
-        if isWriting || !ready.messagesAfterPersist.isEmpty && isBehindWrites {
+        if isWriting || !ready.messagesAfterPersist.isEmpty && !pendingWrites.isEmpty {
             ready.write = nextWrite
             pendingWrites.append(
                 PendingWrite(

@@ -51,7 +51,6 @@ extension RaftNode {
     private mutating func answerOlderTerm(of message: RaftMessage) {
         switch message.kind {
         case .append, .heartbeat, .snapshot:
-            if Mutation.isOn(.olderTermUnanswered) { return }
             send(.heartbeatReply(.init(stamp: .zero)), to: message.from)
         case .vote(let request):
             send(

@@ -113,9 +113,7 @@ package struct RaftNode: Hashable, Sendable {
         precondition(applied <= durable, "the state machine is not ahead of the log")
         precondition(hardState.term >= log.last.term, "a term is stored before its entries")
         // This node may have answered a leader just before it stopped; the lease holds (6.4.1).
-        if hardState.term > .zero, !Mutation.isOn(.leaseForgottenAtStart) {
-            leaderHeardAt = now.milliseconds
-        }
+        if hardState.term > .zero { leaderHeardAt = now.milliseconds }
         outbox.softStateSent = softState
         log.evict(through: applied, bytesMax: configuration.tailBytesMax)
         resetElectionDeadline(now: now.milliseconds)
@@ -247,9 +245,7 @@ extension RaftNode {
         if role == .leader {
             promoteSecondIfDue(now: now)
             recordOwnProgress()
-            if membership.voters == [id] || !Mutation.isOn(.onlyAnswersCommit) {
-                advanceCommit(now: now.milliseconds)
-            }
+            advanceCommit(now: now.milliseconds)
         }
     }
 

@@ -63,9 +63,7 @@ struct LogRecovery {
             durable = Int(record.header.durable)
             end += record.bytes.count
         }
-        if isLast, !Mutation.isOn(.rotTakenForTornTail) {
-            try checkTail(&reader, at: end, salt: salt)
-        }
+        if isLast { try checkTail(&reader, at: end, salt: salt) }
         segments.append(Segment(number: number, file: file, salt: salt, end: end))
     }
 
@@ -118,7 +116,6 @@ struct LogRecovery {
             throw .corrupt(file: name, offset: 0, what: "corrupt segment header")
         }
         try checkTail(&reader, at: 0, salt: nil)
-        if Mutation.isOn(.halfMadeSegmentStays) { return }
         try attempt { () throws(DiskError) in
             try disk.remove(name)
             try disk.syncDirectory()

@@ -74,7 +74,6 @@ struct LogState {
             pending.append((item, builder.append(item)))
         }
         if !builder.isEmpty { try writeRecord() }
-        if Mutation.isOn(.segmentsGoUnsynced) { try removeUnneeded() }
     }
 
     /// Writes the group's entries again behind all others. One record: after a power cut all of
@@ -147,7 +146,7 @@ struct LogState {
     mutating func sync() throws(RaftLogError) {
         guard !isPoisoned else { throw .poisoned }
         try syncCurrent()
-        if !Mutation.isOn(.oldSegmentsStay) { try removeUnneeded() }
+        try removeUnneeded()
     }
 
     private mutating func syncCurrent() throws(RaftLogError) {
@@ -176,9 +175,6 @@ struct LogState {
             throw poison(error)
         }
         do {
-            if let before = segments.last, Mutation.isOn(.segmentClosedEarly) {
-                try before.file.truncate(to: before.end)
-            }
             try file.write(head, at: 0)
             try file.sync()
             try disk.syncDirectory()
@@ -197,13 +193,8 @@ struct LogState {
         builder.append(field: number)
         builder.append(field: UInt32(segments.last?.end ?? 0))
         for (range, group) in groups.sorted(by: { $0.key < $1.key }) {
-            if group.firstSegment == nil, Mutation.isOn(.idleGroupLeftOut) { continue }
-            var hardState = group.hardState
-            if Mutation.isOn(.headForgetsVote) { hardState.votedFor = nil }
-            _ = builder.append(.hardState(range, hardState))
-            var mark = group.mark
-            if Mutation.isOn(.headForgetsMembers) { mark.membership = .none }
-            _ = builder.append(.mark(range, mark))
+            _ = builder.append(.hardState(range, group.hardState))
+            _ = builder.append(.mark(range, group.mark))
         }
         return builder.record(kind: .segmentHead, salt: salt, offset: 0, durable: 0)
     }
@@ -217,9 +208,7 @@ struct LogState {
     /// Call when everything is synced: marks must be durable before what they free goes. One at a
     /// time and oldest first, so that a crash leaves no hole.
     private mutating func removeUnneeded() throws(RaftLogError) {
-        let youngest = groups.values.compactMap(\.firstSegment).max()
-        let needed =
-            (Mutation.isOn(.youngestGroupPins) ? youngest : pin?.segment) ?? current.number
+        let needed = pin?.segment ?? current.number
         while let first = segments.first, first.number < needed {
             do {
                 try disk.remove(first.file.name)

@@ -145,10 +145,8 @@ package final class RaftLog: Sendable {
     private static func items(of write: GroupWrite) -> [LogItem] {
         var items: [LogItem] = []
         items.reserveCapacity(write.entries.count + 1)
-        let isLate = Mutation.isOn(.termBehindEntries)
-        if let state = write.hardState, !isLate { items.append(.hardState(write.range, state)) }
+        if let state = write.hardState { items.append(.hardState(write.range, state)) }
         for entry in write.entries { items.append(.entry(write.range, entry)) }
-        if let state = write.hardState, isLate { items.append(.hardState(write.range, state)) }
         return items
     }
 

@@ -109,10 +109,7 @@ struct SegmentReader {
             let next = candidate(from: start)
             offset = windowStart + next.position
             guard next.isFound else { continue }
-            let least = Mutation.isOn(.tornTailIsDamage) ? bad : bad + 1
-            if let record = try record(at: offset, salt: salt),
-                Int(record.header.durable) >= least
-            {
+            if let record = try record(at: offset, salt: salt), Int(record.header.durable) > bad {
                 return true
             }
             offset += RecordHeader.alignment
