@@ -41,7 +41,8 @@ struct LayoutSolver {
         ids = sorted.map(\.id)
         let indexOf = Dictionary(uniqueKeysWithValues: ids.enumerated().map { ($1, $0) })
         let domains = FailureDomains(sorted)
-        (zoneOf, machineOf) = (domains.zoneOf, domains.machineOf)
+        zoneOf = domains.zoneOf
+        machineOf = domains.machineOf
         hasSharedMachine = domains.hasSharedMachine
         copies = min(replicas, sorted.count)
         salt = ids.map { $0.high ^ ($0.low &* 0x9E37_79B9_7F4A_7C15) }

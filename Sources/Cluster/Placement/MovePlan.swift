@@ -176,7 +176,8 @@ package struct MovePlan: Equatable, Sendable {
         _ candidates: [Candidate], _ room: MoveRoom,
         _ failing: [(partition: PartitionID, takers: [NodeID])], unable: Set<NodeID>
     ) {
-        var (room, failing) = (room, failing)
+        var room = room
+        var failing = failing
         for candidate in candidates.sorted(by: { $0.comes(before: $1) }) {
             let takers = candidate.takers
             guard !takers.contains(where: unable.contains) else {

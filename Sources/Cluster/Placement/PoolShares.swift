@@ -14,15 +14,17 @@ struct PoolShares {
 
     /// - Parameter parity: M of an erasure profile; `nil` for copies.
     init(_ domains: FailureDomains, partitions: Int, copies: Int, parity: Int?, held: [Int]) {
-        (self.domains, self.partitions, self.copies, self.held) = (
-            domains, partitions, copies, held
-        )
+        self.domains = domains
+        self.partitions = partitions
+        self.copies = copies
+        self.held = held
         let perMachine = Quota.level(of: copies, caps: domains.machineSizes)
         if let parity {
             zoneMax = Quota.level(of: copies, caps: domains.zoneSizes) <= parity ? parity : copies
             machineMax = perMachine <= parity ? parity : copies
         } else {
-            (zoneMax, machineMax) = (copies, perMachine)
+            zoneMax = copies
+            machineMax = perMachine
         }
         hasSpreadLimits = zoneMax < copies || domains.hasSharedMachine && machineMax < copies
     }
@@ -56,7 +58,8 @@ struct PoolShares {
         if most.reduce(0, +) < total { most = limits }
         let caps = caps(by: weights, within: most)
         let unavoidable = Quota.level(of: total, caps: domains.perMachine(caps), unit: partitions)
-        var (zone, machine) = (1, unavoidable)
+        var zone = 1
+        var machine = unavoidable
         while fitting(caps, zone: zone, machine: max(machineMax, unavoidable)) < total { zone += 1 }
         while fitting(caps, zone: zone, machine: machine) < total { machine += 1 }
         return divide(by: weights, caps: caps, zone: zone, machine: machine, evenly: true)

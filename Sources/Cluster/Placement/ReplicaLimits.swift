@@ -72,7 +72,8 @@ struct ReplicaLimits {
     ///   - sharesDisks: Other pools use the same disks, so the replicas of this one may understate
     ///     how full a disk is.
     init(nodes: [LayoutNode], shares: PoolShares, partitionBytes: UInt64, sharesDisks: Bool) {
-        let (held, partitions) = (shares.held, shares.partitions)
+        let held = shares.held
+        let partitions = shares.partitions
         guard partitionBytes > 0 else {
             most = nodes.map { _ in partitions }
             isShedding = nodes.map { _ in false }

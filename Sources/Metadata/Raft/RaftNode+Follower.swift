@@ -143,8 +143,13 @@ extension RaftNode {
         let index = mark.position.index
         log.reset(to: mark.position)
         memberships = MembershipHistory(base: mark.membership, at: index)
-        (commit, handedOut, applied, written, durable) = (index, index, index, index, index)
-        (unappliedBytes, handedOutBytes) = (0, 0)
+        commit = index
+        handedOut = index
+        applied = index
+        written = index
+        durable = index
+        unappliedBytes = 0
+        handedOutBytes = 0
         for slot in pendingWrites.indices {
             pendingWrites[slot].last = min(pendingWrites[slot].last, index)
         }

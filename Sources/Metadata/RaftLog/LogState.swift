@@ -29,7 +29,11 @@ struct LogState {
     private var builder = RecordBuilder()
     private var pending: [(item: LogItem, place: Range<Int>)] = []
 
-    mutating func close() { (segments, groups, isPoisoned) = ([], [:], true) }
+    mutating func close() {
+        segments = []
+        groups = [:]
+        isPoisoned = true
+    }
 
     init(disk: any LogDisk, segmentBytes: Int, seed: UInt64) throws(RaftLogError) {
         precondition(segmentBytes >= RaftLogLimits.segmentBytesMin)

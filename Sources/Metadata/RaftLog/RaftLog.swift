@@ -151,7 +151,8 @@ package final class RaftLog: Sendable {
     }
 
     private static func rest(of writes: [GroupWrite], afterItems count: Int) -> [GroupWrite] {
-        var (rest, count) = (writes[...], count)
+        var rest = writes[...]
+        var count = count
         while let first = rest.first, count >= items(of: first).count {
             count -= items(of: rest.removeFirst()).count
         }

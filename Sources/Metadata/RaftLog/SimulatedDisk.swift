@@ -91,7 +91,8 @@ package final class SimulatedDisk: LogDisk {
         let now = state.withLock { $0 }
         let copy = SimulatedDisk()
         copy.state.withLock { state in
-            (state.names, state.durableNames) = (now.durableNames, now.durableNames)
+            state.names = now.durableNames
+            state.durableNames = now.durableNames
             state.nextFile = now.nextFile
             state.files = now.files.mapValues { File(live: $0.durable, durable: $0.durable) }
         }
