@@ -221,7 +221,10 @@ final class ApplyLane: Sendable {
         if case .install = jobs[0] {
             // The damage is the snapshot's, which is sent again after a restart.
         } else if case .damaged = error {
-            updateHealth { ($0.isSuspended, $0.damage) = (true, "\(error)") }
+            updateHealth {
+                $0.isSuspended = true
+                $0.damage = "\(error)"
+            }
             hold(jobs)
             inbox.post(.applied(range, .healthChanged))
             return inbox.report(error, of: range)
@@ -310,7 +313,11 @@ final class ApplyLane: Sendable {
         defer { isInstalling.store(false, ordering: .relaxed) }
         try adopt(store.install(snapshot: snapshot.path), of: snapshot)
         let index = snapshot.mark.position.index.rawValue
-        state.withLock { ($0.position, $0.skipsThrough, $0.health.damage) = (index, 0, nil) }
+        state.withLock {
+            $0.position = index
+            $0.skipsThrough = 0
+            $0.health.damage = nil
+        }
         inbox.post(.applied(range, .installed(snapshot.mark)))
         observer.applied(range, index: index)
     }

@@ -43,7 +43,10 @@ final class ChangeWaiters: Sendable {
     func advance(to revision: UInt64) {
         let woken: [Waiter] = state.withLock { state in
             guard state.revision != revision else { return [] }
-            defer { (state.revision, state.waiters) = (revision, [:]) }
+            defer {
+                state.revision = revision
+                state.waiters = [:]
+            }
             return state.waiters.sorted { $0.key < $1.key }.map(\.value)
         }
         wake(woken)
@@ -52,7 +55,10 @@ final class ChangeWaiters: Sendable {
     /// Ends all polls, now and later, so that they go to the next leader and do not delay a stop.
     func close() {
         let woken: [Waiter] = state.withLock { state in
-            defer { (state.isClosed, state.waiters) = (true, [:]) }
+            defer {
+                state.isClosed = true
+                state.waiters = [:]
+            }
             return state.waiters.sorted { $0.key < $1.key }.map(\.value)
         }
         wake(woken)

@@ -14,8 +14,12 @@ struct OpenedGroup: Sendable {
     let health: ReplicaHealth
 
     fileprivate init(_ range: RangeID, _ found: GroupRecovery, _ health: ReplicaHealth) {
-        (self.range, self.health) = (range, health)
-        (store, recovery, note, applied) = (found.store, found.recovery, found.note, found.applied)
+        self.range = range
+        self.health = health
+        store = found.store
+        recovery = found.recovery
+        note = found.note
+        applied = found.applied
     }
 }
 
@@ -34,7 +38,9 @@ struct GroupOpener: Sendable {
         _ group: RaftHost.Configuration.Group, of host: RaftHost.Configuration, log: RaftLog,
         logger: Logger
     ) {
-        (self.group, self.log, self.logger) = (group, log, logger)
+        self.group = group
+        self.log = log
+        self.logger = logger
         files = QuarantineFiles(directory: host.directory, range: group.range, me: host.me)
         membership =
             log.group(group.range).flatMap { log.membership(group.range, at: $0.last.index) }

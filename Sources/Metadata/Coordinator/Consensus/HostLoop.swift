@@ -469,7 +469,8 @@ final class HostLoop {
             let size = message.message.byteCount
             if index > start && bytes + size > RaftHostLimits.batchBytesTarget {
                 transport.send(RaftCodec.encode(Array(messages[start..<index])), to: node)
-                (start, bytes) = (index, 0)
+                start = index
+                bytes = 0
             }
             bytes += size
         }

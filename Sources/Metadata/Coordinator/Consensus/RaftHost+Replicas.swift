@@ -55,7 +55,10 @@ extension RaftHost: ReplicaControl {
 
     package func quarantine(_ range: RangeID, successors: Set<NodeID>) async throws {
         guard let lane = handles[range]?.lane else { return }
-        lane.updateHealth { ($0.isSuspended, $0.isQuarantined) = (true, true) }
+        lane.updateHealth {
+            $0.isSuspended = true
+            $0.isQuarantined = true
+        }
         let clocks = clocks
         await onLoop(or: ()) {
             $0.group(range)?.followSuspension(successors: successors, now: clocks.monotonic)

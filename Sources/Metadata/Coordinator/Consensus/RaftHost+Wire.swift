@@ -91,7 +91,10 @@ extension RaftHost: RunningConsensus {
         let isQueued = readers.offer { [self] in
             guard hasRoomWithin(range) else {
                 return call.reply(
-                    ProtoProposeReply.with { ($0.status, $0.isFull) = (.overloaded, true) })
+                    ProtoProposeReply.with {
+                        $0.status = .overloaded
+                        $0.isFull = true
+                    })
             }
             propose(range, [UInt8](request.command), deadline: deadline, done: done)
         }

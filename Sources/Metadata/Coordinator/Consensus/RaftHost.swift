@@ -124,7 +124,8 @@ package final class RaftHost: Sendable {
         snapshotThread = parts.snapshotThread
         sender = parts.sender
         snapshotJobs = parts.snapshotJobs
-        (failures, endOfFailures) = (parts.failures, parts.endOfFailures)
+        failures = parts.failures
+        endOfFailures = parts.endOfFailures
     }
 
     /// Whether this node leads the group and has applied an entry of its own term.

@@ -40,9 +40,14 @@ final class SnapshotSender: Sendable {
         directory: String, handles: [RangeID: GroupHandle], transport: any RaftTransport,
         inbox: HostInbox, thread: DiskThread, room: HostRoom, clocks: any Clocks, logger: Logger
     ) {
-        (self.directory, self.handles, self.transport) = (directory, handles, transport)
-        (self.inbox, self.thread, self.room) = (inbox, thread, room)
-        (self.clocks, self.logger) = (clocks, logger)
+        self.directory = directory
+        self.handles = handles
+        self.transport = transport
+        self.inbox = inbox
+        self.thread = thread
+        self.room = room
+        self.clocks = clocks
+        self.logger = logger
     }
 
     deinit { largeThread.stop() }
@@ -142,7 +147,8 @@ final class SnapshotSender: Sendable {
     private func release(
         _ snapshot: Prepared, of range: RangeID, isDelivered: Bool, expiry: UInt64?
     ) async {
-        let (file, limits) = (snapshot.file, RaftHostLimits.resumption)
+        let file = snapshot.file
+        let limits = RaftHostLimits.resumption
         var value: Prepared = snapshot
         value.sentBytes = max(snapshot.sentBytes, file.offset)
         let entry = KeptFiles<Prepared>.Entry(
@@ -175,7 +181,8 @@ final class SnapshotSender: Sendable {
     private func prepare(_ handle: GroupHandle) async throws -> Prepared {
         let number: UInt64 = count.wrappingAdd(1, ordering: .relaxed).newValue
         let name: String = "outgoing-\(handle.range.rawValue)-\(number)"
-        let (store, path) = (handle.store, directory + "/" + name)
+        let store = handle.store
+        let path = directory + "/" + name
         return try await (isLarge(handle.range) ? largeThread : thread).runInterruptibly { [self] in
             let installCount: Int = handle.lane.installCount
             if !handle.lane.health.isTrusted { throw ReplacementError.inDoubt }
@@ -199,10 +206,13 @@ final class SnapshotSender: Sendable {
     }
 
     private func transfer(_ snapshot: Prepared, for job: SnapshotJob, resumes: Bool) async throws {
-        let (file, thread) = (snapshot.file, thread)
+        let file = snapshot.file
+        let thread = self.thread
         var header = ProtoRaftSnapshot.with {
-            ($0.range, $0.term) = (job.range.rawValue, job.term.rawValue)
-            ($0.size, $0.checksum) = (UInt64(file.size), snapshot.checksum)
+            $0.range = job.range.rawValue
+            $0.term = job.term.rawValue
+            $0.size = UInt64(file.size)
+            $0.checksum = snapshot.checksum
             $0.mark = RaftCodec.encode(snapshot.mark)
         }
         if resumes {

@@ -31,7 +31,8 @@ struct Pace {
     ) -> Mode {
         let now = now.milliseconds
         if changeCount != self.changeCount || !isCalm {
-            (self.changeCount, changedAt) = (changeCount, now)
+            self.changeCount = changeCount
+            changedAt = now
         }
         guard hasMap else {
             return isAlone && now < startedAt + Self.formingMillisecondsMax ? .forming : .normal

@@ -21,7 +21,9 @@ package struct SyncTime: Sendable {
         let count: UInt64 = syncCount.map { total - min($0, total) } ?? 1
         syncCount = total
         guard count > 0, let since = waitingSince else { return }
-        (latest, completedAt, waitingSince) = ((now - min(since, now)) / count, now, nil)
+        latest = (now - min(since, now)) / count
+        completedAt = now
+        waitingSince = nil
     }
 
     var isSlow: Bool { latest >= Self.slowMilliseconds }
