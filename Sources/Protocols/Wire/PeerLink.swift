@@ -191,9 +191,7 @@ final class PeerLink: @unchecked Sendable {
     }
 
     private func drop(_ message: ByteBuffer) {
-        if !Mutation.isOn(.droppedMessageKeepsRoom) {
-            messageBytes.subtract(message.readableBytes, ordering: .relaxed)
-        }
+        messageBytes.subtract(message.readableBytes, ordering: .relaxed)
         counters.messagesDropped.add(1, ordering: .relaxed)
     }
 

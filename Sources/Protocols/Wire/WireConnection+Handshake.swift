@@ -125,7 +125,7 @@ extension WireConnection {
         lastTick = now
         let silence = now - lastHeard
         if case .client(let client) = side {
-            if silence >= settings.deadAfter, !Mutation.isOn(.silentPeerKept) {
+            if silence >= settings.deadAfter {
                 close(.connectionLost("the peer is unresponsive"))
             } else if streams.isEmpty, now - lastUsed >= settings.idleAfter {
                 close(.connectionLost("idle"))

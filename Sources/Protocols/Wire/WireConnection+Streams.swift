@@ -6,8 +6,7 @@ extension WireConnection {
 
     /// Sends the stream's request, or fails the stream.
     func open(_ stream: WireStream) {
-        let isOver = stream.isOver.load(ordering: .relaxed)
-        guard !isOver || Mutation.isOn(.calledOffCallIsSent) else { return }
+        guard !stream.isOver.load(ordering: .relaxed) else { return }
         let now = eventLoop.now
         if let failure = reasonNotToOpen(stream, now: now) {
             stream.end(failure)
@@ -69,7 +68,7 @@ extension WireConnection {
         guard streams.removeValue(forKey: stream.id) != nil else { return }
         if !isClient { messageBytesInFlight -= stream.message.readableBytes }
         // Bytes kept for a reader that comes late are at most a window and count as taken.
-        if !Mutation.isOn(.windowLeaks) { giveBack(stream.unconsumedBytes) }
+        giveBack(stream.unconsumedBytes)
         stream.unconsumedBytes = 0
         if failure == nil, isClient { stream.deliver(.end) }
         stream.end(failure)

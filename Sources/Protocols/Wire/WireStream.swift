@@ -147,7 +147,7 @@ final class WireStream: @unchecked Sendable {
         guard head.readableBytes > count, let piece = head.readSlice(length: count) else {
             return head
         }
-        if Mutation.isOn(.piecesSwap) { sendQueue.append(head) } else { sendQueue.prepend(head) }
+        sendQueue.prepend(head)
         return piece
     }
 
@@ -215,7 +215,7 @@ final class WireStream: @unchecked Sendable {
         sendQueue.removeAll()
         let handlers = cancelHandlers
         cancelHandlers = []
-        if failure == nil || !Mutation.isOn(.brokenCallForgetsWriter) { wakeWriters() }
+        wakeWriters()
         if let failure {
             for handler in handlers { handler() }
             deliver(.failed(failure))
