@@ -23,8 +23,10 @@ final class InProcessChannel: Channel, @unchecked Sendable {
     }
 
     static func pair(on loop: any EventLoop) -> (InProcessChannel, InProcessChannel) {
-        let (first, second) = (InProcessChannel(on: loop), InProcessChannel(on: loop))
-        (first.peer, second.peer) = (second, first)
+        let first = InProcessChannel(on: loop)
+        let second = InProcessChannel(on: loop)
+        first.peer = second
+        second.peer = first
         return (first, second)
     }
 

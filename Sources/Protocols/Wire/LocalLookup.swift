@@ -29,7 +29,8 @@ package struct LocalLookup: Sendable {
     package func answer(
         _ query: [UInt8], of range: RangeID, seenIndex: UInt64, timeout: TimeAmount
     ) async -> [UInt8]? {
-        let (waiter, deadline) = (Waiter(), loop.now + timeout)
+        let waiter = Waiter()
+        let deadline = loop.now + timeout
         return await withUnsafeContinuation { continuation in
             waiter.continuation.withLock { $0 = continuation }
             guard let timer = try? loop.scheduleCallback(at: deadline, handler: waiter) else {

@@ -262,7 +262,8 @@ extension PeerLink {
         let (near, far) = InProcessChannel.pair(on: inbox.eventLoop)
         do {
             // As over TCP, a node that has not been issued a certificate takes no part.
-            _ = try (pool.certificates.contexts(), server.certificates.contexts())
+            _ = try pool.certificates.contexts()
+            _ = try server.certificates.contexts()
             try server.accept(far, from: pool.certificates.identity)
         } catch {
             near.close(promise: nil)

@@ -30,7 +30,8 @@ package final class RoundTrips: Sendable {
             if state.samples.count > Limits.nodeCountMax { state = State() }
             let earlier = state.samples[node, default: []].suffix(Self.samplesMax - 1)
             let samples = Array(earlier) + [Int(time.nanoseconds / 1_000_000)]
-            (state.samples[node], state.minimums[node]) = (samples, samples.min())
+            state.samples[node] = samples
+            state.minimums[node] = samples.min()
         }
     }
 }

@@ -88,7 +88,9 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         self.certificate = certificate
         self.receiveWindow = settings.connectionWindowBytes
         let now = eventLoop.now
-        (lastHeard, lastUsed, lastTick) = (now, now, now)
+        lastHeard = now
+        lastUsed = now
+        lastTick = now
     }
 
     /// Received, and not given back to the peer's window nor owed to it.

@@ -29,7 +29,11 @@ package final class DirectSessions: Sendable {
             session: .random(in: 1...UInt64.max, using: &random), digest: Digest.of(token, .sha256),
             expiry: call.eventLoop.now + WireLimits.directTokenLifetime)
         state.withLock { $0.offers[call.peer.node] = offer }
-        call.reply(ProtoDirectOffer.with { ($0.session, $0.token) = (offer.session, Data(token)) })
+        call.reply(
+            ProtoDirectOffer.with {
+                $0.session = offer.session
+                $0.token = Data(token)
+            })
     }
 
     /// - Returns: `nil` unless the caller has that session, and it can take more.
@@ -40,7 +44,8 @@ package final class DirectSessions: Sendable {
 
     /// On the channel's event loop.
     func accept(_ channel: any Channel, token: [UInt8]) throws {
-        let (digest, now) = (Digest.of(token, .sha256), channel.eventLoop.now)
+        let digest = Digest.of(token, .sha256)
+        let now = channel.eventLoop.now
         let found = state.withLock { state -> (NodeID, DirectSender, former: DirectSender?)? in
             state.offers = state.offers.filter { $0.value.expiry > now }
             guard let (peer, offer) = state.offers.first(where: { $0.value.digest == digest })

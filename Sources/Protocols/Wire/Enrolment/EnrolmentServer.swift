@@ -88,7 +88,8 @@ private final class EnrolmentServerHandler: ChannelInboundHandler {
         guard let request = unwrapInboundIn(data).decoded(as: ProtoCertificateRequest.self) else {
             return errorCaught(context: context, error: EnrolmentError.malformed)
         }
-        let (server, channel) = (server, context.channel)
+        let server = server
+        let channel = context.channel
         Task {
             let reply = EnrolmentChannel.write(
                 await server.answer(request), to: channel.allocator)
