@@ -68,7 +68,7 @@ package struct DiscoverySchedule: Sendable, Equatable {
     package mutating func failed(
         _ now: MonotonicTime, callCount: Int? = nil, retryAfter: Duration?, chance: Double
     ) {
-        isInFlight = Mutation.isOn(.discoveryGivesUp)
+        isInFlight = false
         failureCount += 1
         charge(callCount ?? lastCallCount, now)
         lastCallCount = max(lastCallCount, callCount ?? 1)

@@ -168,7 +168,7 @@ package struct ChunkPuller: Sendable {
             return await pull?.run(isKnownGood: isKnownGood) ?? FragmentPull.staleMap
         }
         await slots.take(kind)
-        defer { if !(Mutation.isOn(.cancelledKeepsSlot) && Task.isCancelled) { slots.give(kind) } }
+        defer { slots.give(kind) }
         // Nobody waits for the outcome any more.
         if Task.isCancelled { return .failed }
         var replaces = false
@@ -176,9 +176,7 @@ package struct ChunkPuller: Sendable {
         switch await local(chunk, kind, verifying: !isTrusted) {
         case .good: return .present
         case .deleted: return .settled
-        case .bad:
-            replaces = true
-            if Mutation.isOn(.badCopyGoesFirst) { try? await store.drop([chunk]) }
+        case .bad: replaces = true
         case .absent: break
         case .cancelled: return .failed
         case .refused(let status, let detail): return .refused(status, detail)
@@ -191,7 +189,6 @@ package struct ChunkPuller: Sendable {
                 kind: untried.isLastCopy(of: sources.count) ? .lastCopy : kind, replacing: replaces)
             switch await transfer.run(from: source) {
             case .settled, .present: return .settled
-            case .failed where Mutation.isOn(.firstBadSourceEnds): return .failed
             case .failed, .partial: continue
             case .unreachable(let node): unasked = node
             case .refused(let status, let detail): return .refused(status, detail)
@@ -269,7 +266,7 @@ package struct ChunkPuller: Sendable {
         budget.count { $0.pulls += 1 }
         defer { budget.count { $0.pulls -= 1 } }
         var holders: [ChunkID: [NodeID]] = [:]
-        for source in sources.prefix(Mutation.isOn(.pullAsksOneSource) ? 1 : sources.count) {
+        for source in sources {
             switch await list(partition, on: source, epoch: request.epoch) {
             case .chunks(let chunks):
                 for chunk in chunks { holders[chunk, default: []].append(source) }
@@ -293,7 +290,6 @@ package struct ChunkPuller: Sendable {
                 }
             case .unreachable(let node):
                 if !reply.unreachable.contains(node.data) { reply.unreachable.append(node.data) }
-            case .refused where Mutation.isOn(.refusedPullIsDone): break
             case .refused(let status, let detail):
                 reply.status = status
                 reply.detail = detail
@@ -356,7 +352,6 @@ package struct ChunkPuller: Sendable {
                     deadline: pool.now + StorageNodeLimits.listDeadline,
                     as: ProtoListChunksReply.self)
                 guard reply.status == .done else {
-                    if Mutation.isOn(.refusedListIsEmpty) { return .chunks(chunks) }
                     return reply.status == .staleEpoch ? .notYet(reply.detail) : .unreachable
                 }
                 chunks += reply.chunks.compactMap { ChunkID(bytes: $0) }

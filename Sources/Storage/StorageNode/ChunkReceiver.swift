@@ -126,7 +126,7 @@ final class WriteAnswer: Sendable {
     }
 
     /// The writer is gone: nobody to answer.
-    func drop() { if !Mutation.isOn(.brokenWriteNeverEnds) { _ = end() } }
+    func drop() { _ = end() }
 
     private func end() -> Bool {
         guard !isGiven.exchange(true, ordering: .relaxed) else { return false }

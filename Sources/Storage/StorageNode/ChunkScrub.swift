@@ -56,7 +56,7 @@ struct ChunkScrub: Sendable {
                 let (chunks, isTruncated) = try await whenFree { store throws(ChunkStoreError) in
                     try store.list(partition, after: last, limit: StorageNodeLimits.sweepBatch)
                 }
-                after = isTruncated && !Mutation.isOn(.scrubReadsOnePage) ? chunks.last : nil
+                after = isTruncated ? chunks.last : nil
                 for chunk in chunks {
                     guard try await wait(pause ?? .zero, in: round) else { return }
                     let begun: UInt64 = clocks.monotonic.milliseconds

@@ -176,7 +176,6 @@ struct ChunkSweep: Sendable {
                 try await clocks.sleep(for: StorageNodeLimits.sweepPartitionsPause)
             }
         }
-        if Mutation.isOn(.sweepForgetsRest) { return }
         try await body(unreferenced(batch, since: start))
     }
 
@@ -201,13 +200,7 @@ struct ChunkSweep: Sendable {
         var unnamed = chunks
         let asked = Mutation.isOn(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
         for range in asked where !unnamed.isEmpty {
-            let answer: [ChunkID]
-            do {
-                answer = try await questions.unnamed(unnamed, in: range).chunks
-            } catch {
-                guard Mutation.isOn(.sweepPassesSilentRange), !Task.isCancelled else { throw error }
-                continue
-            }
+            let answer = try await questions.unnamed(unnamed, in: range).chunks
             // An answer names no others; were it to, they are not for this node to remove.
             unnamed = unnamed.filter(Set(answer).contains)
         }

@@ -36,7 +36,6 @@ struct ChunkTransfer: Sendable {
             case .deleted:
                 if replacing { try await store.delete([chunk]) }
                 return .settled
-            case .notFound where Mutation.isOn(.lackingSourceSettles): return .settled
             case .notFound, .corrupt, .invalid: return .failed
             default: return .unreachable(source)
             }
@@ -83,11 +82,7 @@ struct ChunkTransfer: Sendable {
     /// Whether asking again would end the same way: the copy there is bad in its middle.
     static func isOfTheCopy(_ error: any Error) -> Bool {
         if case WireError.remote(let failure) = error { return failure.code == .internalError }
-        return Mutation.isOn(.brokenLinkIsBadCopy)
-    }
-
-    private static func owner(_ head: ProtoReadChunkReply) -> [UInt8] {
-        Mutation.isOn(.copyForgetsOwner) ? [] : Array(head.owner)
+        return false
     }
 
     /// Small chunks are committed in groups, with one write and one sync for each group.
@@ -104,7 +99,7 @@ struct ChunkTransfer: Sendable {
         }
         try await budget.wait(until: 1, of: reservation)
         _ = try await store.write(
-            chunk, owner: Self.owner(head), payload: payload, replacing: replacing)
+            chunk, owner: Array(head.owner), payload: payload, replacing: replacing)
         budget.noteReceived(bytes: payload.count)
     }
 
@@ -115,7 +110,7 @@ struct ChunkTransfer: Sendable {
         try await budget.wait(until: 0, of: reservation)
         let begun = await store.onWriteThread(for: chunk) { () throws(ChunkStoreError) in
             try store.beginCopy(
-                chunk, bytes: Int(head.chunkBytes), owner: Self.owner(head), replacing: replacing)
+                chunk, bytes: Int(head.chunkBytes), owner: Array(head.owner), replacing: replacing)
         }
         guard let write = try begun.get() else { return stream.cancel() }
         do {

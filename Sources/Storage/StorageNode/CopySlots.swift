@@ -51,9 +51,7 @@ package final class CopySlots: Sendable {
         let admitted = with(kind) { pool in
             pool.taken -= min(count, pool.count)
             var admitted: [CheckedContinuation<Void, Never>] = []
-            while let next = pool.waiters.first, pool.taken + next.count <= pool.count,
-                !Mutation.isOn(.copyWakesNobody)
-            {
+            while let next = pool.waiters.first, pool.taken + next.count <= pool.count {
                 pool.taken += next.count
                 admitted.append(pool.waiters.removeFirst().continuation)
             }

@@ -41,11 +41,8 @@ struct StrayChunks: Sendable {
                 continue
             }
             let due = store.partitions.filter { partition in
-                guard let since = awaySince[partition], now - since >= graceMilliseconds else {
-                    return false
-                }
-                let isGivenUp = now - since >= 2 * graceMilliseconds
-                return !isGivenUp || !Mutation.isOn(.straysGivenUp)
+                guard let since = awaySince[partition] else { return false }
+                return now - since >= graceMilliseconds
             }
             let left = await clear(due)
             if left != waitingCount { note(left) }
@@ -64,8 +61,7 @@ struct StrayChunks: Sendable {
         let place = map[partition]
         let isHeld =
             Mutation.isOn(.strayDropsHeld) ? place.nodes.first == me : place.nodes.contains(me)
-        return !place.nodes.isEmpty && !isHeld
-            && (place.next.isEmpty || Mutation.isOn(.strayWhileArriving))
+        return !place.nodes.isEmpty && !isHeld && place.next.isEmpty
     }
 
     /// Offers what is here of the partitions, and drops what their holders have.
@@ -127,8 +123,7 @@ struct StrayChunks: Sendable {
         for holder in map[partition].nodes where holder != me {
             // From here, or from each other: a copy here may be bad as well.
             let others = map[partition].nodes.filter { $0 != me && $0 != holder }
-            let sources = Mutation.isOn(.strayNotOffered) ? others : [me] + others
-            switch await offer(chunks, to: holder, sources: sources) {
+            switch await offer(chunks, to: holder, sources: [me] + others) {
             case true?: continue
             case false?: return false
             case nil:
@@ -182,7 +177,6 @@ struct StrayChunks: Sendable {
         // this node looks at what it has.
         let mayDrop = gate.beginDrop(partition) {
             isAway(partition, in: $0) && $0[partition].nodes == map[partition].nodes
-                || Mutation.isOn(.strayByOldMap)
         }
         guard mayDrop else { return false }
         defer { gate.end(partition) }
@@ -214,8 +208,7 @@ struct StrayChunks: Sendable {
                 .chunkPull, to: holder, request,
                 deadline: pool.now + CopyLimits.throttledDeadline,
                 as: ProtoPullChunksReply.self)
-            return reply.status == .done
-                && (reply.failed.isEmpty || Mutation.isOn(.strayIgnoresFailed))
+            return reply.status == .done && reply.failed.isEmpty
         } catch {
             return nil
         }

@@ -76,7 +76,7 @@ package final class WriteGate: Sendable {
         let now = clocks.monotonic
         return state.withLock { state in
             if state.isStopping { return .stopping }
-            if state.mayBeGivenUp(now), !Mutation.isOn(.givenUpTakesWrites) { return .refused }
+            if state.mayBeGivenUp(now) { return .refused }
             let place = state.map[partition]
             let isAtRest = place.next.isEmpty || Mutation.isOn(.writeDuringMove)
             let isMine = place.nodes.contains(me) && (slot == nil || slot == place.slot(of: me))
@@ -125,9 +125,7 @@ package final class WriteGate: Sendable {
         await wait(atMost: timeout) { state in
             let place = state.map[partition]
             let takesWrites = place.next.isEmpty && place.nodes.contains(self.me)
-            return (state.map.epoch >= epoch || Mutation.isOn(.listByOldMap))
-                && (takesWrites || state.underWay[partition] == nil
-                    || Mutation.isOn(.fenceIgnoresWrites))
+            return state.map.epoch >= epoch && (takesWrites || state.underWay[partition] == nil)
         }
     }
 
