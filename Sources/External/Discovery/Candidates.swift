@@ -80,7 +80,9 @@ package final class Candidates: Sendable {
 
     private func ask(_ index: Int) async {
         let outcome = await CombinedDiscovery.ask(plugins[index])
-        let (now, wall, chance) = (clocks.monotonic, clocks.wall, chance())
+        let now = clocks.monotonic
+        let wall = clocks.wall
+        let chance = chance()
         let events = state.withLock { state in
             state.sources[index].end(outcome, now: now, wall: wall, chance: chance)
         }

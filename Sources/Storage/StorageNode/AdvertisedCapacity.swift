@@ -20,7 +20,8 @@ struct AdvertisedCapacity {
         let differs = abs(measured - current) > tolerance
         differsSince = differs ? differsSince ?? now.milliseconds : nil
         if let since = differsSince, now.milliseconds >= since + Self.delayMilliseconds {
-            (bytes, differsSince) = (measured, nil)
+            bytes = measured
+            differsSince = nil
         }
     }
 }

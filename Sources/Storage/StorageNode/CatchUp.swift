@@ -57,7 +57,8 @@ package final class CatchUp: Sendable {
 
     private func fetchMissingCopies() async throws {
         var partitions = node.map.allPartitions
-        var (copied, skipped) = (0, 0)
+        var copied = 0
+        var skipped = 0
         var backoff = Backoff(
             from: StorageNodeLimits.comparisonRetryMin, to: StorageNodeLimits.repairRetryMax)
         while true {
@@ -110,7 +111,8 @@ package final class CatchUp: Sendable {
     }
 
     private func areQueuesEmpty() async -> Bool {
-        let (state, pool) = (node.follower.state, node.base.pool)
+        let state = node.follower.state
+        let pool = node.base.pool
         var ranges = Set(state.ranges.map(\.range.rawValue))
         for peer in state.nodes(of: .coordinator) where state.liveness[peer.id]?.state == .up {
             // The ranges of a leader that does not respond count as not empty.

@@ -22,7 +22,8 @@ struct CatchUpPass: Sendable {
     /// - Parameter progress: Receives the number of partitions that are left.
     func run(over partitions: [PartitionID], progress: (Int) -> Void) async -> Outcome {
         await withTaskGroup(of: Outcome.self) { group in
-            var (rest, total) = (partitions[...], Outcome())
+            var rest = partitions[...]
+            var total = Outcome()
             var left = partitions.count
             func addNext() {
                 guard !Task.isCancelled, let partition = rest.popFirst() else { return }
@@ -59,7 +60,10 @@ struct CatchUpPass: Sendable {
         }
         let results = await puller.repair(sources.filter { missing.contains($0.key) }).values
         let awaited = puller.gate.map.catchUpSources(of: partition, for: me) + [me]
-        var (copied, partial, unreadable, isFull) = (0, 0, 0, false)
+        var copied = 0
+        var partial = 0
+        var unreadable = 0
+        var isFull = false
         for result in results {
             switch result {
             case .settled, .present: copied += 1

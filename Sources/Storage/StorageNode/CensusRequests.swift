@@ -17,7 +17,10 @@ final class CensusRequests: Sendable {
     init(clocks: any Clocks) { self.clocks = clocks }
 
     func request() {
-        state.withLock { ($0.wanted, $0.changedAt) = ($0.wanted + 1, clocks.monotonic) }
+        state.withLock {
+            $0.wanted += 1
+            $0.changedAt = clocks.monotonic
+        }
     }
 
     /// - Returns: Whether the heartbeat that is being built must ask.
@@ -29,7 +32,10 @@ final class CensusRequests: Sendable {
     }
 
     func noteAccepted() {
-        state.withLock { ($0.accepted, $0.changedAt) = ($0.sent, clocks.monotonic) }
+        state.withLock {
+            $0.accepted = $0.sent
+            $0.changedAt = clocks.monotonic
+        }
     }
 
     /// Whether the node may stop reporting what it requested a census for: the census has had

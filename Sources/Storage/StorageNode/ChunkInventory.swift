@@ -13,7 +13,10 @@ struct ChunkInventory: Sendable {
         let chunks = try Self.ids(request.chunks, atMost: StorageNodeLimits.chunksPerProbe)
         // Lifecycle asks only for the time, which must not wait for the disk.
         if chunks.isEmpty {
-            return .with { ($0.status, $0.timeMs) = (.done, clocks.wall.milliseconds) }
+            return .with {
+                $0.status = .done
+                $0.timeMs = clocks.wall.milliseconds
+            }
         }
         let result = await store.onRepairThread { () throws(ChunkStoreError) in
             try store.lookUp(chunks)
@@ -35,7 +38,8 @@ struct ChunkInventory: Sendable {
                 }
             case .failure(let error):
                 let status = ChunkStatus(error)
-                (reply.status, reply.detail) = (status.status, status.detail)
+                reply.status = status.status
+                reply.detail = status.detail
             }
         }
     }
@@ -47,7 +51,10 @@ struct ChunkInventory: Sendable {
             return try await chunks.isEmpty ? list(after: after) : records(of: chunks)
         } catch {
             let status = ChunkStatus(error)
-            return .with { ($0.status, $0.detail) = (status.status, status.detail) }
+            return .with {
+                $0.status = status.status
+                $0.detail = status.detail
+            }
         }
     }
 
@@ -80,7 +87,11 @@ struct ChunkInventory: Sendable {
             }
             switch result {
             case .success(let owner):
-                reply.chunks.append(.with { ($0.chunk, $0.owner) = (chunk.data, Data(owner)) })
+                reply.chunks.append(
+                    .with {
+                        $0.chunk = chunk.data
+                        $0.owner = Data(owner)
+                    })
             case .failure(.notFound), .failure(.deleted), .failure(.corrupt): continue
             case .failure(let error): throw error
             }

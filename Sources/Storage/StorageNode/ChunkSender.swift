@@ -82,7 +82,10 @@ enum ChunkSender {
             return false
         }
         call.startReply(
-            ProtoReadChunkReply.with { ($0.status, $0.fragment) = (.otherSlot, fragment.message) })
+            ProtoReadChunkReply.with {
+                $0.status = .otherSlot
+                $0.fragment = fragment.message
+            })
         call.finish()
         return true
     }

@@ -23,10 +23,17 @@ extension ChunkService {
             return true
         }
         switch result {
-        case .success(let isEmpty): return .with { ($0.status, $0.isEmpty) = (.done, isEmpty) }
+        case .success(let isEmpty):
+            return .with {
+                $0.status = .done
+                $0.isEmpty = isEmpty
+            }
         case .failure(let error):
             let status = ChunkStatus(error)
-            return .with { ($0.status, $0.detail) = (status.status, status.detail) }
+            return .with {
+                $0.status = status.status
+                $0.detail = status.detail
+            }
         }
     }
 }

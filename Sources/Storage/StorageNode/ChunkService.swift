@@ -51,7 +51,8 @@ package struct ChunkService: WireService {
     private var inventory: ChunkInventory { ChunkInventory(store: store, clocks: puller.clocks) }
 
     private var copyStatus: ProtoCopyStatus {
-        let (usage, figures) = (store.usage, puller.budget.figures)
+        let usage = store.usage
+        let figures = puller.budget.figures
         let me = puller.pool.identity.node
         let assigned = gate.map.allPlaces.count { $0.nodes.contains(me) }
         return .with {

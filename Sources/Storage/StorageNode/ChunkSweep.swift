@@ -276,7 +276,8 @@ struct SweepQuestions: SweepAsking {
     private func ask(_ range: RangeID, _ request: ProtoSweepRequest) async throws -> ProtoSweepReply
     {
         var request = request
-        (request.range, request.timeMs) = (range.rawValue, clocks.wall.milliseconds)
+        request.range = range.rawValue
+        request.timeMs = clocks.wall.milliseconds
         let reply = try await client.sweep(
             request, deadline: client.now + StorageNodeLimits.sweepDeadline)
         guard reply.rangeCount > 0 else { throw ChunkSweep.Interruption.unconfirmed }

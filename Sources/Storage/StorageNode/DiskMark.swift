@@ -59,7 +59,8 @@ final class DiskMark: Sendable {
     @discardableResult
     func advance(with store: ChunkStore) async throws -> Bool {
         try await files.run { [self] in
-            let (now, written) = (state.withLock { $0 }, store.counters.chunksWritten)
+            let now = state.withLock { $0 }
+            let written = store.counters.chunksWritten
             guard let known = now.known else { return false }
             if known > now.synced {
                 guard now.recorded >= known, store.damage?.isDurable != false else { return false }
@@ -68,7 +69,10 @@ final class DiskMark: Sendable {
             }
             let next = min(max(known, now.synced), .max - 1) + 1
             try files.diskMark.write(next.bigEndianBytes)
-            state.withLock { ($0.synced, $0.written) = (next, written) }
+            state.withLock {
+                $0.synced = next
+                $0.written = written
+            }
             return true
         }
     }

@@ -33,7 +33,10 @@ final class KeyRingCopy: Sendable {
                 metadata: ["path": "\(path)"])
             return
         }
-        state.withLock { ($0.kept, $0.saved) = (ring, ring) }
+        state.withLock {
+            $0.kept = ring
+            $0.saved = ring
+        }
     }
 
     deinit { thread.stop() }
@@ -71,11 +74,18 @@ final class KeyRingCopy: Sendable {
     private func save(_ ring: ProtoKeyRing) {
         do {
             try DurableFile.replace(path, with: try KeyRingFile.encode(ring))
-            state.withLock { ($0.isSaving, $0.saved, $0.problem) = (false, ring, nil) }
+            state.withLock {
+                $0.isSaving = false
+                $0.saved = ring
+                $0.problem = nil
+            }
             saveIfNeeded()
         } catch {
             let problem = "cannot write the copy of the key ring: \(error)"
-            state.withLock { ($0.isSaving, $0.problem) = (false, problem) }
+            state.withLock {
+                $0.isSaving = false
+                $0.problem = problem
+            }
         }
     }
 }

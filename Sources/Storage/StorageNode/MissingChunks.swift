@@ -63,7 +63,8 @@ struct MissingChunks: Sendable {
                     Round(damage: nil, bornBefore: max(old, started ?? old), pause: step))
             }
             let took = Duration.milliseconds(Int64(clocks.monotonic.milliseconds - begun))
-            (started, pause) = (nil, max(care.comparison - took, care.comparison / 8))
+            started = nil
+            pause = max(care.comparison - took, care.comparison / 8)
         }
     }
 
@@ -122,7 +123,8 @@ struct MissingChunks: Sendable {
     ) async throws -> [PartitionID] {
         // Each attempt at such a node could cost a timeout.
         var unresponsive = Set(gate.map.liveness.filter { $0.value.state != .up }.keys)
-        var (rest, left) = (partitions[...], [PartitionID]())
+        var rest = partitions[...]
+        var left: [PartitionID] = []
         let width = round.damage == nil ? 1 : StorageNodeLimits.repairPartitionsAtOnce
         try await withThrowingTaskGroup(of: Compared.self) { group in
             func addNext() {

@@ -44,7 +44,8 @@ final class NodeFiles: Sendable {
 
     /// Records damage in `store` if this node had another store before.
     func recognize(_ store: ChunkStore) async throws {
-        let (file, identity) = (storeIdentity, store.identity.bytes)
+        let file = storeIdentity
+        let identity = store.identity.bytes
         let former = try await run { file.read() }
         guard former != identity else { return }
         if former != nil { await store.noteDamage("the chunk store was emptied or replaced") }

@@ -106,11 +106,15 @@ package final class RepairBudget: Sendable {
 
     /// - Parameter bytes: 0 if unknown.
     func setLocalBacklog(chunks: Int, bytes: Int) {
-        count { ($0.ownChunks, $0.ownBytes) = (max(0, chunks), max(0, bytes)) }
+        count {
+            $0.ownChunks = max(0, chunks)
+            $0.ownBytes = max(0, bytes)
+        }
     }
 
     package var figures: Figures {
-        let (now, second) = (now, clocks.monotonic.milliseconds / 1000)
+        let now = now
+        let second = clocks.monotonic.milliseconds / 1000
         let pacer = rate.pacer.withLock { $0 }
         return state.withLock { state in
             var figures = state.figures

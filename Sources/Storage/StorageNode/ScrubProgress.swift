@@ -11,7 +11,10 @@ extension ProtoScrubState {
     /// Begins a requested round, in place of a scheduled one: that has read some copies long ago.
     mutating func request(at now: WallTime) {
         guard !current.isRequested else { return }
-        current = .with { ($0.startedMs, $0.isRequested) = (now.milliseconds, true) }
+        current = .with {
+            $0.startedMs = now.milliseconds
+            $0.isRequested = true
+        }
     }
 
     /// Begins a scheduled round if one is due, also when the clock was set back by an interval.
@@ -59,19 +62,26 @@ final class ScrubProgress: Sendable {
         guard let scrub = bytes.flatMap({ try? ProtoScrubState(serializedBytes: $0) }) else {
             return
         }
-        state.withLock { ($0.scrub, $0.saved) = (scrub, scrub) }
+        state.withLock {
+            $0.scrub = scrub
+            $0.saved = scrub
+        }
     }
 
     /// - Parameter isUrgent: Otherwise mere progress is written only every few seconds.
     func save(isUrgent: Bool) async throws {
         try await files.run { [self] in
-            let (now, time) = (state.withLock { $0 }, clocks.monotonic.milliseconds)
+            let now = state.withLock { $0 }
+            let time = clocks.monotonic.milliseconds
             let isDue =
                 isUrgent || now.scrub.last != now.saved.last
                 || time >= now.savedAt + StorageNodeLimits.scrubSaveMilliseconds
             guard isDue, now.scrub != now.saved else { return }
             try files.scrub.write(try now.scrub.serializedBytes())
-            state.withLock { ($0.saved, $0.savedAt) = (now.scrub, time) }
+            state.withLock {
+                $0.saved = now.scrub
+                $0.savedAt = time
+            }
         }
     }
 }

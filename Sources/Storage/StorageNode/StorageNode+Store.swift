@@ -94,9 +94,10 @@ extension StorageNode {
     ///
     /// - Returns: The damage that ended them.
     private func work(with puller: ChunkPuller) async throws -> String {
-        let (store, me, clocks, logger) = (
-            puller.store, configuration.node, base.clocks, base.logger
-        )
+        let store = puller.store
+        let me = configuration.node
+        let clocks = base.clocks
+        let logger = base.logger
         let strays = StrayChunks(
             me: me, store: store, gate: gate, pool: base.pool, clocks: clocks, logger: logger,
             graceMilliseconds: configuration.strayGraceMilliseconds)

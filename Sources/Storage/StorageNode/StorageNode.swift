@@ -396,7 +396,10 @@ extension ProtoNode {
             $0.role = .storage
             $0.address = configuration.address
             $0.zone = configuration.zone
-            if let disk { ($0.machine, $0.disk) = (disk.machine, disk.path) }
+            if let disk {
+                $0.machine = disk.machine
+                $0.disk = disk.path
+            }
             $0.membership = .member
             $0.version = configuration.version
             $0.rules = UInt32(configuration.featureVersion)

@@ -31,8 +31,12 @@ struct FragmentPull: Sendable {
     ) {
         let place = puller.gate.map.place(of: chunk)
         guard let survey = FragmentSurvey(me: puller.gate.me, place: place) else { return nil }
-        (self.puller, self.chunk, self.sources) = (puller, chunk, sources)
-        (self.kind, self.isMove, self.survey) = (kind, isMove, survey)
+        self.puller = puller
+        self.chunk = chunk
+        self.sources = sources
+        self.kind = kind
+        self.isMove = isMove
+        self.survey = survey
     }
 
     private var me: NodeID { survey.me }
@@ -67,7 +71,9 @@ struct FragmentPull: Sendable {
 
     /// - Parameter includingDown: Also the caller's sources that the map reports as down.
     private mutating func probe(includingDown: Bool) async {
-        let (map, peers, chunk) = (puller.gate.map, peers, chunk)
+        let map = puller.gate.map
+        let peers = peers
+        let chunk = chunk
         let nodes = candidates.filter { $0 != me }
         let asked = nodes.filter {
             failures[$0] == nil && (!map.isDown($0) || includingDown && sources.contains($0))

@@ -35,7 +35,10 @@ struct FragmentSurvey: Sendable {
         guard let profile = place.profile, let slot = place.slot(of: me),
             place.nodes.count == profile.width, [0, profile.width].contains(place.next.count)
         else { return nil }
-        (self.me, self.place, self.profile, self.slot) = (me, place, profile, slot)
+        self.me = me
+        self.place = place
+        self.profile = profile
+        self.slot = slot
     }
 
     /// By slot, once any move in progress is committed.

@@ -56,9 +56,9 @@ struct FragmentTransfer: Sendable {
     private func open(_ source: FragmentSurvey.Source) -> ClientStream? {
         guard source.node != puller.gate.me else { return nil }
         let request = ProtoReadChunkRequest.with {
-            ($0.chunk, $0.slot, $0.isLastCopy) = (
-                chunk.data, UInt32(source.slot), kind == .lastCopy
-            )
+            $0.chunk = chunk.data
+            $0.slot = UInt32(source.slot)
+            $0.isLastCopy = kind == .lastCopy
         }
         return puller.pool.read(
             .chunkRead, to: source.node, request,
@@ -68,7 +68,8 @@ struct FragmentTransfer: Sendable {
     private func write(
         from inputs: inout [FragmentInput], _ reservation: RepairPacer.Reservation
     ) async throws {
-        let (layout, owner) = (inputs[0].layout, Array(inputs[0].head.owner))
+        let layout = inputs[0].layout
+        let owner = Array(inputs[0].head.owner)
         let slots = sources.map(\.slot)
         let code = slots == [slot] ? nil : ReedSolomon(profile, sources: slots, targets: [slot])
         try await budget.wait(until: 0, of: reservation)
