@@ -4,7 +4,7 @@ import Core
 /// partitions, so it follows the measured capacity only after a large and lasting difference.
 struct AdvertisedCapacity {
     static let tolerancePercent = 5
-    /// Free space counts in whole segments, of which two are in use.
+    /// Free space is counted in whole segments, two of which are in use.
     static let toleranceBytesMin = 32 << 20
     static let delayMilliseconds: UInt64 = 3_000
 

@@ -2,18 +2,21 @@ import Core
 import NodeSettings
 
 extension StorageNode {
-    /// How often a node looks whether it still has what it should have, in good order.
+    /// The schedules of the two jobs that check a node's copies in the background: the scrub
+    /// (``ChunkScrub``) and the replica comparison (``MissingChunks``).
     package struct Care: Sendable {
-        /// SCRUB_INTERVAL, in which every copy is read once. `nil`: only on request.
+        /// The period in which every copy is read once (`SCRUB_INTERVAL`). With `nil`, the scrub
+        /// runs only on request.
         package var scrubInterval: Duration?
-        /// SCRUB_RATE.
+        /// The scrub's highest read rate (`SCRUB_RATE`).
         package var scrubBytesPerSecond: Int
-        /// From the start to the first comparison with what the other holders have.
+        /// The delay from startup to the first replica comparison.
         package var firstComparison = Duration.seconds(10)
-        /// Between comparisons. Partitions that could not be compared are retried sooner.
+        /// The interval between comparisons. Partitions that could not be compared are retried
+        /// sooner.
         package var comparison = Duration.seconds(24 * 3600)
-        /// Younger chunks are not compared. That does not apply to those from before the start,
-        /// nor after damage.
+        /// Younger chunks are not compared, because their writes may be in flight. This applies
+        /// neither to chunks from before startup nor after damage.
         package var youth = Duration.seconds(300)
 
         package init(_ settings: NodeSettings = NodeSettings()) {
@@ -21,7 +24,7 @@ extension StorageNode {
             scrubBytesPerSecond = settings[.data.scrubRate]
         }
 
-        /// For pauses: not all nodes at once.
+        /// A random factor for pauses, so that not all nodes start a job at the same time.
         static func jitter() -> Double {
             var random = Randomness.system
             return .random(in: 0.75...1.25, using: &random)

@@ -8,10 +8,11 @@ import Placement
 import Synchronization
 import Wire
 
-/// The storage node's part of `/ready?redundancy`: establishes, once in a process, that the node
-/// has the copies that it missed before its start. The first request starts the work.
+/// The storage node's part of `/ready?redundancy`. Once per process, it fetches the copies that the
+/// node missed while it was down, and reports what it is still waiting for. The first readiness
+/// request starts the work.
 package final class CatchUp: Sendable {
-    /// For gateways to learn that the node is up, and to connect. Until then writes skip it.
+    /// Time for gateways to learn that the node is up and to connect. Until then, writes skip it.
     private static let reconnectPause = Duration.seconds(2)
     private static let pollPause = Duration.milliseconds(500)
     private static let queueWaitMillisecondsMax: UInt64 = 30_000
@@ -26,7 +27,7 @@ package final class CatchUp: Sendable {
     private var me: NodeID { node.configuration.node }
     private var clocks: any Clocks { node.base.clocks }
 
-    /// For a ready node: what it still waits for, or `nil` once it has caught up.
+    /// Returns what a ready node is still waiting for, or `nil` once it has caught up.
     package func obstacle() -> String? {
         if node.map.nodes(of: .storage).map(\.id) == [me] { return nil }
         requests.continuation.yield()

@@ -46,6 +46,7 @@ struct CatchUpPass: Sendable {
         }
     }
 
+    /// Lists a partition on its other replica nodes, and pulls the chunks that are missing here.
     private func compare(_ partition: PartitionID, skipping: Set<NodeID>) async -> Outcome {
         var sources: [ChunkID: [NodeID]] = [:]
         for node in puller.gate.map.catchUpSources(of: partition, for: me) {
@@ -70,6 +71,8 @@ struct CatchUpPass: Sendable {
             case .partial: partial += 1
             case .failed: unreadable += 1
             case .unreachable(let node):
+                // Retrying does not help if a fragment depends on a node that the catch-up does not
+                // wait for.
                 if partition.profile != nil, !awaited.contains(node) { unreadable += 1 }
             case .refused(let status, _): isFull = isFull || status == .full
             }

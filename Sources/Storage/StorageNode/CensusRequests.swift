@@ -1,13 +1,16 @@
 import Core
 import Synchronization
 
-/// This node's requests for a census, which travel with its heartbeats.
+/// Tracks this node's requests for a census, the coordinators' check that every referenced chunk is
+/// on its replica nodes. The node requests one when it has lost copies. Heartbeats carry the
+/// request until the leader accepts it.
 final class CensusRequests: Sendable {
     private struct State {
+        /// How many requests were made, included in a heartbeat, and accepted by the leader.
         var wanted = 0
         var sent = 0
         var accepted = 0
-        /// Of the last request or acceptance.
+        /// The time of the last request or acceptance.
         var changedAt: MonotonicTime?
     }
 
@@ -23,7 +26,7 @@ final class CensusRequests: Sendable {
         }
     }
 
-    /// - Returns: Whether the heartbeat that is being built must ask.
+    /// - Returns: Whether the heartbeat that is being built must request a census.
     func takeForHeartbeat() -> Bool {
         state.withLock { state in
             state.sent = state.wanted
@@ -38,8 +41,9 @@ final class CensusRequests: Sendable {
         }
     }
 
-    /// Whether the node may stop reporting what it requested a census for: the census has had
-    /// ``StorageNodeLimits/censusLeadMilliseconds`` to take over. Older feature versions have none.
+    /// Whether the node may stop reporting the problem for which it requested a census, because the
+    /// census has had ``StorageNodeLimits/censusLeadMilliseconds`` to take over. Older feature
+    /// versions have no census, so no acceptance is awaited there.
     func isSettled(featureVersion: Int) -> Bool {
         let state = state.withLock { $0 }
         guard let changedAt = state.changedAt else { return true }

@@ -2,11 +2,13 @@ import ChunkStore
 import Core
 import NIOCore
 
-/// Separates a chunk's bytes from the CRC-32C that a gateway sends after them. Pure.
+/// Splits the body of a `chunk.write` into the chunk's bytes and the big-endian CRC-32C that the
+/// gateway sends after them. ``ChunkReceiver`` feeds it the body as it arrives.
 struct ChunkChecksum {
     private let isExpected: Bool
     private var bytesLeft: Int
-    /// What came after the chunk; one byte more than a checksum is enough to refuse it.
+    /// The bytes after the chunk. At most five are kept, which is enough to detect an overlong
+    /// trailer.
     private var trailer: [UInt8] = []
 
     /// - Parameter isExpected: `false` passes all bytes through.
@@ -25,9 +27,8 @@ struct ChunkChecksum {
         return payload
     }
 
-    /// Valid after the last bytes.
-    ///
-    /// - Returns: `nil` if the gateway sends none.
+    /// Returns the checksum that the gateway sent, or `nil` if it announced none. Call this after
+    /// the last bytes.
     func value(for chunk: ChunkID) throws(ChunkStoreError) -> UInt32? {
         guard isExpected else { return nil }
         guard trailer.count == 4 else { throw .checksumMismatch(chunk) }

@@ -4,14 +4,17 @@ import Foundation
 import Messages
 import Wire
 
-/// Answers `chunk.probe` and `chunk.owners`: what is stored here, without the chunks' bytes.
+/// Handles `chunk.probe` and `chunk.owners`, which report what this node stores without sending
+/// chunk data.
 struct ChunkInventory: Sendable {
     let store: ChunkStore
     let clocks: any Clocks
 
+    /// Reports for each chunk whether it is present, absent or deleted, and the slot of a fragment.
     func probe(_ request: ProtoProbeChunksRequest) async throws -> ProtoProbeChunksReply {
         let chunks = try Self.ids(request.chunks, atMost: StorageNodeLimits.chunksPerProbe)
-        // Lifecycle asks only for the time, which must not wait for the disk.
+        // The lifecycle job sends an empty probe to read this node's clock, which must not wait for
+        // the disk.
         if chunks.isEmpty {
             return .with {
                 $0.status = .done
@@ -29,7 +32,7 @@ struct ChunkInventory: Sendable {
                     switch $0.presence {
                     case .stored: .present
                     case .deleted: .tombstone
-                    // A copy that is known to be corrupt protects nothing.
+                    // A copy that is known to be corrupt adds no redundancy.
                     case .absent, .corrupt: .absent
                     }
                 }
@@ -44,6 +47,8 @@ struct ChunkInventory: Sendable {
         }
     }
 
+    /// Returns the owner records (encrypted notes of the object that a chunk belongs to) of the
+    /// given chunks. A request without chunks lists a page of chunk ids instead.
     func owners(_ request: ProtoChunkOwnersRequest) async throws -> ProtoChunkOwnersReply {
         let chunks = try Self.ids(request.chunks, atMost: Limits.ownerRecordsPerRequest)
         let after = try Self.ids(request.after.isEmpty ? [] : [request.after], atMost: 1).first
@@ -80,7 +85,7 @@ struct ChunkInventory: Sendable {
         of chunks: [ChunkID]
     ) async throws(ChunkStoreError) -> ProtoChunkOwnersReply {
         var reply = ProtoChunkOwnersReply.with { $0.status = .done }
-        // One job each, so that clients' reads come in between.
+        // One job per chunk, so that clients' reads can run in between.
         for chunk in chunks {
             let result = await store.onReadThread { () throws(ChunkStoreError) in
                 try store.open(chunk).owner

@@ -7,19 +7,23 @@ import NIOCore
 import Placement
 import Wire
 
-/// Copies chunks here from other nodes: single ones for repair, whole partitions for moves.
+/// Copies chunks from other storage nodes to this one: single chunks for repair (`chunk.pull` and
+/// this node's own jobs), and whole partitions for moves (`partition.pull`).
+///
+/// ``ChunkTransfer`` copies a replicated chunk, and ``FragmentPull`` fetches this node's fragment
+/// of an erasure-coded one.
 package struct ChunkPuller: Sendable {
     let store: ChunkStore
     let gate: WriteGate
     let pool: WirePool
     let clocks: any Clocks
     let logger: Logger
-    /// Bounds the copies of all calls together.
+    /// Limits the concurrent transfers of all requests together.
     let slots: CopySlots
     let budget: RepairBudget
     let readBack: ReadBackChunks
 
-    /// - Parameter budget: `nil`: unlimited.
+    /// - Parameter budget: `nil` means no rate limit.
     package init(
         store: ChunkStore, gate: WriteGate, pool: WirePool, slots: CopySlots = CopySlots(),
         budget: RepairBudget? = nil, clocks: any Clocks, logger: Logger
@@ -34,23 +38,24 @@ package struct ChunkPuller: Sendable {
         readBack = ReadBackChunks(clocks: clocks)
     }
 
-    /// What came of one chunk.
+    /// The result of pulling one chunk.
     enum Outcome: Equatable {
-        /// It is here now, or deleted for good.
+        /// The chunk is now stored here, or is known to be deleted.
         case settled
-        /// A good copy was here before.
+        /// A good copy was already here.
         case present
         /// Every source was asked, and none has a good copy.
         case failed
-        /// Too few fragments, and no sign of a loss: its write was aborted or is in flight, or the
-        /// node that this one replaces lacks it too.
+        /// Too few fragments exist, but nothing indicates a loss: the chunk's write was aborted or
+        /// is in flight, or the node that this one replaces lacks it too.
         case partial
-        /// None gave it, and this one could not be asked: it may have a good copy.
+        /// No source delivered the chunk, but the given node was unreachable and may have a good
+        /// copy.
         case unreachable(NodeID)
-        /// This node can't take it.
+        /// This node cannot store the chunk, for example because its disk is full.
         case refused(ProtoChunkStatus, String)
 
-        /// Of a write that failed here.
+        /// The outcome of a local write that failed with `error`.
         init(_ error: ChunkStoreError) {
             let status = ChunkStatus(error)
             self = status.status == .deleted ? .settled : .refused(status.status, status.detail)
@@ -59,7 +64,7 @@ package struct ChunkPuller: Sendable {
 
     // MARK: Single chunks
 
-    /// Copies each chunk unless a good copy is here already.
+    /// Handles `chunk.pull`: copies each chunk unless a good copy is already here.
     func pull(_ request: ProtoPullChunksRequest) async throws -> ProtoPullChunksReply {
         let chunks = request.chunks.compactMap { ChunkID(bytes: $0) }
         guard chunks.count == request.chunks.count,
@@ -67,7 +72,8 @@ package struct ChunkPuller: Sendable {
         else { throw WireFailure(.badRequest, "at most 100 chunks, of sixteen bytes each") }
         let sources = request.sources.compactMap { NodeID(bytes: $0) }
         let map = gate.map
-        // The caller is gone, or sends the request again: the slots are for others.
+        // If the caller has disconnected or will resend the request, do not occupy copy slots for
+        // it.
         try Task.checkCancellation()
         let outcomes = await forEach(Set(chunks).sorted()) { chunk in
             let kind = request.isLastCopy ? .lastCopy : Self.kind(of: chunk, from: sources, map)
@@ -88,7 +94,7 @@ package struct ChunkPuller: Sendable {
         return reply
     }
 
-    /// The same for this node's own repair, with the sources of each chunk.
+    /// Pulls chunks for this node's own repair, given the source nodes of each.
     ///
     /// - Returns: No entry for chunks that were not tried, after a refusal or a cancellation.
     func repair(_ holders: [ChunkID: [NodeID]]) async -> [ChunkID: Outcome] {
@@ -98,7 +104,8 @@ package struct ChunkPuller: Sendable {
         }
     }
 
-    /// The chunks that are absent here, or of which another slot than this node's is here.
+    /// Returns the chunks that are absent here, or whose fragment here is of a slot that the map
+    /// does not assign to this node.
     ///
     /// - Returns: `nil` if the store is overloaded, closed or has failed.
     func missing(among chunks: [ChunkID]) async -> [ChunkID]? {
@@ -123,8 +130,9 @@ package struct ChunkPuller: Sendable {
             .sorted { $0 < $1 }.map(\.1)
     }
 
-    /// A chunk is a last copy if no more of its sources are up than a read needs. With a
-    /// replication factor of 1 that is the normal state, and no reason to hurry.
+    /// Returns the priority of a transfer. A chunk is a *last copy*, and has priority, if no more
+    /// of its sources are up than a read needs. With a replication factor of 1 that is the normal
+    /// state, so it gives no priority.
     static func kind(
         of chunk: ChunkID, from sources: some Collection<NodeID>, _ map: ClusterState
     ) -> RepairPacer.Class {
@@ -156,9 +164,10 @@ package struct ChunkPuller: Sendable {
         }
     }
 
-    /// Reads a copy that is here, and replaces it if it is bad.
+    /// Pulls one chunk, trying the sources in order. An existing local copy is verified first, and
+    /// replaced if it is corrupt.
     ///
-    /// - Parameter isKnownGood: Takes a copy that is here by its header.
+    /// - Parameter isKnownGood: Accepts a local copy by its header, without reading its blocks.
     private func pull(
         _ chunk: ChunkID, from sources: [NodeID], _ kind: RepairPacer.Class,
         isKnownGood: Bool = false, isMove: Bool = false
@@ -169,7 +178,7 @@ package struct ChunkPuller: Sendable {
         }
         await slots.take(kind)
         defer { slots.give(kind) }
-        // Nobody waits for the outcome any more.
+        // Cancelled while waiting for the slot. The caller ignores the outcome.
         if Task.isCancelled { return .failed }
         var replaces = false
         let isTrusted = isKnownGood || Mutation.isOn(.repairTrustsHeader)
@@ -197,6 +206,7 @@ package struct ChunkPuller: Sendable {
         return unasked.map { .unreachable($0) } ?? .failed
     }
 
+    /// The state of this node's own copy of a chunk.
     enum Local {
         case good(slot: Int?)
         case bad, absent, deleted, cancelled
@@ -242,16 +252,18 @@ package struct ChunkPuller: Sendable {
 
     // MARK: Partitions
 
-    /// Brings everything here that any source has of a partition. The move is committed on the
-    /// strength of the answer, and the sources drop their copies after it: so what is here already
-    /// is read, not only looked up. That costs one reading of what this node has of the partition.
+    /// Handles `partition.pull`: copies every chunk that any source has of a partition.
+    ///
+    /// The coordinator commits the move on the basis of the response, and the sources then drop
+    /// their copies. Copies that are already here are therefore read in full, not only looked up.
+    /// That costs one read of what this node has of the partition.
     func pullPartition(
         _ request: ProtoPullPartitionRequest
     ) async throws -> ProtoPullPartitionReply {
         guard let partition = PartitionID(rawValue: UInt16(clamping: request.partition)) else {
             throw WireFailure(.badRequest, "there is no partition \(request.partition)")
         }
-        // What is left here of the partition from before may be going just now.
+        // Wait for any drop in flight of the strays that this node has of the partition.
         let isFenced = await gate.fence(
             partition, at: Epoch(rawValue: request.epoch), atMost: StorageNodeLimits.fenceWait)
         guard isFenced else {
@@ -277,7 +289,7 @@ package struct ChunkPuller: Sendable {
             }
         }
         let outcomes = await copyAll(holders)
-        // Who asked is gone; another asks for all of it.
+        // If the caller has disconnected, the next request covers the whole partition again.
         try Task.checkCancellation()
         reply.chunksCopied = UInt64(outcomes.count { $0.value == .settled })
         for (chunk, outcome) in outcomes {
@@ -315,6 +327,7 @@ package struct ChunkPuller: Sendable {
         return outcomes
     }
 
+    /// Pulls one chunk of a move, without rereading a copy that was verified recently.
     private func pullForMove(_ chunk: ChunkID, from sources: [NodeID]) async -> Outcome {
         let isKnownGood = readBack.contains(chunk)
         let kind = Self.kind(of: chunk, from: sources, gate.map)
@@ -328,15 +341,19 @@ package struct ChunkPuller: Sendable {
         return outcome
     }
 
-    /// What a holder says that it has of a partition.
+    /// The result of listing a partition on another node.
     enum Listing {
         case chunks([ChunkID])
-        /// It answers, but is not at the epoch, or has writes under way that began before it.
+        /// The node has not reached the epoch, or still has writes in flight from before it.
         case notYet(String)
-        /// It does not answer, or can't read its own index.
+        /// The node does not respond, or cannot read its index.
         case unreachable
     }
 
+    /// Lists all chunks of a partition on `node`, page by page.
+    ///
+    /// - Parameter epoch: The map epoch that `node` must have reached first; 0 lists without
+    ///   waiting.
     func list(_ partition: PartitionID, on node: NodeID, epoch: UInt64) async -> Listing {
         var chunks: [ChunkID] = []
         while true {

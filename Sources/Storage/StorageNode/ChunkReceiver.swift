@@ -6,8 +6,10 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Takes one chunk that a gateway writes, and acknowledges it when it is on stable storage.
-/// Callbacks only: a small chunk costs no task and one copy.
+/// Handles `chunk.write`: receives one chunk or fragment from a gateway, and acknowledges it once
+/// it is on stable storage. ``WriteGate`` decides whether the write is admitted.
+///
+/// The path uses callbacks, not `async`, so that a small chunk costs no task and one memory copy.
 enum ChunkReceiver {
     static func receive(_ call: ServerCall, store: ChunkStore, gate: WriteGate, logger: Logger) {
         do throws(WireFailure) {
@@ -26,6 +28,7 @@ enum ChunkReceiver {
         }
     }
 
+    /// The decoded request, which precedes the chunk's bytes.
     struct Announcement: Sendable {
         let chunk: ChunkID
         let bytes: Int
@@ -95,7 +98,7 @@ enum ChunkReceiver {
     }
 }
 
-/// Answers a write once, and tells the gate that it has ended.
+/// Ends an admitted write exactly once: sends the response and notifies the ``WriteGate``.
 final class WriteAnswer: Sendable {
     let call: ServerCall
     private let gate: WriteGate
@@ -125,7 +128,7 @@ final class WriteAnswer: Sendable {
             })
     }
 
-    /// The writer is gone: nobody to answer.
+    /// Ends the write without a response, because the gateway has cancelled or disconnected.
     func drop() { _ = end() }
 
     private func end() -> Bool {
@@ -135,7 +138,7 @@ final class WriteAnswer: Sendable {
     }
 }
 
-/// A copy or a fragment that is taken into memory as a whole.
+/// Receives a small copy or fragment into memory, then stores it with one call.
 private final class SmallWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore
@@ -160,7 +163,8 @@ private final class SmallWrite: Sendable {
             answer.call.consumed(received.readableBytes)
             var bytes = checksum.withLock { $0.payload(of: received) }
             let count = buffer.withLock { buffer in
-                // Mostly all comes at once, and the end before the lent buffer is used again.
+                // Usually the whole body arrives at once, and `.end` follows before the lent buffer
+                // is reused, so no copy is needed.
                 if buffer.readableBytes == 0, bytes.readableBytes == announced.bytes {
                     buffer = bytes
                 } else if bytes.readableBytes > 0 {
@@ -196,12 +200,13 @@ private final class SmallWrite: Sendable {
     }
 }
 
-/// A large copy or fragment, copied into pages on the event loop and written on a disk thread.
+/// Receives a large copy or fragment. The event loop copies the bytes into page buffers, and a disk
+/// thread writes them out a window at a time.
 private final class LargeWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore
     private let answer: WriteAnswer
-    /// Set by the first job, used by the others: all on one thread, in order.
+    /// Set by the first job and used by the later ones. All run in order on one thread.
     private let write = Mutex<ChunkWrite?>(nil)
     private let checksum: Mutex<ChunkChecksum>
     private let pages: ExtentPages
@@ -227,7 +232,8 @@ private final class LargeWrite: Sendable {
                 fragment: announced.fragment, pages: pages)
             guard let begun else { return answer.give(.success(.known)) }
             write.withLock { $0 = begun }
-            // Only now, so that the sender still has its bytes if the write is refused.
+            // Return the first flow-control credit only now, so that the sender still has its bytes
+            // if the write is refused.
             returnCredit { $0.flushed() }
         }
         answer.call.readBody(lendsBytes: true) { [self] event in receive(event) }
@@ -275,7 +281,8 @@ private final class LargeWrite: Sendable {
         }
     }
 
-    /// Runs on the chunk's thread; the first that fails answers.
+    /// Runs `body` on the chunk's write thread. The first job that fails aborts the write and
+    /// responds.
     private func job(_ body: @escaping @Sendable () throws(ChunkStoreError) -> Void) {
         let isTaken = store.onWriteThread(for: announced.chunk) { [self] in
             do throws(ChunkStoreError) {

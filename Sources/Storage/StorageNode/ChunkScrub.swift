@@ -4,8 +4,8 @@ import Logging
 import Messages
 import SQLite
 
-/// Reads every copy that is here, in the order of the ids, and has bad ones replaced: what goes bad
-/// unread is found while other copies are good.
+/// The scrub: reads every local copy in id order, verifies its checksums and has corrupt ones
+/// replaced. It finds corruption in rarely read chunks while their other copies are still good.
 ///
 /// A scheduled round is spread over ``StorageNode/Care/scrubInterval``; a requested one runs at
 /// ``StorageNode/Care/scrubBytesPerSecond``. Both read a piece of one chunk at a time.
@@ -18,9 +18,9 @@ struct ChunkScrub: Sendable {
     let clocks: any Clocks
     let logger: Logger
 
-    /// Goes on until cancelled.
+    /// Runs rounds until cancelled.
     func run() async throws {
-        // Brings a large index into the page cache in one sweep, and not with a seek for each page.
+        // Read a large index into the page cache sequentially, instead of with one seek per page.
         if store.usage.chunkCount >= StorageNodeLimits.largeIndexChunks {
             do { try await verifyIndex() } catch let error as ChunkStoreError {
                 logger.debug("cannot read the index ahead", metadata: ["reason": "\(error)"])
@@ -94,6 +94,8 @@ struct ChunkScrub: Sendable {
         }
     }
 
+    /// Sleeps for `duration`, or until a requested round replaces `round`.
+    ///
     /// - Returns: Whether `round` is still the current one.
     private func wait(_ duration: Duration, in round: ProtoScrubRound) async throws -> Bool {
         var rest = duration
@@ -109,7 +111,7 @@ struct ChunkScrub: Sendable {
 
     /// Verifies one copy, replaces it if it is corrupt, and moves the position past it.
     ///
-    /// - Returns: The bytes that this cost.
+    /// - Returns: The number of bytes to charge to the pace.
     private func examine(_ chunk: ChunkID, in round: ProtoScrubRound) async throws -> Int {
         var bytes = Limits.sealedBlockBytes
         var replacement: CorruptChunks.Outcome?
@@ -147,7 +149,7 @@ struct ChunkScrub: Sendable {
         read.add(1)
     }
 
-    /// Runs on a repair thread, and waits a while where too much is queued there.
+    /// Runs `body` on a repair thread, and retries for a while if its queue is full.
     private func whenFree<Value: Sendable>(
         _ body: @escaping @Sendable (ChunkStore) throws(ChunkStoreError) -> Value
     ) async throws -> Value {
@@ -164,22 +166,24 @@ struct ChunkScrub: Sendable {
 }
 
 extension ChunkScrub {
-    /// How fast a round goes: what is here is read within the interval, and not faster than the
-    /// rate. Pure.
+    /// Computes the pauses that spread the stored bytes over the scrub interval, without exceeding
+    /// the rate limit.
     struct Pace {
         private let seconds: Double
         private let bytesPerSecond: Int
+        /// Seconds of pause accumulated but not yet taken.
         private var owed = 0.0
 
-        /// - Parameter interval: `nil`: as fast as the rate allows.
+        /// - Parameter interval: `nil` runs as fast as the rate allows.
         init(interval: Duration?, bytesPerSecond: Int) {
             seconds = Double(interval?.wholeMilliseconds ?? 0) / 1000
             self.bytesPerSecond = bytesPerSecond
         }
 
-        /// - Parameter usedBytes: All that is here now.
-        /// - Parameter spentMilliseconds: On reading them, which counts against the pause.
-        /// - Returns: How long to wait; `nil`: not worth a timer yet.
+        /// - Parameter usedBytes: The current size of all chunks on this node.
+        /// - Parameter spentMilliseconds: The time that reading `bytes` took, which shortens the
+        ///   pause.
+        /// - Returns: How long to wait; `nil` while that is under 0.1 s and not worth a timer.
         mutating func pause(after bytes: Int, of usedBytes: Int, spentMilliseconds: UInt64 = 0)
             -> Duration?
         {
@@ -188,7 +192,7 @@ extension ChunkScrub {
             owed = max(-0.1, owed - Double(spentMilliseconds) / 1000)
             guard owed >= 0.1 else { return nil }
             defer { owed = 0 }
-            // There may be much more soon.
+            // Cap the pause, because a nearly empty node may soon store much more.
             return min(.seconds(owed), StorageNodeLimits.scrubPauseMax)
         }
     }

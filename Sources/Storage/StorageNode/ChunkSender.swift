@@ -5,9 +5,11 @@ import Messages
 import NIOCore
 import Wire
 
-/// Sends blocks of a chunk to a gateway. What is in memory is answered on the event loop
-/// at once; the rest is read piece by piece on the store's threads, no faster than the caller takes
-/// it.
+/// Handles a gateway's `chunk.read`: sends the requested blocks of a chunk.
+///
+/// Blocks in the page cache are sent at once from the event loop. The rest is read piece by piece
+/// on the store's threads, no faster than the gateway consumes it. With `DIRECT_READS`, a large
+/// read may instead go from the file to a separate connection (`DirectSender`).
 enum ChunkSender {
     static func send(_ call: ServerCall, store: ChunkStore, direct: DirectSessions?) {
         do throws(WireFailure) {
@@ -24,7 +26,7 @@ enum ChunkSender {
         }
     }
 
-    /// - Returns: `false` where it would wait for the disk.
+    /// - Returns: `false` if the read must go to a disk thread instead.
     private static func sendCached(
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ chunk: ChunkID,
         _ store: ChunkStore, mayBeLarge: Bool
@@ -74,7 +76,9 @@ enum ChunkSender {
         }
     }
 
-    /// - Returns: Whether the request names a slot that is not the one here, and was answered.
+    /// Refuses a request for a fragment slot other than the one stored here.
+    ///
+    /// - Returns: Whether the request was refused.
     static func refuseOtherSlot(
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ reader: ChunkReader
     ) -> Bool {
@@ -90,10 +94,13 @@ enum ChunkSender {
         return true
     }
 
+    /// Reports `error` as the response's status, or as a failure of the call if the response header
+    /// was already sent (`isBegun`).
     static func fail(_ call: ServerCall, _ error: ChunkStoreError, isBegun: Bool) {
         let status = ChunkStatus(error)
         if isBegun {
-            // A bad copy stays bad; whatever else it is may pass.
+            // `internalError` tells the caller that the copy is corrupt and a retry is useless.
+            // Other errors may be transient.
             let code: WireFailure.Code = status.status == .corrupt ? .internalError : .unavailable
             return call.fail(WireFailure(code, status.status.summary(status.detail)))
         }
@@ -105,7 +112,8 @@ enum ChunkSender {
         call.finish()
     }
 
-    /// - Returns: `nil` for blocks that the chunk does not have.
+    /// - Returns: The requested blocks; `nil` if they exceed the chunk. A count of 0 means all the
+    ///   rest.
     static func blocks(
         of request: ProtoReadChunkRequest, in reader: ChunkReader
     ) -> Range<Int>? {
@@ -116,6 +124,7 @@ enum ChunkSender {
         return first..<first + count
     }
 
+    /// The response header. It carries the owner record only if the whole chunk is read.
     static func head(_ reader: ChunkReader, isWhole: Bool) -> ProtoReadChunkReply {
         .with {
             $0.status = .done
@@ -126,7 +135,7 @@ enum ChunkSender {
         }
     }
 
-    /// Room for the blocks at the end of `bytes`, filled by `read`.
+    /// Extends `bytes` by the size of `blocks`, and lets `read` fill the new space.
     static func fill<Answer>(
         _ bytes: inout ByteBuffer, _ blocks: Range<Int>, _ reader: ChunkReader,
         _ read: (UnsafeMutableRawBufferPointer) -> Answer
@@ -141,7 +150,8 @@ enum ChunkSender {
     }
 }
 
-/// The pieces of one read, in turn; between two of them nothing is held.
+/// Sends the pieces of one read in order. It holds no buffer or thread while it waits for the
+/// gateway.
 private final class ReadJob: Sendable {
     private let call: ServerCall
     private let store: ChunkStore
@@ -157,8 +167,9 @@ private final class ReadJob: Sendable {
 
     func begin() { step(from: blocks.lowerBound) }
 
-    /// The reply's head goes with the first piece that was read well: until then the answer can
-    /// still be a status.
+    /// Reads and sends pieces on a disk thread. The response header is sent only with the first
+    /// piece that was read successfully, so that an earlier error can still be returned as a
+    /// status.
     private func step(from first: Int) {
         var next = first
         while next < blocks.upperBound, !call.isOver {
@@ -176,7 +187,8 @@ private final class ReadJob: Sendable {
         }
     }
 
-    /// - Returns: Whether the next piece may follow at once. Otherwise it is resumed, if it exists.
+    /// - Returns: Whether the next piece may be sent at once. Otherwise, if there is one, the job
+    ///   resumes when the call is writable again.
     private func send(_ bytes: ByteBuffer, of piece: Range<Int>) -> Bool {
         if piece.lowerBound == blocks.lowerBound {
             call.startReply(ChunkSender.head(reader, isWhole: blocks.count == reader.blockCount))
@@ -187,8 +199,8 @@ private final class ReadJob: Sendable {
         return isWritable && !isLast
     }
 
-    /// On the event loop. Pieces that need neither the disk nor a checksum are read there: they
-    /// are then still in the CPU's cache when they are encrypted.
+    /// Runs on the event loop. Pieces that need neither the disk nor a checksum are read right
+    /// there, so that they are still in the CPU's cache when they are encrypted.
     func resume(from first: Int) {
         var next = first
         while reader.skipsChecksums, !call.isOver {

@@ -4,7 +4,9 @@ import Messages
 import Wire
 
 extension ChunkService {
-    /// Answers `pool.probe`. With an epoch at which the pool is fenced, an empty pool stays empty.
+    /// Handles `pool.probe`: reports whether this node has no fragment of an erasure profile. If
+    /// the request gives an epoch at which the pool is fenced (closed to writes), an empty pool
+    /// stays empty.
     func probePool(_ request: ProtoProbePoolRequest) async throws -> ProtoProbePoolReply {
         guard let profile = ErasureProfile(code: request.profile) else {
             throw WireFailure(.badRequest, "there is no erasure profile \(request.profile)")

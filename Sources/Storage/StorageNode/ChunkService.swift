@@ -6,8 +6,9 @@ import Messages
 import NIOCore
 import Wire
 
-/// Serves chunks to gateways, coordinators and other storage nodes. Handlers run on the caller's
-/// event loop and never wait there: what may wait for the disk goes to the store's threads.
+/// The storage node's RPC service for gateways, coordinators and other storage nodes. Handlers run
+/// on the connection's event loop and never block it: work that may wait for the disk goes to the
+/// store's threads.
 package struct ChunkService: WireService {
     let store: ChunkStore
     let gate: WriteGate
@@ -71,7 +72,8 @@ package struct ChunkService: WireService {
 
     private func delete(_ call: ServerCall) {
         do throws(WireFailure) {
-            // A gateway discards only its own uncommitted chunks, whatever the catalogue says.
+            // A hold pauses background deletion. Gateways are exempt: they discard only their own
+            // uncommitted chunks, which does not depend on the catalogue's state.
             if call.peer.role != .gateway, gate.map.hold.isSet {
                 throw WireFailure(.unavailable, "the cluster is on hold")
             }
@@ -146,7 +148,7 @@ extension ChunkStore {
         }
     }
 
-    /// The same on a thread for repair, where it does not delay a client's read.
+    /// Runs `body` on a repair thread, where it does not delay a client's read, and waits for it.
     func onRepairThread<Value: Sendable>(
         _ body: @escaping @Sendable () throws(ChunkStoreError) -> Value
     ) async -> Result<Value, ChunkStoreError> {
@@ -159,7 +161,7 @@ extension ChunkStore {
         }
     }
 
-    /// The same on the thread that writes this chunk.
+    /// Runs `body` on the thread that writes `chunk`, and waits for it.
     func onWriteThread<Value: Sendable>(
         for chunk: ChunkID, _ body: @escaping @Sendable () throws(ChunkStoreError) -> Value
     ) async -> Result<Value, ChunkStoreError> {

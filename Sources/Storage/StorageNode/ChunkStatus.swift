@@ -1,7 +1,8 @@
 import ChunkStore
 import Messages
 
-/// What callers are told of the store's errors. One border, exhaustive.
+/// Translates a `ChunkStoreError` into the status and detail text of an RPC response. All handlers
+/// use this one mapping.
 struct ChunkStatus {
     let status: ProtoChunkStatus
     let detail: String
@@ -14,7 +15,7 @@ struct ChunkStatus {
         case .otherSlot: (status, detail) = (.otherSlot, "")
         case .full: (status, detail) = (.full, "no free space")
         case .invalid(_, let text): (status, detail) = (.invalid, text)
-        // The caller goes elsewhere, as for a node that is about to leave.
+        // Reported as `stopping`, so that the caller tries another node.
         case .overloaded: (status, detail) = (.stopping, "too many requests are queued")
         case .closed: (status, detail) = (.stopping, "the store is closed")
         case .diskFailed(let text), .unusable(let text):

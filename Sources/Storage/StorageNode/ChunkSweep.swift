@@ -6,19 +6,21 @@ import Messages
 import NIOCore
 import Synchronization
 
-/// Removes this node's copies of chunks that no catalogue names: left by gateways that died between
-/// writing and naming them, by commits that nobody knows the outcome of, by discards that did not
-/// get through. Slow, and in bounded memory.
+/// The sweep: deletes this node's copies of chunks that the catalogue does not reference. They are
+/// left by gateways that crashed between writing and committing, by commits with an unknown
+/// outcome, and by discard requests that were lost. It runs slowly and in bounded memory.
 ///
-/// A chunk goes only if the leader of every range has said that nothing there names it, and that
-/// nothing will: see decision 7. Each holder of a chunk finds out by itself; tombstones keep a copy
-/// from being made again meanwhile.
+/// A chunk is deleted only if the leader of every range has confirmed that the range does not
+/// reference it and never will (decision 7). A leader can guarantee that for chunks created before
+/// its *sweep fence*, a time before which it accepts no chunk in a commit. Each replica node sweeps
+/// independently; meanwhile, tombstones keep repair from recreating a deleted copy.
 ///
 /// The catalogue may be damaged, so the chunks stay readable until every range has then passed an
-/// integrity check, and has been asked again (decision 61).
+/// integrity check and has been asked again (decision 61).
 ///
-/// The catalogue may be an older copy, so a round counts before it deletes (``SweepBrake``), and
-/// deletes only while this node knows that the cluster is not on hold.
+/// The catalogue may also be an older copy, so a round counts before it deletes (``SweepBrake``),
+/// and deletes only while this node knows that the cluster is not on *hold*, the cluster-wide pause
+/// of background deletion.
 struct ChunkSweep: Sendable {
     /// Why a round was abandoned.
     enum Interruption: String, Error, CustomStringConvertible {
@@ -50,7 +52,7 @@ struct ChunkSweep: Sendable {
         min(max(age / 4, StorageNodeLimits.sweepPauseMin), StorageNodeLimits.sweepPauseMax)
     }
 
-    /// Goes on until cancelled.
+    /// Runs rounds until cancelled.
     func run() async throws {
         while !Task.isCancelled {
             try await clocks.sleep(for: pause * StorageNode.Care.jitter())
@@ -146,16 +148,16 @@ struct ChunkSweep: Sendable {
         return (brake, found)
     }
 
-    /// Looks at all chunks here once, beginning at any partition.
+    /// Checks all local chunks from before `fence` once, starting at a random partition.
     ///
-    /// - Parameter body: Gets the unreferenced ones of each batch.
+    /// - Parameter body: Receives the unreferenced chunks of each batch.
     private func walk(
         bornBefore fence: UInt32, since start: ClusterState,
         _ body: ([ChunkID]) async throws -> Void
     ) async throws {
         var batch: [ChunkID] = []
         let partitions = store.partitions
-        // A round that is broken off must not miss the same ones each time.
+        // With a fixed start, interrupted rounds would miss the same partitions every time.
         var random = Randomness.system
         let first = partitions.indices.randomElement(using: &random) ?? 0
         let inTurn = partitions[first...] + partitions[..<first]
@@ -179,7 +181,8 @@ struct ChunkSweep: Sendable {
         try await body(unreferenced(batch, since: start))
     }
 
-    /// Ids of a partition are in the order of their birth, so what is too young ends the walk.
+    /// Lists the next chunks from before `fence`. Within a partition, ids are ordered by creation
+    /// time, so the first newer chunk ends the listing.
     private func page(
         _ partition: PartitionID, after: ChunkID?, bornBefore fence: UInt32
     ) async throws -> (chunks: [ChunkID], next: ChunkID?) {
@@ -192,6 +195,7 @@ struct ChunkSweep: Sendable {
         return (Array(old), isMore ? old.last : nil)
     }
 
+    /// Returns those of `chunks` that every range reports as unreferenced.
     private func unreferenced(
         _ chunks: [ChunkID], since start: ClusterState
     ) async throws -> [ChunkID] {
@@ -201,7 +205,7 @@ struct ChunkSweep: Sendable {
         let asked = Mutation.isOn(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
         for range in asked where !unnamed.isEmpty {
             let answer = try await questions.unnamed(unnamed, in: range).chunks
-            // An answer names no others; were it to, they are not for this node to remove.
+            // Intersect, so that a faulty response cannot add chunks that were not asked about.
             unnamed = unnamed.filter(Set(answer).contains)
         }
         examined.add(chunks.count)
@@ -219,6 +223,7 @@ struct ChunkSweep: Sendable {
             metadata: ["count": "\(chunks.count)", "first": "\(first)"])
     }
 
+    /// Abandons the round if the catalogue was restored or put on hold since it began.
     private func checkCatalogue(since start: ClusterState) throws(Interruption) {
         let now = map()
         guard now.timeline == start.timeline else { throw .timeline }
@@ -237,20 +242,20 @@ final class LastSweepCount: Sendable {
     }
 }
 
-/// The question to a range's leader.
+/// The sweep's requests to the leader of a range. Tests replace the implementation.
 protocol SweepAsking: Sendable {
-    /// - Parameter chunks: At most ``StorageNodeLimits/sweepBatch``; none for the fence alone.
-    /// - Returns: Those of them, born before the range's fence, that nothing in the range names and
-    ///   nothing will.
-    /// - Throws: Where there is no answer: nothing may be removed.
+    /// - Parameter chunks: At most ``StorageNodeLimits/sweepBatch``; empty to read only the fence.
+    /// - Returns: Those that were created before the range's sweep fence and that the range does
+    ///   not and will not reference, and the fence in seconds since 1970.
+    /// - Throws: If there is no response. Nothing may be deleted then.
     func unnamed(
         _ chunks: [ChunkID], in range: RangeID
     ) async throws -> (chunks: [ChunkID], fence: UInt32)
 
-    /// Whether the range has passed an integrity check that began at most so many milliseconds ago.
-    /// Asking starts one.
+    /// Whether the range has passed an integrity check that began at most `age` milliseconds ago.
+    /// If not, the request starts one.
     ///
-    /// - Throws: Also unless `all` are all ranges of the cluster.
+    /// - Throws: Also if `all` is not the complete list of the cluster's ranges.
     func isChecked(_ range: RangeID, within age: UInt64, of all: [RangeID]) async throws -> Bool
 }
 
@@ -280,6 +285,7 @@ struct SweepQuestions: SweepAsking {
         request.timeMs = clocks.wall.milliseconds
         let reply = try await client.sweep(
             request, deadline: client.now + StorageNodeLimits.sweepDeadline)
+        // A leader of an older release, which does not consult a witness, sends no range count.
         guard reply.rangeCount > 0 else { throw ChunkSweep.Interruption.unconfirmed }
         return reply
     }

@@ -5,7 +5,8 @@ import Messages
 import NIOCore
 import Wire
 
-/// Copies one chunk here from one source, within the repair budget.
+/// Copies one replicated chunk from one source node into the local store, at the pace of the repair
+/// budget. ``ChunkPuller`` runs one transfer for each source that it tries.
 struct ChunkTransfer: Sendable {
     typealias Outcome = ChunkPuller.Outcome
 
@@ -15,7 +16,7 @@ struct ChunkTransfer: Sendable {
     let logger: Logger
     let chunk: ChunkID
     let kind: RepairPacer.Class
-    /// Whether a bad copy is here.
+    /// Whether the transfer replaces a corrupt local copy.
     let replacing: Bool
 
     func run(from source: NodeID) async -> Outcome {
@@ -31,8 +32,8 @@ struct ChunkTransfer: Sendable {
             let head = try await stream.reply(as: ProtoReadChunkReply.self)
             switch head.status {
             case .done: break
-            // The object is gone, and its chunks with it: nothing to copy any more. A bad copy here
-            // has yet to hear of it.
+            // The chunk was deleted with its object, so there is nothing to copy. A corrupt local
+            // copy has missed the deletion.
             case .deleted:
                 if replacing { try await store.delete([chunk]) }
                 return .settled
@@ -69,7 +70,8 @@ struct ChunkTransfer: Sendable {
         }
     }
 
-    /// The timeout of a transfer does not count the time that either node's budget delays it.
+    /// Cancels `stream` after ``StorageNodeLimits/copyDeadline`` plus the time by which either
+    /// node's repair budget delays the transfer.
     static func cancelIfStalled(
         _ stream: ClientStream, throttledMilliseconds: UInt64
     ) -> Scheduled<Void> {
@@ -79,7 +81,8 @@ struct ChunkTransfer: Sendable {
         }
     }
 
-    /// Whether asking again would end the same way: the copy there is bad in its middle.
+    /// Whether the source failed mid-stream because its copy is corrupt, so that a retry would fail
+    /// too. ``ChunkSender`` reports that as `internalError`.
     static func isOfTheCopy(_ error: any Error) -> Bool {
         if case WireError.remote(let failure) = error { return failure.code == .internalError }
         return false
@@ -103,7 +106,7 @@ struct ChunkTransfer: Sendable {
         budget.noteReceived(bytes: payload.count)
     }
 
-    /// Reads at the budget's pace; the stream's window holds the source back.
+    /// Reads the stream at the budget's pace. The stream's flow control slows the source to match.
     private func writeLarge(
         _ head: ProtoReadChunkReply, _ stream: ClientStream, _ reservation: RepairPacer.Reservation
     ) async throws {
@@ -131,13 +134,13 @@ struct ChunkTransfer: Sendable {
 }
 
 extension ChunkStore {
-    /// The last free space is for good copies that replace bad ones: those need it before the bad
-    /// ones return theirs.
+    /// The last free space is reserved for replacing corrupt copies, because the replacement needs
+    /// space before the corrupt copy frees its own.
     func checkSpaceForCopy(replacing: Bool) throws(ChunkStoreError) {
         guard replacing || usage.freeBytes >= StorageNodeLimits.freeBytesMin else { throw .full }
     }
 
-    /// Begins to write a copy that another node gives.
+    /// Begins to write a copy that is received from another storage node.
     func beginCopy(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil, replacing: Bool
     ) throws(ChunkStoreError) -> ChunkWrite? {

@@ -1,21 +1,26 @@
 import Core
 import NIOCore
 
-/// Bounds on copying chunks between storage nodes.
+/// Limits on copying chunks between storage nodes, for repair and rebalancing.
+///
+/// A *slot* here is a permit for one transfer (see ``CopySlots``). A *last copy* is a chunk that
+/// one more failure would make unreadable.
 enum CopyLimits {
-    /// Chunks copied here at once, enough for small ones to share syncs. Each buffers about 1 MiB.
+    /// Concurrent transfers to this node, enough for small chunks to share syncs. Each buffers
+    /// about 1 MiB.
     static var copiesAtOnce: Int { ProcessDoors.limit(32, tight: 1) }
-    /// Further slots that only last copies use.
+    /// Additional slots that are reserved for last copies.
     static var lastCopySlots: Int { slotsPerRequest }
-    /// Of one request, so that one large partition leaves slots to others.
+    /// The most slots that one request uses, so that a large partition leaves some for others.
     static var slotsPerRequest: Int { max(1, copiesAtOnce / 2) }
     /// Blocks sent at once: 256 KiB, which delays a client's response only briefly.
     static var blocksPerPiece: Int { min(4, StorageNodeLimits.blocksPerPiece) }
-    /// Verifying a local copy uses no network and no write, so it counts as this share of its size.
+    /// Verifying a local copy needs no network and no write, so the repair budget is charged its
+    /// size divided by this.
     static let readBackDivisor = 4
-    /// For calls whose duration depends on a repair budget. A peer that is gone ends them sooner,
-    /// and a stalled transfer is detected by ``StorageNodeLimits/copyDeadline``.
+    /// The deadline of calls whose duration depends on a repair budget. A lost connection ends them
+    /// sooner, and ``StorageNodeLimits/copyDeadline`` detects a stalled transfer.
     static let throttledDeadline = TimeAmount.hours(7 * 24)
-    /// The reported rate is the mean of so many whole seconds.
+    /// The reported rate is the mean over this many whole seconds.
     static let rateSeconds: UInt64 = 5
 }

@@ -4,13 +4,16 @@ import Messages
 import NIOCore
 import Wire
 
-/// Sends a chunk to another storage node: within the repair budget, and read on the repair threads.
+/// Handles a `chunk.read` from another storage node, for repair or a move. Unlike ``ChunkSender``,
+/// it is paced by the repair budget and reads on the repair threads, so that it does not delay
+/// clients.
 struct CopySender: Sendable {
     let store: ChunkStore
     let budget: RepairBudget
 
     func send(_ call: ServerCall) {
-        // A node of release 0.1.0 allows 60 s, whatever the budget says.
+        // Finish within half of the call's remaining time, in seconds. A node of release 0.1.0
+        // allows only 60 s, whatever the budget.
         let limit = Double(max(0, (call.deadline - call.eventLoop.now).nanoseconds)) / 2e9
         call.run { try await send($0, within: limit) }
     }
@@ -33,7 +36,7 @@ struct CopySender: Sendable {
             defer { budget.release(reservation) }
             var head = ChunkSender.head(reader, isWhole: blocks.count == reader.blockCount)
             head.throttleMs = budget.milliseconds(until: 1, of: reservation)
-            // The destination must learn of a delay now, or it would take it for a stall.
+            // Announce a delay at once, or the destination would mistake it for a stall.
             if head.throttleMs > 0 {
                 call.startReply(head)
                 isBegun = true

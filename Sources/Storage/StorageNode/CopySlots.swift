@@ -1,8 +1,11 @@
 import Core
 import Synchronization
 
-/// Bounds how many copies run at once; later ones wait in a queue, which is itself bounded by the
-/// calls that are served at once. Last copies have slots of their own.
+/// A FIFO counting semaphore that limits the concurrent chunk transfers to this node. A *slot* here
+/// is one permit, not a fragment's position.
+///
+/// The queue of waiters is bounded by the number of calls that are served at once. Last copies
+/// (chunks that one more failure would make unreadable) have a pool of their own.
 package final class CopySlots: Sendable {
     private struct Pool {
         let count: Int
@@ -13,7 +16,7 @@ package final class CopySlots: Sendable {
     private let other: Mutex<Pool>
     private let lastCopy: Mutex<Pool>
 
-    /// Here because all pullers of a node share it, like the slots.
+    /// Kept here because, like the slots, it is shared by all of a node's pullers.
     let handOvers = HandOvers()
 
     /// - Parameter divisor: Lowers the limits, for a process with many disks.
@@ -30,8 +33,10 @@ package final class CopySlots: Sendable {
         kind == .lastCopy ? lastCopy.withLock { body(&$0) } : other.withLock { body(&$0) }
     }
 
-    /// - Parameter count: One for each source that is read at once, and at most the whole pool.
-    ///   They are taken together: transfers that each held some could wait for each other.
+    /// Waits for `count` slots and takes them atomically. Transfers that each held some of the
+    /// slots that they need could deadlock.
+    ///
+    /// - Parameter count: One for each source that is read concurrently; capped at the pool's size.
     func take(_ kind: RepairPacer.Class = .other, count: Int = 1) async {
         await withCheckedContinuation { continuation in
             let isFree = with(kind) { pool in

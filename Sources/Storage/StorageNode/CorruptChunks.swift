@@ -5,16 +5,21 @@ import Logging
 import Messages
 import Placement
 
-/// Replaces copies that were found corrupt here by good ones of the other replica nodes, whoever
-/// found them, and keeps their list across restarts. A copy that no node can replace is handed over
-/// to the census, and retried now and then.
+/// The background job that replaces corrupt local copies with good ones from the other replica
+/// nodes, whether a client's read, a repair or the scrub found them. The list of corrupt copies
+/// survives restarts.
+///
+/// If no node can replace a copy, the job requests a census (the coordinators' check of all
+/// referenced chunks), which takes over reporting it. The copy is still retried occasionally.
 struct CorruptChunks: Sendable {
     enum Outcome {
-        /// A good copy is here now, or none is wanted any more.
+        /// A good copy is here now, or this node no longer needs one.
         case replaced
         /// Every other replica node has answered, and none has a good copy, or fewer than K have
         /// good fragments.
         case irreparable
+        /// A node is unreachable, the partition is moving or the store refused the copy. Retry
+        /// later.
         case postponed
     }
 
@@ -26,7 +31,7 @@ struct CorruptChunks: Sendable {
     let clocks: any Clocks
     let logger: Logger
 
-    /// Gives the store the list of the last process.
+    /// Loads the list that the previous process saved, 16 bytes per chunk id, into `store`.
     static func load(into store: ChunkStore, from files: NodeFiles) async throws {
         try await files.run {
             let bytes = files.corrupt.read() ?? []
@@ -45,9 +50,10 @@ struct CorruptChunks: Sendable {
         }
     }
 
-    /// Goes on until cancelled.
+    /// Runs rounds until cancelled.
     func run() async throws {
-        // Irreparable copies for which a census was requested, and that are still a problem here.
+        // Irreparable copies for which a census was requested, and which this node still reports as
+        // a problem until the census has had time to start.
         var handedOver: [ChunkID] = []
         for round in 1... {
             try await clocks.tick(every: StorageNodeLimits.corruptPause)
@@ -78,7 +84,7 @@ struct CorruptChunks: Sendable {
 
     func replace(_ chunk: ChunkID) async -> Outcome {
         let place = gate.map.place(of: chunk)
-        // A partition that moves is read anyway; afterwards it may be held elsewhere.
+        // A move verifies the partition's copies anyway, and may take the partition off this node.
         guard !place.nodes.isEmpty, place.next.isEmpty else { return .postponed }
         guard place.nodes.contains(me) else { return .replaced }
         let askedMax = Mutation.isOn(.corruptAsksFirstHolder) ? 1 : place.nodes.count

@@ -3,14 +3,14 @@ import Foundation
 import Logging
 import Synchronization
 
-/// A file that says that this node asked to be drained, because its machine was about to go. Who
-/// finds it is there after all: a cloud has started the machine again, or another one with its
-/// disk.
+/// The marker file `departing`, which records that this node asked to be drained because of a
+/// termination notice. If a later process finds the file, the machine was restarted or its disk was
+/// attached to another one, and the node asks to be undrained.
 final class DepartureNote: Sendable {
     private let path: String
     private let isWritten: Mutex<Bool>
 
-    /// - Parameter directory: Of the node; looked at once.
+    /// - Parameter directory: The node's data directory. It is checked for the file only here.
     init(directory: String) {
         path = directory + "/departing"
         isWritten = Mutex(access(path, F_OK) == 0)
@@ -18,7 +18,7 @@ final class DepartureNote: Sendable {
 
     var isThere: Bool { isWritten.withLock { $0 } }
 
-    /// Blocks.
+    /// Creates the file. Blocks.
     func write(_ logger: Logger) {
         isWritten.withLock { isWritten in
             if isWritten { return }
@@ -35,7 +35,7 @@ final class DepartureNote: Sendable {
         }
     }
 
-    /// The node is a member again, or still. Blocks where there is one.
+    /// Deletes the file, once the node is an ordinary member. Blocks if the file exists.
     func remove() {
         isWritten.withLock { isWritten in
             guard isWritten else { return }

@@ -2,14 +2,16 @@ import ChunkStore
 import Core
 import Synchronization
 
-/// A durable counter that rises as the node stores chunks. The cluster remembers the highest value
-/// that it was told, so a disk with a lower one is an older copy.
+/// Detects a disk that was rolled back, for example by restoring a volume snapshot.
 ///
-/// Only synced values are reported: a power cut cannot take the disk below what the cluster knows.
+/// The disk mark is a durable counter that rises as the node stores chunks. Heartbeats report it,
+/// and the cluster remembers the highest value, so a disk with a lower one is an older copy. Only
+/// synced values are reported, so a power cut cannot look like a rollback.
 final class DiskMark: Sendable {
     private struct State {
         var synced: UInt64 = 0
-        /// `nil` before the first heartbeat reply. Until then the mark must not rise.
+        /// The highest mark that the cluster remembers. `nil` before the first heartbeat response;
+        /// until then the mark must not rise.
         var known: UInt64?
         /// The value of `known` for which damage was recorded.
         var recorded: UInt64 = 0
@@ -35,14 +37,15 @@ final class DiskMark: Sendable {
         state.withLock { $0.synced = value }
     }
 
-    /// The file may have gone with the store's: it is written again.
+    /// Makes the next `advance` rewrite the file, which may have been deleted with the store's
+    /// files.
     func noteReopened() { state.withLock { $0.written = nil } }
 
     func noteReply(_ known: UInt64) { state.withLock { $0.known = max($0.known ?? 0, known) } }
 
-    /// Records the damage if the disk is an older copy.
+    /// Records damage in `store` if the disk is an older copy, which starts a repair.
     ///
-    /// - Returns: Whether that is new.
+    /// - Returns: Whether this call detected a new rollback.
     func detectRollback(in store: ChunkStore) async -> Bool {
         let known = state.withLock { state in
             state.known.flatMap { $0 > max(state.synced, state.recorded) ? $0 : nil }
@@ -53,7 +56,8 @@ final class DiskMark: Sendable {
         return true
     }
 
-    /// Raises the mark if chunks were stored, or past the cluster's once the repair is durable.
+    /// Raises the mark if chunks were stored. After a rollback, raises it past the cluster's value,
+    /// but only once the record of the damage is durable, so that a restart still repairs it.
     ///
     /// - Returns: Whether it rose.
     @discardableResult

@@ -1,11 +1,12 @@
 import ChunkStore
 import Core
 
-/// Whether the disk holds what `CAPACITY_GB` promises to the cluster.
+/// Checks that the disk has space for the capacity (`CAPACITY_GB`) that the node advertises.
 enum DiskRoom {
-    /// - Throws: ``TooLittleRoom`` for a new node that could take no chunk. One that has chunks
-    ///   goes on, however full: it serves them. So does a member of a cluster, whose disk may be
-    ///   full of inline objects that only this process can delete.
+    /// Refuses to start a new node that could store no chunk.
+    ///
+    /// A node that has chunks starts however full it is, in order to serve them. So does a member
+    /// of a cluster, whose disk may be full of inline objects that only this process can delete.
     static func check(
         _ usage: ChunkStoreUsage, path: String, isAutomatic: Bool = false, isMember: Bool = false
     ) throws(TooLittleRoom) {
@@ -18,8 +19,9 @@ enum DiskRoom {
             capacityBytes: isAutomatic ? nil : usage.capacityBytes)
     }
 
-    /// What an operator should know. The cluster gives a node its share by its capacity: one whose
-    /// disk is smaller is full early, and the others take more than was planned.
+    /// Returns a warning if the disk can hold less than 90% of the advertised capacity. The cluster
+    /// assigns shares by capacity, so such a node fills up early and the others receive more than
+    /// planned.
     static func problem(_ usage: ChunkStoreUsage) -> String? {
         let room = usage.usedBytes + usage.promisedBytes + usage.freeBytes
         guard room < usage.capacityBytes / 10 * 9 else { return nil }
@@ -29,11 +31,11 @@ enum DiskRoom {
     }
 }
 
-/// A new storage node has no room for even a few chunks. The process refuses to start.
+/// A new storage node lacks the space for even a few chunks. The process refuses to start.
 package struct TooLittleRoom: Error, Equatable, CustomStringConvertible {
     package let path: String
     package let freeBytes: Int
-    /// `nil`: it follows the disk.
+    /// `nil` if the capacity is derived from the size of the disk.
     package let capacityBytes: Int?
 
     package var description: String {

@@ -1,13 +1,13 @@
-/// Detects a disk that completes nothing. It counts heartbeats rather than time, so a pause of the
-/// whole process is no stall. Pure.
+/// Detects a disk thread that has work but completes none of it. It counts heartbeats rather than
+/// time, so that a pause of the whole process does not look like a stall.
 struct DiskStall {
     static let heartbeatsMax: Int = 5
 
     private var last: [UInt64?] = []
     private var unchanged: [Int] = []
 
-    /// - Parameter progress: Of each disk thread; `nil` for one without work.
-    /// - Returns: The problem, for `status`.
+    /// - Parameter progress: Each disk thread's progress counter; `nil` for an idle thread.
+    /// - Returns: The problem to show in `dstnode status`, if the disk is stalled.
     mutating func sample(_ progress: [UInt64?]) -> String? {
         unchanged = progress.indices.map { index in
             let isStuck =

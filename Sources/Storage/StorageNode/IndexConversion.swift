@@ -3,7 +3,8 @@ import Core
 import Logging
 import SQLite
 
-/// Gives the chunk index page checksums, once the cluster can no longer return to an older release.
+/// The one-time job that adds page checksums to the chunk index. Older releases cannot use the
+/// converted index, so it waits until the cluster's feature version rules out a downgrade.
 struct IndexConversion: Sendable {
     private static let pause: Duration = .milliseconds(250)
     private static let retryPause: Duration = .seconds(30)
@@ -11,7 +12,8 @@ struct IndexConversion: Sendable {
     let store: ChunkStore
     let featureVersion: @Sendable () -> Int
     let raiseDirectoryFormat: @Sendable () throws -> Void
-    /// Gets why the index has no checksums yet, for `dstnode status`.
+    /// Receives the reason why the index has no checksums yet, for `dstnode status`; `nil` when
+    /// done.
     let report: @Sendable (String?) -> Void
     let clocks: any Clocks
     let logger: Logger

@@ -5,14 +5,19 @@ import Logging
 import Messages
 import Synchronization
 
-/// This node's copy of the wrapped key ring, which it cannot decrypt. It outlives the catalogue: an
-/// older backup lacks the keys of later rotations, and the value that it was wrapped with is gone.
+/// This node's on-disk copy of the cluster's wrapped (encrypted) key ring, which it cannot decrypt.
+///
+/// The copy protects against a restore of the catalogue. An older backup lacks the keys of later
+/// rotations, and the secret that its ring was wrapped with may be gone. Heartbeats offer the
+/// cluster any ring with keys that it lacks (decision 38).
 final class KeyRingCopy: Sendable {
     private struct State {
         /// The cluster's ring; `nil` until it is known.
         var cluster: ProtoKeyRing?
+        /// The cluster's ring merged with the previous copy: what the file should contain.
         var kept = ProtoKeyRing()
         var saved = ProtoKeyRing()
+        /// A kept ring with keys that the cluster lacks.
         var missing: ProtoWrappedKeyRing?
         var isSaving = false
         var problem: String?
@@ -20,7 +25,7 @@ final class KeyRingCopy: Sendable {
 
     private let path: String
     private let state = Mutex(State())
-    /// A slow disk must not delay the watch.
+    /// Saves run here, so that a slow disk does not delay updates of the cluster state.
     private let thread = DiskThread(name: "key-ring", jobCountMax: 2)
 
     init(directory: String, logger: Logger) {

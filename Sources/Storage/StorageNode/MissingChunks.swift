@@ -5,24 +5,27 @@ import Logging
 import Messages
 import Placement
 
-/// Copies chunks here that another replica node of their partition has and this node lacks: at once
-/// when the store is damaged, soon after a start, and on a schedule.
+/// The replica comparison: finds chunks that another replica node of a partition has and this node
+/// lacks, and copies them here. It runs at once when the store is damaged, soon after startup, and
+/// then on a schedule.
 ///
-/// The other nodes are asked what they have (decision 21). What was deleted here has a tombstone
-/// and stays away; an unreferenced chunk may be copied where there is none, and the sweep removes
-/// it. A chunk that no node has is the census's to report.
+/// It compares with the other nodes' listings, not with the catalogue (decision 21). A chunk that
+/// was deleted here has a tombstone and is not copied back. Without a tombstone, an unreferenced
+/// chunk may be copied, and the sweep deletes it later. A chunk that no node has is left to the
+/// census, the coordinators' check of all referenced chunks.
 struct MissingChunks: Sendable {
     /// One comparison of all partitions.
     private struct Round {
-        /// The damage that it repairs.
+        /// The damage that the round repairs; `nil` for a scheduled round.
         let damage: StoreDamage?
-        /// Chunks born from then on may be on their way here. Milliseconds since 1970.
+        /// Only chunks created before this time are compared, because writes of newer ones may be
+        /// in flight. Milliseconds since 1970.
         let bornBefore: Int64
-        /// After each partition.
+        /// The pause after each partition.
         let pause: Duration
     }
 
-    /// What came of one partition.
+    /// The result of comparing one partition.
     private struct Compared {
         let partition: PartitionID
         var isComplete = true
@@ -37,15 +40,17 @@ struct MissingChunks: Sendable {
     let census: CensusRequests
     /// Whether the leader has accepted this process and confirmed its map within the last seconds.
     let isCurrent: @Sendable () -> Bool
+    /// Counts the copies that were fetched.
     let found: ChunkCount
     let clocks: any Clocks
     let logger: Logger
 
-    /// Goes on until cancelled.
+    /// Runs rounds until cancelled.
     func run() async throws {
         defer { puller.budget.setLocalBacklog(chunks: 0, bytes: 0) }
-        // The disk mark can miss the last seconds before a stop, so the first round covers all that
-        // was written before the start. Ids give the time in whole seconds.
+        // ``DiskMark`` can miss a rollback of the last seconds before a stop, so the first round
+        // covers everything written before startup. The extra second allows for chunk ids, which
+        // give their time in whole seconds.
         var started: Int64? = clocks.wall.milliseconds + 1_000
         var pause = care.firstComparison
         if store.usage.segmentCount == 0 { pause = max(pause, care.youth) }
@@ -84,7 +89,7 @@ struct MissingChunks: Sendable {
             metadata: ["copied": "\(found.chunks - before)"])
     }
 
-    /// Returns early once the store's damage is another than `damage`.
+    /// Returns early once the store's damage differs from `damage`.
     private func sleep(_ duration: Duration, _ damage: StoreDamage?) async throws {
         let end = clocks.monotonic.milliseconds + duration.wholeMilliseconds
         while store.damage == damage, clocks.monotonic.milliseconds < end {
@@ -93,9 +98,9 @@ struct MissingChunks: Sendable {
     }
 
     /// Compares every partition, and retries those that could not be completed, until none is left
-    /// or new damage calls for a new round. An ordinary round gives up after one interval.
+    /// or new damage requires a new round. A scheduled round is abandoned after one interval.
     private func complete(_ round: Round) async throws {
-        // The map says which pools there are.
+        // Wait for a current map, which determines the pools and so the partitions to compare.
         while !isCurrent(), store.damage == round.damage {
             try await sleep(StorageNodeLimits.comparisonRetryMin, round.damage)
         }
@@ -121,14 +126,15 @@ struct MissingChunks: Sendable {
     private func pass(
         over partitions: [PartitionID], _ round: Round, foundBefore: UInt64
     ) async throws -> [PartitionID] {
-        // Each attempt at such a node could cost a timeout.
+        // Skip nodes that are not up, because each attempt could cost a timeout.
         var unresponsive = Set(gate.map.liveness.filter { $0.value.state != .up }.keys)
         var rest = partitions[...]
         var left: [PartitionID] = []
         let width = round.damage == nil ? 1 : StorageNodeLimits.repairPartitionsAtOnce
         try await withThrowingTaskGroup(of: Compared.self) { group in
             func addNext() {
-                // What is missing would not fit, or not be kept.
+                // Stop on new damage, or if the store has failed or lacks space for the missing
+                // copies.
                 guard store.damage == round.damage, store.failure == nil,
                     store.usage.freeBytes > StorageNodeLimits.freeBytesMin,
                     let partition = rest.popFirst()
@@ -158,7 +164,8 @@ struct MissingChunks: Sendable {
         var result = Compared(partition: partition)
         let place = gate.map[partition]
         guard place.nodes.contains(me) || place.next.contains(me) else { return result }
-        // A move copies it, though perhaps before the damage: compared again once it has ended.
+        // The move copies the partition, but may have done so before the damage. Compare it again
+        // after the move.
         result.isComplete = place.next.isEmpty
         guard result.isComplete else { return result }
         var holders: [ChunkID: [NodeID]] = [:]
@@ -185,7 +192,7 @@ struct MissingChunks: Sendable {
         return result
     }
 
-    /// - Returns: Whether all that can be fetched of them is here now.
+    /// - Returns: Whether every chunk that can be fetched is now here.
     private func copyMissing(of chunks: [ChunkID], from holders: [ChunkID: [NodeID]]) async -> Bool
     {
         guard let missing = await puller.missing(among: chunks) else { return false }

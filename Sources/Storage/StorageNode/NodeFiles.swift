@@ -4,13 +4,14 @@ import Core
 /// The small files that a storage node keeps beside its store, and the thread that writes them.
 final class NodeFiles: Sendable {
     let directory: String
-    /// In `chunks`, so that they go back in time together with the store.
+    /// These three are in `chunks`, so that a rollback of the store rolls them back too.
     let diskMark: StateFile
     let scrub: StateFile
     let corrupt: StateFile
-    /// Outside `chunks`, so that it outlives the store that it names.
+    /// Outside `chunks`, so that it survives the loss of the store that it identifies.
     private let storeIdentity: StateFile
-    /// The lock file that this process holds open; `nil` where there is none, as in tests.
+    /// The file identity of the lock file that this process holds open; `nil` without one, as in
+    /// tests.
     private let lock: UInt64?
     private let thread = DiskThread(name: "node-files", jobCountMax: 16)
 
@@ -42,7 +43,8 @@ final class NodeFiles: Sendable {
         }
     }
 
-    /// Records damage in `store` if this node had another store before.
+    /// Records damage in `store` if this node had a different store before. The new identity is
+    /// saved only once that record is durable.
     func recognize(_ store: ChunkStore) async throws {
         let file = storeIdentity
         let identity = store.identity.bytes

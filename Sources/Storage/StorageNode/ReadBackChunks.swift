@@ -1,11 +1,11 @@
 import Core
 import Synchronization
 
-/// Chunks of moving partitions that are known to be whole here, for a pull wrote them or read them
-/// back lately: a round of a move that has to be done again reads only what is not among them.
+/// A cache of the chunks of moving partitions that ``ChunkPuller`` has recently written or
+/// verified. When a move's pull is repeated, it rereads only the chunks that are not in the cache.
 ///
-/// Two generations; the older is forgotten when the younger is full or old. Nothing depends on what
-/// is remembered but how much is read.
+/// There are two generations. The older is discarded when the younger is full or has expired.
+/// Forgetting an entry is safe and only costs a read.
 final class ReadBackChunks: Sendable {
     private struct State {
         var young: Set<ChunkID> = []
@@ -35,7 +35,7 @@ final class ReadBackChunks: Sendable {
         }
     }
 
-    /// - Returns: Whether it was found whole within twice
+    /// - Returns: Whether the chunk was verified within about twice
     ///   ``StorageNodeLimits/readBackMilliseconds``.
     func contains(_ chunk: ChunkID) -> Bool {
         state.withLock { state in
@@ -49,7 +49,7 @@ final class ReadBackChunks: Sendable {
         let age = now.milliseconds - state.since.milliseconds
         let isOld = age >= StorageNodeLimits.readBackMilliseconds
         guard isOld || state.young.count >= StorageNodeLimits.readBackCountMax else { return }
-        // Nobody came for so long that the younger one is old too.
+        // After so long without a call, the younger generation has expired too.
         let isVeryOld = age >= 2 * StorageNodeLimits.readBackMilliseconds
         state.old = isVeryOld ? [] : state.young
         state.young = []

@@ -1,32 +1,34 @@
 import Core
 import Synchronization
 
-/// The bytes that this node may spend on repair and rebalancing, as source and destination
-/// together, and the account of what it has copied and has left. The shell around ``RepairPacer``.
+/// Limits the bandwidth that this node spends on repair and rebalancing, as source and destination
+/// together, and keeps the statistics of that traffic. It adds locking, the clock and sleeping to
+/// ``RepairPacer``, which computes the schedule.
 package final class RepairBudget: Sendable {
     package struct Figures: Sendable, Equatable {
         package var receivedBytes: UInt64 = 0
         package var receivedChunks: UInt64 = 0
-        /// Those of them that were computed from other fragments.
+        /// The received chunks that were reconstructed from other fragments.
         package var reconstructedFragments: UInt64 = 0
         package var sentBytes: UInt64 = 0
         /// Chunks that a partition's move left behind, because no source had a readable copy.
         package var uncopiedChunks: UInt64 = 0
         /// Summed over transfers, which wait in parallel.
         package var throttledMilliseconds: UInt64 = 0
-        /// Partitions being copied here, and the chunks that they have left.
+        /// Partitions that are being copied here, and their remaining chunks.
         package var pulls = 0
         package var pullChunks = 0
-        /// What is left of this node's own repair after damage.
+        /// The backlog of this node's own repair after disk damage.
         package var ownChunks = 0
         package var ownBytes = 0
         package var receivedBytesPerSecond: UInt64 = 0
         package var limitBytesPerSecond = 0
-        /// What client load leaves of the limit.
+        /// The limit after its reduction for client load.
         package var allowedBytesPerSecond = 0
     }
 
-    /// REPAIR_RATE. The disks of a process share one, as they share its network link.
+    /// The rate limit (`REPAIR_RATE`). The disks of a process share one, as they share its network
+    /// link.
     package final class Rate: Sendable {
         fileprivate let pacer: Mutex<RepairPacer>
 
@@ -44,7 +46,8 @@ package final class RepairBudget: Sendable {
     private let clocks: any Clocks
     private let rate: Rate
     private let state = Mutex(State())
-    /// Keeps client requests off the lock, except for one in each tick.
+    /// The pacer's tick of the last client request. Only the first request in a tick takes the
+    /// lock.
     private let clientTick = Atomic(-1)
 
     init(bytesPerSecond: Int, clocks: any Clocks, sharing shared: Rate? = nil) {
@@ -54,7 +57,7 @@ package final class RepairBudget: Sendable {
 
     private var now: Double { Double(clocks.monotonic.milliseconds) / 1000 }
 
-    /// A client's read or write has arrived.
+    /// Records a client's read or write. Client load slows repair down.
     func noteClient() {
         let now = now
         let tick = RepairPacer.tick(now)
@@ -70,13 +73,13 @@ package final class RepairBudget: Sendable {
         return rate.pacer.withLock { $0.reserve(bytes, kind, now: now, within: limit) }
     }
 
-    /// Call once when the transfer has ended, however it has.
+    /// Call once when the transfer has ended, whether or not it succeeded.
     func release(_ reservation: RepairPacer.Reservation) {
         let now = now
         rate.pacer.withLock { $0.release(reservation, now: now) }
     }
 
-    /// How long it is until this fraction of the chunk may have been transferred.
+    /// The time until the schedule allows `fraction` of the chunk to have been transferred.
     func milliseconds(until fraction: Double, of reservation: RepairPacer.Reservation) -> UInt64 {
         UInt64(max(0, (reservation.due(fraction) - now) * 1000).rounded(.up))
     }

@@ -1,11 +1,12 @@
 import Core
 
-/// Schedules a node's repair traffic within a byte rate. Pure; times are seconds of the monotonic
-/// clock.
+/// Schedules a node's repair traffic within a byte rate, which drops under client load. It does no
+/// I/O: ``RepairBudget`` passes in the time, as seconds of the monotonic clock.
 ///
-/// Each chunk reserves the next free interval, as long as its bytes take at the allowed rate. Last
-/// copies have a schedule of their own, so they wait only for each other; their time is also taken
-/// from the schedule of the rest.
+/// Each chunk reserves the next free interval, whose length is its size divided by the allowed
+/// rate. *Last copies*, chunks that one more failure would make unreadable, have a schedule of
+/// their own, so they wait only for each other. Their time is also deducted from the schedule of
+/// the rest.
 struct RepairPacer {
     enum Class: Sendable { case lastCopy, other }
 
@@ -56,7 +57,7 @@ struct RepairPacer {
         Double(bytesPerSecond) * (1 - load(now: now) * (1 - Self.busyShare[kind, default: 1]))
     }
 
-    /// - Parameter limit: Seconds after which the peer gives up. The interval ends by then, and the
+    /// - Parameter limit: Seconds until the peer times out. The interval ends by then, and the
     ///   excess is not charged: a debt that no transfer waits for would grow without bound.
     mutating func reserve(
         _ bytes: Int, _ kind: Class, now: Double, within limit: Double = .infinity

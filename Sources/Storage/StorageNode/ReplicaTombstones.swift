@@ -6,10 +6,11 @@ import NIOCore
 import Placement
 import Wire
 
-/// The request to other storage nodes for their tombstones.
+/// Asks another storage node for its tombstones, its records of deleted chunks. Tests replace the
+/// implementation.
 protocol TombstoneProbing: Sendable {
     /// - Parameter chunks: At most ``StorageNodeLimits/chunksPerProbe``.
-    /// - Returns: Those for which the node has a tombstone; `nil` without an answer.
+    /// - Returns: The chunks for which the node has a tombstone; `nil` without a response.
     func tombstones(of chunks: [ChunkID], on node: NodeID) async -> [ChunkID]?
 }
 
@@ -29,7 +30,7 @@ struct TombstoneProbe: TombstoneProbing {
             }
             reason = reply.status.summary(reply.detail)
         } catch {
-            // Also release 0.1.0, which lacks the method.
+            // This includes a node of release 0.1.0, which lacks the method.
             reason = "\(error)"
         }
         logger.info(
@@ -39,11 +40,12 @@ struct TombstoneProbe: TombstoneProbing {
     }
 }
 
-/// Finds the chunks that were deleted on another replica node, during one round of the sweep. A
-/// node that missed the deletions has many, and they say nothing about the catalogue.
+/// Counts, during one round of the sweep, the unreferenced chunks that another replica node has
+/// deleted. A node that missed deletions has many of them. They do not indicate a rollback of the
+/// catalogue, so they must not engage the ``SweepBrake``.
 struct ReplicaTombstones {
     private let probe: any TombstoneProbing
-    /// This node, and those that failed once: each attempt could cost a timeout.
+    /// This node, and nodes that have failed once: each further attempt could cost a timeout.
     private var skipped: Set<NodeID>
 
     init(me: NodeID, probe: any TombstoneProbing) {
@@ -52,7 +54,7 @@ struct ReplicaTombstones {
     }
 
     /// - Parameter chunks: At most ``StorageNodeLimits/chunksPerProbe``.
-    /// - Returns: For how many of them a replica node that answered has a tombstone.
+    /// - Returns: How many of them have a tombstone on a replica node that responded.
     mutating func count(among chunks: [ChunkID], in cluster: ClusterState) async -> Int {
         var byNode: [NodeID: [ChunkID]] = [:]
         for chunk in chunks {

@@ -3,12 +3,13 @@ import Messages
 import Synchronization
 
 extension ProtoScrubState {
-    /// Whether the current round goes on. With the schedule off, only a requested one does.
+    /// Whether a round is in progress. With the schedule off, only a requested round runs.
     func isRunning(interval: Duration?) -> Bool {
         hasCurrent && (current.isRequested || interval != nil)
     }
 
-    /// Begins a requested round, in place of a scheduled one: that has read some copies long ago.
+    /// Begins a requested round. It replaces a scheduled one, which may have read some copies long
+    /// ago.
     mutating func request(at now: WallTime) {
         guard !current.isRequested else { return }
         current = .with {
@@ -33,7 +34,8 @@ extension ProtoScrubState {
     }
 }
 
-/// The scrub's position and totals, kept in the file `scrub-state`.
+/// The position and totals of the scrub (``ChunkScrub``), saved in the file `scrub-state` so that a
+/// round resumes after a restart.
 final class ScrubProgress: Sendable {
     private struct State {
         var scrub = ProtoScrubState()
@@ -68,7 +70,8 @@ final class ScrubProgress: Sendable {
         }
     }
 
-    /// - Parameter isUrgent: Otherwise mere progress is written only every few seconds.
+    /// - Parameter isUrgent: Writes any change at once. Otherwise, progress within a round is
+    ///   written only every few seconds.
     func save(isUrgent: Bool) async throws {
         try await files.run { [self] in
             let now = state.withLock { $0 }

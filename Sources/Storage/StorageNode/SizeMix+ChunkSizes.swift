@@ -3,6 +3,9 @@ import Core
 import Placement
 
 extension SizeMix {
+    /// Summarizes the store's chunk sizes for a heartbeat. `dstnode status` estimates usable space
+    /// from the result.
+    ///
     /// - Parameter copies: The replication factor.
     init(_ sizes: ChunkSizes, copies: Int, featureVersion: Int) {
         let small = featureVersion >= FeatureVersion.integrity ? 0 : sizes.smallCopyBytes

@@ -1,9 +1,10 @@
 import ClusterView
 import Core
 
-/// A storage node as one of several disks in a process (decision 50).
+/// Support for processes with several disks (`DATA_PATHS`), in which each disk is a storage node of
+/// its own (decision 50).
 extension StorageNode {
-    /// Its place in that process.
+    /// The identity of one disk within its process, and what it shares with the other disks.
     package struct Disk: Sendable {
         /// Returns why the node may not send heartbeats yet, or `nil`.
         package typealias Admission =
@@ -11,14 +12,15 @@ extension StorageNode {
 
         let machine: String
         let path: String
-        /// Each disk has its own buffers, so that a hung one cannot hold those of the others. They
-        /// shrink to a quarter as the disks get more.
+        /// Divides this node's buffer limits. Each disk has its own buffers, so that a hung disk
+        /// cannot exhaust those of the others. They shrink with the number of disks, down to a
+        /// quarter.
         let memoryDivisor: Int
         let repairRate: RepairBudget.Rate
         let admission: Admission
         let notes: @Sendable () -> [String]
 
-        /// - Parameter notes: For `dstnode status`.
+        /// - Parameter notes: Returns remarks to show in `dstnode status`.
         package init(
             machine: String, path: String, diskCount: Int, repairRate: RepairBudget.Rate,
             admission: @escaping Admission, notes: @escaping @Sendable () -> [String]
@@ -34,14 +36,16 @@ extension StorageNode {
 
     private static let admissionPause = Duration.milliseconds(100)
 
-    /// Before the first contact, the version that this disk saw last: a removed node gets no state,
-    /// and learns of its removal only from a heartbeat.
+    /// The cluster's feature version. Before the first contact, this is the last version recorded
+    /// on this disk: a removed node receives no cluster state, and learns of its removal only by
+    /// sending a heartbeat.
     var activeFeatureVersion: Int {
         let state = follower.state
         return state.cluster == nil
             ? Int(follower.mark?.value.featureVersion ?? 0) : state.featureVersion
     }
 
+    /// Why this disk may not send heartbeats yet; `nil` if it may.
     var admissionObstacle: String? {
         base.disk?.admission(activeFeatureVersion, follower.state.nodes[configuration.node] != nil)
     }
@@ -52,6 +56,7 @@ extension StorageNode {
 }
 
 extension StorageNode.Foundation {
-    /// By the number of disks, or by the memory limit if that allows less.
+    /// Divides the buffer limits: by the number of disks or by the process's memory limit,
+    /// whichever allows less.
     var memoryDivisor: Int { max(disk?.memoryDivisor ?? 1, ProcessMemory.current.storageDivisor) }
 }

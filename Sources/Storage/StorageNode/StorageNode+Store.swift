@@ -6,10 +6,12 @@ import Messages
 import NodeSettings
 import Wire
 
-/// The life of the chunk store: it is opened, served and maintained, and opened again when its
-/// files were changed from outside (decision 36). Heartbeats go on meanwhile.
+/// The lifecycle of the chunk store. The node opens it, serves requests from it and runs its
+/// background jobs. If its files are changed from outside, the node closes and reopens it (decision
+/// 36). Heartbeats continue meanwhile.
 extension StorageNode {
-    /// - Parameter fileDamage: What the store found before it was closed.
+    /// - Parameter fileDamage: When reopening, the damage that the store found before it was
+    ///   closed.
     func open(after fileDamage: String?) async throws -> ChunkStore {
         let store = try await ChunkStore.open(
             directory: configuration.directory + "/chunks",
@@ -62,9 +64,10 @@ extension StorageNode {
         return puller
     }
 
-    /// Goes on until cancelled.
+    /// Runs the background jobs until cancelled, and reopens the store whenever its files are
+    /// damaged.
     ///
-    /// - Throws: ``FailedDisk``.
+    /// - Throws: ``FailedDisk`` if the disk fails, or if the store needs reopening too often.
     func keep(_ first: ChunkPuller) async throws {
         var puller = first
         var reopened: [UInt64] = []
@@ -134,15 +137,15 @@ extension StorageNode {
         }
     }
 
-    /// Returns when the store has found damage to its files.
+    /// Does the periodic housekeeping. Returns when the store has found damage to its files.
     private func maintain(_ store: ChunkStore) async throws {
         while true {
             try await base.clocks.tick(every: StorageNodeLimits.maintenancePause)
             try await files.checkDirectory()
             await store.maintain()
             if store.fileDamage != nil { return }
-            // Another start finds out what the disk has (decision 22). Where it can't, the node
-            // sends no heartbeats, and its copies are rebuilt elsewhere.
+            // Exit, so that a restart recovers from what is really on the disk (decision 22). If
+            // that fails too, the node sends no heartbeats and its copies are rebuilt elsewhere.
             if let failure = store.failure { throw FailedDisk(reason: failure) }
             if await diskMark.detectRollback(in: store) {
                 base.logger.error("the disk is an older copy: repairing from other nodes")
@@ -152,7 +155,8 @@ extension StorageNode {
         }
     }
 
-    /// A failure is logged once; the next call tries again.
+    /// Saves the disk mark, the list of corrupt copies and the scrub's position. Only the first of
+    /// consecutive failures is logged, and the next call retries.
     func saveState(of store: ChunkStore, isFinal: Bool) async {
         var failure: String?
         do {

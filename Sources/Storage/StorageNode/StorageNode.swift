@@ -10,29 +10,36 @@ import ServiceLifecycle
 import Synchronization
 import Wire
 
-/// One storage node: keeps chunks, serves them, copies them where the cluster map wants them. Runs
-/// until the surrounding service group stops.
+/// A storage node: stores chunks on one disk, serves them to gateways, and copies them to the nodes
+/// that the cluster map assigns them to.
+///
+/// This type owns the node's components, joins the cluster and sends heartbeats. It runs until the
+/// surrounding service group stops. `StorageNode+Store.swift` opens the chunk store and runs the
+/// background jobs.
 package final class StorageNode: Service {
+    /// The identity and settings of one storage node.
     package struct Configuration: Sendable {
         package var node: NodeID
         package var label: String
-        /// host:port that other nodes dial.
+        /// The `host:port` at which other nodes connect to this one.
         package var address: String
         package var zone: String
         package var version: String
         package var directory: String
-        /// `nil`: it follows the disk.
+        /// The configured capacity. With `nil`, it is derived from the size of the disk.
         package var capacityBytes: Int?
-        /// Free space that chunks leave to a coordinator on the same file system.
+        /// Free space that chunks must leave for a coordinator on the same file system.
         package var keptFreeBytes = 0
-        /// How long chunks stay after their partition has moved away.
+        /// How long chunks are kept after their partition has moved to other nodes.
         package var strayGraceMilliseconds: UInt64 = 60_000
         package var settings: NodeSettings
-        /// `nil` in simulations of what must be right without it.
+        /// `nil` turns the scrub and the replica comparison off, for simulations that check that
+        /// the cluster is correct without them.
         package var care: Care?
-        /// The newest that this binary supports: another's, in simulations.
+        /// The newest feature version that this binary supports. Simulations override it to act as
+        /// another release.
         package var featureVersion = FeatureVersion.current
-        /// In simulations: what takes the place of the store's files.
+        /// In simulations, the replacement for the store's files.
         package var simulatedStore: ChunkStore.SimulatedStore?
 
         package init(
@@ -51,24 +58,26 @@ package final class StorageNode: Service {
         }
     }
 
-    /// What the node stands on.
+    /// The services that the process provides to the node: networking, clocks, discovery and
+    /// callbacks.
     package struct Foundation: Sendable {
         package var pool: WirePool
         package var server: WireServer
         package var addresses: AddressBook
         package var clocks: any Clocks
         package var logger: Logger
-        /// Addresses of coordinators, by discovery.
+        /// Returns the addresses of coordinators that discovery has found.
         package var seeds: @Sendable () async -> [String]
-        /// What is wrong now with discovery or the certificate: told with every heartbeat.
+        /// Returns the current problems with discovery or the certificate. Every heartbeat carries
+        /// them.
         package var problems: @Sendable () -> [String] = { [] }
-        /// `nil` without DATA_PATHS.
+        /// Set if this node is one of several disks in its process (`DATA_PATHS`).
         package var disk: Disk?
         /// The cluster in `node.json`, if this node belongs to one.
         package var cluster: ClusterID?
-        /// Told once the cluster is found, before anything is served.
+        /// Called when a new node has found its cluster, before it serves any request.
         package var clusterIsKnown: @Sendable (ClusterID) throws -> Void
-        /// Keeps older releases from the data directory. Blocks.
+        /// Raises the data directory's format so that older releases refuse to open it. Blocks.
         package var raiseDirectoryFormat: @Sendable () throws -> Void = {}
 
         package init(
@@ -93,21 +102,24 @@ package final class StorageNode: Service {
     let gate: WriteGate
     package let repairBudget: RepairBudget
     let copySlots: CopySlots
-    /// `nil` before it is open, and while it is opened again.
+    /// `nil` before the store is first opened, and while it is being reopened.
     let store = Mutex<ChunkStore?>(nil)
-    /// The damage for which the store is being opened again, and its usage before that.
+    /// Set while the store is being reopened: the damage that caused it, and the last known usage.
     let reopening = Mutex<(reason: String, usage: ChunkStoreUsage)?>(nil)
     let files: NodeFiles
     let diskMark: DiskMark
     let census: CensusRequests
     let scrubProgress: ScrubProgress
-    /// Why the disk mark, the scrub's position or the list of corrupt copies was not written.
+    /// The last error from saving the disk mark, the scrub's position or the list of corrupt
+    /// copies.
     let saveFailure = Mutex<String?>(nil)
+    /// Why the chunk index has no page checksums yet, for `dstnode status`.
     let indexNote = Mutex<String?>(nil)
     let damageCount = ChunkCount()
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let capacity = Mutex(AdvertisedCapacity())
     private let diskStall = Mutex(DiskStall())
+    /// The reason given to ``depart(_:)``; `nil` without a termination notice.
     private let departure = Mutex<String?>(nil)
     private let announcement: DepartureNote
     let swept = ChunkCount()
@@ -117,6 +129,7 @@ package final class StorageNode: Service {
     let recovered = ChunkCount()
     let keyRing: KeyRingCopy
     private let isStopping = Atomic(false)
+    /// Why the cluster refused this node's heartbeats, if it did.
     private let refusal = Mutex<String?>(nil)
 
     package init(_ configuration: Configuration, on base: Foundation) {
@@ -142,27 +155,28 @@ package final class StorageNode: Service {
         base.server.incarnation.raise(to: base.pool.incarnation.value)
     }
 
-    /// Whether this node can serve: its store is open, it is part of the cluster and hears the
-    /// leader.
+    /// Whether this node can serve requests: its store is open, it is registered in the cluster,
+    /// and it is in contact with the leader.
     package func isReady() async -> Bool {
         problem == nil && !isStopping.load(ordering: .relaxed)
             && store.withLock { $0 != nil } && isCurrent
             && follower.state.nodes[configuration.node] != nil
     }
 
-    /// Whether the leader has accepted this process, which is then no clone, and is in contact.
+    /// Whether the node is in contact with the leader, and the leader has accepted a heartbeat of
+    /// this process. Acceptance shows that the process is not a clone of another node.
     var isCurrent: Bool { follower.isFresh && heartbeats.withLock { $0 }?.isAccepted == true }
 
-    /// Whether the disk is read: all that needs no other node.
+    /// Whether the store is open, which is the part of startup that needs no other node.
     package var isOpen: Bool { store.withLock { $0 != nil } }
 
-    /// Why the node is of no use any more: a failed disk, or the cluster will not have it.
+    /// The fatal problem, if any: the disk has failed, or the cluster has refused this node.
     package var problem: String? {
-        // Damage to its files is no such reason: the store is opened again.
+        // Damage to the store's files is not fatal, because the store is reopened.
         refusal.withLock { $0 } ?? openStore.flatMap { $0.fileDamage == nil ? $0.failure : nil }
     }
 
-    /// Why it is not ready, for operators; `nil` where it is.
+    /// Why the node is not ready, as text for operators; `nil` if it is ready.
     package func unreadiness() async -> String? {
         if await isReady() { return nil }
         if isStopping.load(ordering: .relaxed) { return "the node is stopping" }
@@ -171,25 +185,27 @@ package final class StorageNode: Service {
             ?? (follower.isFresh ? admissionObstacle : nil) ?? "not part of the cluster yet"
     }
 
-    /// Its machine is about to go: asks the cluster to move its partitions elsewhere. For as long
-    /// as this process lives: another one that finds the disk asks to be taken back.
+    /// Asks the cluster to drain this node because its machine is about to be terminated. The
+    /// request lasts as long as this process: a later process on the same disk asks to be undrained
+    /// (see ``DepartureNote``).
     ///
-    /// - Parameter reason: For operators; the status shows it.
+    /// - Parameter reason: Shown to operators in `dstnode status`.
     package func depart(_ reason: String) {
         departure.withLock { $0 = reason }
         let heartbeats = heartbeats.withLock { $0 }
-        // What an operator drains stays drained.
+        // Record only a drain that this node starts, so that a restart does not undo an operator's
+        // drain.
         if heartbeats?.lastStanding.membership == .member { announcement.write(base.logger) }
         heartbeats?.drain()
     }
 
-    /// What is still only safe while this node is there; `nil` where it may go.
+    /// Why it is not yet safe to terminate this departing node; `nil` if it is safe.
     package var keepsIt: String? {
         guard let standing = heartbeats.withLock({ $0 })?.lastStanding,
             standing.isOfLeaving
         else { return "no contact with the cluster leader" }
         if standing.partitions == 0 {
-            // Until the cluster knows that it drains, it may be given some.
+            // Until the drain has begun, the cluster may still assign partitions to this node.
             let mayGetSome = standing.membership == .member || standing.membership == .lost
             return mayGetSome ? "the cluster has not started draining it yet" : nil
         }
@@ -199,34 +215,34 @@ package final class StorageNode: Service {
             + (standing.drainRefusal.isEmpty ? "" : "; \(standing.drainRefusal)")
     }
 
-    /// The store, once it is open: for whoever looks into a node from within its process.
+    /// The store while it is open, for code that inspects the node from within its process.
     package var openStore: ChunkStore? { store.withLock { $0 } }
 
-    /// The cluster as this node knows it.
+    /// This node's current view of the cluster.
     package var map: ClusterState { gate.map }
 
-    /// Chunks that are being written or dropped.
+    /// The number of chunk writes and stray drops in flight.
     package var writesUnderWay: Int { gate.underWayCount }
 
-    /// Chunks that are being copied here from other nodes.
+    /// The number of transfers in flight from other nodes to this one.
     package var copiesUnderWay: Int { copySlots.takenCount }
 
-    /// Disk figures, once the store is open.
+    /// The store's usage and counters; `nil` while it is not open.
     package var figures: (usage: ChunkStoreUsage, counters: ChunkStoreCounters)? {
         store.withLock { $0 }.map { ($0.usage, $0.counters) }
     }
 
-    /// Chunks that this node has removed because nothing named them.
+    /// The number of unreferenced chunks that the sweep has deleted since the process started.
     package var sweptChunks: UInt64 { swept.chunks }
     package var sweepExaminedChunks: UInt64 { sweepExamined.chunks }
     /// Whether the last round of the sweep found too many unreferenced chunks to delete any.
     package var isSweepBraked: Bool { lastSweep.problem(in: gate.map) != nil }
-    /// Copies that the scrub has read and found good.
+    /// The number of copies that the scrub has read and found good.
     package var scrubbedChunks: UInt64 { scrubbed.chunks }
-    /// Copies that were missing here, and were made again.
+    /// The number of copies that were missing here and have been fetched from other nodes.
     package var recoveredChunks: UInt64 { recovered.chunks }
 
-    /// How often damage was found since the start, and whether its repair is pending.
+    /// How often disk damage was found since the process started, and whether a repair is pending.
     package var damage: (count: UInt64, isPending: Bool) {
         (damageCount.chunks, reopening.withLock { $0 != nil } || openStore?.damage != nil)
     }
@@ -257,6 +273,7 @@ package final class StorageNode: Service {
         withExtendedLifetime(store.withLock { $0.take() }) {}
     }
 
+    /// On a new node, waits until discovery has found the cluster.
     private func join() async throws {
         if base.cluster != nil { return }
         let finder = ClusterFinder(
@@ -267,6 +284,8 @@ package final class StorageNode: Service {
         try base.clusterIsKnown(cluster)
     }
 
+    /// Follows the cluster map, sends heartbeats and serves requests until shutdown or a fatal
+    /// error.
     private func serve(_ store: ChunkStore) async throws {
         let heartbeats = Heartbeats(
             node: .of(configuration, base.disk), pool: base.pool, follower: follower,
@@ -311,7 +330,8 @@ package final class StorageNode: Service {
         }
     }
 
-    /// Refuses new chunks, tells the cluster, and lets the writes that have begun end.
+    /// Shuts down gracefully: refuses new chunks, sends the shutdown notice, and waits for the
+    /// writes in flight.
     private func stop(_ heartbeats: Heartbeats) async {
         isStopping.store(true, ordering: .relaxed)
         gate.stop()
@@ -323,6 +343,7 @@ package final class StorageNode: Service {
         guard let store = openStore else { return }
         let reported = diskMark.value
         await saveState(of: store, isFinal: true)
+        // The notice is a heartbeat, so a second one reports the final disk mark.
         if diskMark.value != reported { await heartbeats.leave() }
     }
 
@@ -330,8 +351,10 @@ package final class StorageNode: Service {
         "disk damage (\(reason)): the chunk store is being checked and opened again"
     }
 
+    /// Builds the contents of the next heartbeat.
     private func report() -> Heartbeats.Report {
-        // In this order: `reopening` is set before the store goes, and cleared after it is back.
+        // `reopening` is set before the store is cleared, and cleared after the store is back.
+        // Reading it on both sides of `openStore` therefore catches a concurrent reopening.
         let before = reopening.withLock { $0 }
         let store = openStore
         let reopening = reopening.withLock { $0 } ?? before
@@ -380,7 +403,7 @@ package final class StorageNode: Service {
     }
 }
 
-/// The store takes nothing more. The node stops; another start may do.
+/// The store can accept no more writes. The node exits; a restart may recover it.
 package struct FailedDisk: Error, CustomStringConvertible {
     package let reason: String
     package var description: String { "the disk failed: \(reason)" }

@@ -3,46 +3,48 @@ import Core
 import NIOCore
 import Placement
 
-/// Every bound of this module, and how they relate.
+/// The limits and timeouts of a storage node. ``check()`` asserts the relations between them.
+///
+/// `ProcessDoors.limit` returns its first argument in production. Simulations can select the
+/// `tight` value, so that small workloads reach the limit.
 package enum StorageNodeLimits {
-    /// Blocks read and sent at once: one megabyte or so.
+    /// Blocks that are read and sent at once: about 1 MiB.
     static var blocksPerPiece: Int { ProcessDoors.limit(16, tight: 1) }
-    /// Blocks answered straight from memory on the event loop.
+    /// The most blocks that the event loop reads from the page cache in one step.
     static var blocksOnLoopMax: Int { min(4, blocksPerPiece) }
     package static let chunksPerPull = 100
-    /// Chunks of a partition listed at once by who copies it.
+    /// Chunk ids per `chunk.list` page when a destination lists a partition.
     static var chunksPerList: Int {
         ProcessDoors.limit(ChunkStoreLimits.listCountMax, tight: 2)
     }
-    /// Chunks that a move wrote or read back and need not read again: two generations of so many,
-    /// for so long each.
+    /// The size and age at which ``ReadBackChunks`` starts a new generation. It keeps two.
     static var readBackCountMax: Int { ProcessDoors.limit(65_536, tight: 2) }
     static let readBackMilliseconds: UInt64 = 300_000
-    /// Chunks named in the answer to a pull that could not get them.
+    /// The most ids of failed chunks that a `partition.pull` response lists.
     static let failedNamesMax = 100
-    /// Of REPAIR_DELAY: how long a node that the leader does not answer takes chunks. The rest is
-    /// for clocks that differ, and for what is under way.
+    /// The write lease, as a percentage of `REPAIR_DELAY`: how long a node accepts chunks without a
+    /// response from the leader. The remainder allows for clock drift and writes in flight.
     static let trustPercent: UInt64 = 90
-    /// How long a writer's newer map may take to arrive here.
+    /// How long a write waits for this node's map to catch up with the writer's newer one.
     static let mapWait = Duration.seconds(1)
-    /// How long a list waits for its epoch, and for older writes to end.
+    /// How long a listing waits for the requested epoch, and for earlier writes to end.
     static let fenceWait = Duration.seconds(5)
     static let copyDeadline = TimeAmount.seconds(60)
     static let listDeadline = TimeAmount.seconds(15)
     static let maintenancePause = Duration.seconds(1)
-    /// Between rounds over the copies that were found corrupt.
+    /// The pause between rounds over the copies that were found corrupt.
     static let corruptPause = Duration.seconds(5)
     static let strayPause = Duration.seconds(10)
-    /// Strays that a holder is asked to read at once: at most 128 MiB.
+    /// Strays that a replica node is asked to verify in one request: at most 128 MiB.
     static var straysPerOffer: Int { ProcessDoors.limit(16, tight: 1) }
-    /// Chunks that a sweep asks about at once, and the pause after each question: 2,000 a second,
-    /// so that the ranges' leaders hardly notice.
+    /// Chunks per sweep request, and the pause after each batch. 2,000 chunks a second put little
+    /// load on the ranges' leaders.
     package static var sweepBatch: Int { ProcessDoors.limit(1_000, tight: 2) }
     static let sweepBatchPause = Duration.milliseconds(500)
-    /// Partitions listed in one go by a sweep, and the pause after them.
+    /// The sweep pauses for `sweepPartitionsPause` each time it has listed this many partitions.
     static let sweepPartitions = 16
     static let sweepPartitionsPause = Duration.milliseconds(10)
-    /// Between two sweeps of a node: a quarter of SWEEP_AGE within these.
+    /// Bounds on the pause between two sweeps, which is otherwise a quarter of `SWEEP_AGE`.
     static let sweepPauseMin = Duration.seconds(1)
     static let sweepPauseMax = Duration.seconds(6 * 3600)
     static let sweepDeadline = TimeAmount.seconds(15)
@@ -54,39 +56,44 @@ package enum StorageNodeLimits {
     /// Ids in one `chunk.probe`, and in one listing of `chunk.owners`.
     static let chunksPerProbe = 1_000
     static let chunksPerInventoryPage = 1_000
-    /// After the comparison of a partition with what its other holders have.
+    /// The pause after each partition of a replica comparison.
     static let comparisonPause = Duration.milliseconds(50)
     /// The same in the first comparison after a start.
     static let firstComparisonPause = Duration.milliseconds(5)
-    /// Partitions that are compared at once after damage, without a pause.
+    /// Partitions that are compared concurrently, without pauses, after damage or in a catch-up.
     static let repairPartitionsAtOnce = 8
-    /// Before incomplete partitions are compared again: doubles, after damage up to the maximum.
+    /// The backoff before incomplete partitions are compared again. It doubles each time, after
+    /// damage up to `repairRetryMax`.
     static let comparisonRetryMin = Duration.milliseconds(500)
     static let repairRetryMax = Duration.seconds(8)
-    /// How long damage stays a problem of this node after the leader has taken its census request.
+    /// How long the node keeps reporting damage after the leader has accepted its census request.
     static let censusLeadMilliseconds: UInt64 = 8_000
-    /// Corrupt copies that no node could replace are retried in one of so many rounds.
+    /// Corrupt copies that no node could replace are retried once in this many rounds.
     static let irreparableRetryRounds = 120
-    /// Before a damaged store is opened again: the command that changed its files may not be done.
+    /// The pause before a damaged store is reopened. The command that changed its files may still
+    /// be running.
     static let reopenPause = Duration.milliseconds(500)
-    /// A node that would reopen its store more often within the time exits instead.
+    /// A node that would reopen its store more often within `reopenWindowMilliseconds` exits
+    /// instead.
     static let reopensMax = 10
     static let reopenWindowMilliseconds: UInt64 = 60_000
     static let scrubPauseMin = Duration.seconds(1)
     static let scrubPauseMax = Duration.seconds(3600)
     /// How much of the scrub's progress a crash can lose.
     static let scrubSaveMilliseconds: UInt64 = 3_000
-    /// How often, and how long each time, a scrub waits for clients before it backs off.
+    /// How often, and how long each time, the scrub waits for overloaded repair threads before it
+    /// interrupts its round.
     static let scrubWaitsMax = 60
     static let scrubWait = Duration.seconds(1)
     static let indexPagesPerStep = 256
+    /// An index with at least this many chunks is read into the page cache when the store opens.
     static let largeIndexChunks: Int = 1_000_000
     /// How long a round of the sweep waits for the integrity check of a range.
     static let sweepCheckWaitMilliseconds: UInt64 = 24 * 3_600_000
-    /// Writes under way that a graceful stop waits for.
+    /// How long a graceful shutdown waits for writes in flight.
     static let stopWait = Duration.seconds(10)
-    /// A node with less room than this takes no new chunks, and no copies but those that replace
-    /// bad ones.
+    /// With less free space, a node accepts neither new chunks nor copies from other nodes, except
+    /// copies that replace corrupt ones.
     static let freeBytesMin = PlacementLimits.refusalBytes
 
     /// Run once at start-up and once in a test.

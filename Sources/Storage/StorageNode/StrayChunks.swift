@@ -7,10 +7,13 @@ import NIOCore
 import Placement
 import Wire
 
-/// Drops what is left here of partitions that have moved away: last, and only what every present
-/// holder has read back whole. A node that comes back after a long time may hold the only copy of
-/// a chunk: then the holders fetch it from here first. A fragment needs only the node that has
-/// its slot.
+/// The background job that drops *strays*: local copies of partitions that have moved to other
+/// nodes.
+///
+/// A stray is dropped only after every current replica node has read its own copy in full. To that
+/// end it is *offered*: each replica node gets a `chunk.pull` with this node among the sources. A
+/// node that returns after a long time may have the only copy of a chunk, which the replica nodes
+/// then fetch first. A stray fragment needs confirmation only from the node that has its slot.
 struct StrayChunks: Sendable {
     let me: NodeID
     let store: ChunkStore
@@ -18,10 +21,10 @@ struct StrayChunks: Sendable {
     let pool: WirePool
     let clocks: any Clocks
     let logger: Logger
-    /// How long a partition must have been away: readers may act by an older map.
+    /// How long to keep strays after the move, because readers may still use an older map.
     let graceMilliseconds: UInt64
 
-    /// Goes on until cancelled.
+    /// Runs rounds until cancelled.
     func run() async throws {
         var awaySince: [PartitionID: UInt64] = [:]
         var waitingCount = 0
@@ -57,6 +60,7 @@ struct StrayChunks: Sendable {
             metadata: ["partitions": "\(waitingCount)"])
     }
 
+    /// Whether the partition belongs to other nodes and is not moving.
     private func isAway(_ partition: PartitionID, in map: ClusterState) -> Bool {
         let place = map[partition]
         let isHeld =
@@ -64,15 +68,15 @@ struct StrayChunks: Sendable {
         return !place.nodes.isEmpty && !isHeld && place.next.isEmpty
     }
 
-    /// Offers what is here of the partitions, and drops what their holders have.
+    /// Offers the strays of the partitions, and drops those that the replica nodes have verified.
     ///
-    /// All holders of a chunk must have read it before it may go. So nothing is offered where one
-    /// of them is silent: the others would read everything again in each round, for nothing.
+    /// All replica nodes must verify a replicated chunk, so nothing is offered while one of them is
+    /// unresponsive: the others would reread everything in every round, to no effect.
     ///
-    /// Begins at any partition: a holder that can't fetch one chunk in time counts as silent too,
-    /// and all after it would be left out each time.
+    /// The round starts at a random partition. A node that cannot fetch one chunk in time also
+    /// counts as unresponsive, so a fixed order would skip the same later partitions every time.
     ///
-    /// - Returns: Of how many partitions something is left here.
+    /// - Returns: The number of partitions that still have strays here.
     func clear(_ partitions: [PartitionID]) async -> Int {
         var silent = Set(gate.map.liveness.filter { $0.value.state != .up }.keys)
         var random = Randomness.system
@@ -83,8 +87,8 @@ struct StrayChunks: Sendable {
         return left
     }
 
-    /// - Parameter silent: Nodes that don't answer; gains those that are found to be so.
-    /// - Returns: Whether nothing of the partition is left here.
+    /// - Parameter silent: The unresponsive nodes. Nodes that fail to respond are added.
+    /// - Returns: Whether no chunk of the partition is left here.
     private func clear(_ partition: PartitionID, _ silent: inout Set<NodeID>) async -> Bool {
         let store = self.store
         let limit = StorageNodeLimits.straysPerOffer
@@ -99,7 +103,7 @@ struct StrayChunks: Sendable {
             }
             guard case .success(let (chunks, isTruncated)) = listed else { return false }
             if !chunks.isEmpty {
-                // One that stays does not keep the others.
+                // A batch that must stay does not prevent dropping the following ones.
                 if await !drop(chunks, of: partition, &silent) { isClear = false }
             }
             after = isTruncated ? chunks.last : nil
@@ -107,12 +111,12 @@ struct StrayChunks: Sendable {
         return isClear
     }
 
-    /// - Returns: Whether they are gone; `false` where a holder lacks one of them.
+    /// - Returns: Whether all of the chunks were dropped.
     private func drop(
         _ chunks: [ChunkID], of partition: PartitionID, _ silent: inout Set<NodeID>
     ) async -> Bool {
-        // Each holder reads its copy, and fetches it from here if it is missing or bad: that a
-        // chunk is listed there is no proof that it can be read.
+        // Each replica node reads its copy, and fetches it from here if it is missing or corrupt.
+        // An entry in its index would not prove that the copy is readable.
         let map = gate.map
         guard isAway(partition, in: map) else { return false }
         if partition.profile != nil {
@@ -121,7 +125,7 @@ struct StrayChunks: Sendable {
             return await remove(confirmed, of: partition, map) && confirmed.count == chunks.count
         }
         for holder in map[partition].nodes where holder != me {
-            // From here, or from each other: a copy here may be bad as well.
+            // Name the other replica nodes as sources too, because the stray may also be corrupt.
             let others = map[partition].nodes.filter { $0 != me && $0 != holder }
             switch await offer(chunks, to: holder, sources: [me] + others) {
             case true?: continue
@@ -134,8 +138,9 @@ struct StrayChunks: Sendable {
         return await remove(chunks, of: partition, map)
     }
 
-    /// - Parameter owners: By slot.
-    /// - Returns: The chunks whose fragment here was read back, or deleted, on one of them.
+    /// - Parameter owners: The partition's nodes, indexed by slot.
+    /// - Returns: The chunks for which one of them has verified the slot that is here, or has a
+    ///   tombstone.
     private func offerFragments(
         _ chunks: [ChunkID], to owners: [NodeID], _ silent: inout Set<NodeID>
     ) async -> [ChunkID] {
@@ -169,12 +174,12 @@ struct StrayChunks: Sendable {
         return false
     }
 
-    /// - Parameter map: By which the chunks were offered.
+    /// - Parameter map: The map under which the chunks were offered.
     private func remove(
         _ chunks: [ChunkID], of partition: PartitionID, _ map: ClusterState
     ) async -> Bool {
-        // The map must still say so: nothing is dropped by an older one, nor while a move back to
-        // this node looks at what it has.
+        // Recheck under the gate's lock. Nothing may be dropped on the basis of a stale map, or
+        // while a move back to this node is verifying the local copies.
         let mayDrop = gate.beginDrop(partition) {
             isAway(partition, in: $0) && $0[partition].nodes == map[partition].nodes
         }
@@ -194,8 +199,8 @@ struct StrayChunks: Sendable {
         }
     }
 
-    /// - Returns: Whether the holder now has them all, or knows them to be deleted; `nil` without
-    ///   an answer.
+    /// - Returns: Whether the replica node now has a good copy or a tombstone of every chunk; `nil`
+    ///   without a response.
     private func offer(
         _ chunks: [ChunkID], to holder: NodeID, sources: [NodeID]
     ) async -> Bool? {

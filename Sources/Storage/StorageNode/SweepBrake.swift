@@ -2,14 +2,17 @@ import ClusterView
 import Core
 import Messages
 
-/// What a round of the sweep has counted, and whether it may delete. Pure.
+/// The safety stop of ``ChunkSweep``: holds a round's count of unreferenced chunks, and decides
+/// whether the round may delete them.
 ///
-/// An older catalogue that went undetected shows as many unreferenced chunks. Interrupted uploads
-/// leave few, so the round deletes nothing if the count is high both in itself and as a share.
+/// An undetected rollback of the catalogue shows as many unreferenced chunks, whereas interrupted
+/// uploads leave few. The brake therefore engages, and the round deletes nothing, if the count is
+/// high both in absolute terms and as a share of the node's chunks.
 struct SweepBrake: Equatable, Sendable {
     /// Chunks on the node when the round began.
     let storedCount: Int
     private let timeline: UInt64
+    /// When an operator last released the hold, the cluster-wide pause of background deletion.
     private let releasedMilliseconds: Int64
     /// Unreferenced chunks that neither a release of the hold nor a tombstone explains.
     var unexplainedCount = 0
@@ -26,10 +29,12 @@ struct SweepBrake: Equatable, Sendable {
         }
     }
 
-    /// A release of the hold accepts the loss of the chunks that were written before it.
+    /// Whether an unreferenced chunk counts towards the brake. By releasing the hold, an operator
+    /// accepts the loss of the chunks that were written before the release.
     func counts(_ chunk: ChunkID) -> Bool { Int64(chunk.born) * 1000 >= releasedMilliseconds }
 
-    /// `nil` also after a release or a restore, which make the count obsolete.
+    /// The problem to report while the brake is engaged. A later release of the hold or restore of
+    /// the catalogue makes the count obsolete, and the result `nil`.
     func problem(in cluster: ClusterState) -> String? {
         guard isEngaged, cluster.timeline == timeline,
             cluster.hold.releasedMs == releasedMilliseconds

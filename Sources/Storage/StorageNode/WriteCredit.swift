@@ -1,7 +1,7 @@
-/// Decides when the received bytes of a large write are credited to their sender: on arrival,
-/// unless a window waits for the disk. That bounds the write's memory. Pure.
+/// Flow control for a large write. Received bytes are credited to the sender on arrival, unless a
+/// window of data is waiting for the disk. That bounds the write's memory.
 struct WriteCredit {
-    /// Taking the extent counts as the first.
+    /// Starts at 1, because allocating the extent counts as the first flush.
     private var pendingFlushes: Int = 1
     private var owedBytes: Int = 0
 

@@ -2,20 +2,24 @@ import ClusterView
 import Core
 import Synchronization
 
-/// Decides whether a new chunk may be written here, and knows which writes are under way, so that a
-/// partition can be listed for a move without missing one.
+/// Admits or refuses chunk writes according to this node's cluster map, and counts the writes in
+/// flight per partition, so that a partition can be listed for a move without missing a chunk.
 ///
-/// The map and the writes are looked at under one lock: a write that was admitted by an older map
-/// is counted before a newer map is seen.
+/// One lock guards both the map and the counts. A write that an older map admitted is therefore
+/// counted before any caller sees a newer map.
 package final class WriteGate: Sendable {
     package enum Admission: Equatable, Sendable {
-        /// Go on, and call ``end(_:)`` exactly once.
+        /// The write may proceed. The caller must call ``end(_:)`` exactly once.
         case admitted
-        /// Moving, or not this node's, by a map as new as the writer's or newer; or this node may
-        /// have been given up, and what it holds by its map be others'; or the writer's map is
-        /// from before the replication factor was raised, or an erasure-coded partition changed.
+        /// The write is refused for one of these reasons:
+        /// - The partition is moving or is not this node's, according to a map at least as new as
+        ///   the writer's.
+        /// - The write lease has expired: this node may have been marked lost, and its partitions
+        ///   reassigned.
+        /// - The writer's map predates a raise of the replication factor, or the last change to an
+        ///   erasure-coded partition.
         case refused
-        /// The writer knows a newer map: wait for it, then ask again.
+        /// The writer has a newer map. Wait for that map, then try again.
         case behind
         case stopping
     }
@@ -24,14 +28,15 @@ package final class WriteGate: Sendable {
         var map = ClusterState()
         var underWay: [PartitionID: Int] = [:]
         var isStopping = false
-        /// When this node sent the last heartbeat that the leader answered, and when it asked
-        /// whether the map is right.
+        /// When this node sent the last heartbeat that the leader responded to.
         var heardAt: MonotonicTime
+        /// When this node sent the last request that confirmed its map as current.
         var confirmedAt: MonotonicTime
 
-        /// Whether the leader may have missed this node for REPAIR_DELAY, by a clock that is
-        /// faster, and given its partitions to others, with no word of it in the map. The
-        /// delay may have been shortened meanwhile, so a long one is not relied on (decision 16).
+        /// Whether the write lease has expired. The leader, whose clock may run faster, may then
+        /// have seen no heartbeat for `REPAIR_DELAY` and reassigned this node's partitions, without
+        /// this node's map showing it. The lease is capped because the delay may have been
+        /// shortened meanwhile (decision 16).
         func mayBeGivenUp(_ now: MonotonicTime) -> Bool {
             let delay = UInt64(
                 clamping: min(map.repairDelayMilliseconds, RepairDelay.writeLeaseMillisecondsMax))
@@ -56,20 +61,22 @@ package final class WriteGate: Sendable {
     package var map: ClusterState { state.withLock { $0.map } }
     package var underWayCount: Int { state.withLock { $0.underWay.values.reduce(0, +) } }
 
-    /// The leader has answered a heartbeat that this node sent at `time`.
+    /// Records that the leader has responded to a heartbeat that this node sent at `time`.
     package func heard(_ time: MonotonicTime) {
         state.withLock { $0.heardAt = max($0.heardAt, time) }
     }
 
-    /// The map, as it was taken last, was right at `time` or later.
+    /// Records that the installed map was current at `time` or later.
     package func confirmed(_ time: MonotonicTime) {
         state.withLock { $0.confirmedAt = max($0.confirmedAt, time) }
     }
 
-    /// A newer map has come.
+    /// Installs a newer map.
     package func take(_ map: ClusterState) { state.withLock { $0.map = map } }
 
-    /// - Parameter slot: Of a fragment: it must be this node's.
+    /// Decides whether a write may begin, and counts it if so.
+    ///
+    /// - Parameter slot: For a fragment, its slot, which the map must assign to this node.
     package func begin(
         _ partition: PartitionID, slot: Int? = nil, writerEpoch: Epoch
     ) -> Admission {
@@ -83,8 +90,9 @@ package final class WriteGate: Sendable {
             guard isAtRest && isMine || Mutation.isOn(.skipEpochCheck) else {
                 return writerEpoch > state.map.epoch ? .behind : .refused
             }
-            // Another slot may have moved: the writer would count a fragment on the former node,
-            // and queue no repair for the new one.
+            // A fragment needs a writer that knows the partition's last change. Otherwise another
+            // slot may have moved: the writer would count a fragment on the former node, and queue
+            // no repair for the new one.
             let oldest =
                 place.profile == nil
                 ? state.map.oldestWriterEpoch(of: partition) : state.map.epoch(of: partition)
@@ -94,8 +102,9 @@ package final class WriteGate: Sendable {
         }
     }
 
-    /// Begins to drop what is left here of a partition, if `isAway` by the map as it is now. Until
-    /// ``end(_:)`` nobody counts on what is here: ``fence(_:at:atMost:)`` waits.
+    /// Begins to drop strays, the leftovers of a partition that has moved, if `isAway` holds for
+    /// the current map. The drop counts as a write until ``end(_:)``, so ``fence(_:at:atMost:)``
+    /// waits, and no move relies on a copy that is being dropped.
     func beginDrop(_ partition: PartitionID, if isAway: (ClusterState) -> Bool) -> Bool {
         state.withLock { state in
             guard isAway(state.map) else { return false }
@@ -112,11 +121,12 @@ package final class WriteGate: Sendable {
         }
     }
 
-    /// Nothing new from here on.
+    /// Refuses all further writes.
     package func stop() { state.withLock { $0.isStopping = true } }
 
-    /// Waits until the map is at `epoch` and, where the partition takes no writes by it, those that
-    /// began before have ended.
+    /// Waits until the map has reached `epoch` and, if the partition accepts no writes here under
+    /// that map, until its earlier writes have ended. A listing of such a partition is then
+    /// complete.
     ///
     /// - Returns: `false` if that takes longer than `timeout`.
     package func fence(
@@ -129,17 +139,17 @@ package final class WriteGate: Sendable {
         }
     }
 
-    /// Waits until the map is at `epoch`.
+    /// Waits until the map has reached `epoch`. Returns `false` on timeout.
     package func reached(_ epoch: Epoch, atMost timeout: Duration) async -> Bool {
         await wait(atMost: timeout) { $0.map.epoch >= epoch }
     }
 
-    /// Waits until no write is under way.
+    /// Waits until no write is in flight. Returns `false` on timeout.
     package func drained(atMost timeout: Duration) async -> Bool {
         await wait(atMost: timeout) { $0.underWay.isEmpty }
     }
 
-    /// Looks again and again: moves are rare, and what is waited for takes milliseconds.
+    /// Polling is enough: moves are rare, and the waits take milliseconds.
     private func wait(
         atMost timeout: Duration, until condition: @Sendable (borrowing State) -> Bool
     ) async -> Bool {

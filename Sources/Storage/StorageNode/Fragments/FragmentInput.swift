@@ -4,9 +4,10 @@ import Messages
 import NIOCore
 import Wire
 
-/// One source of a ``FragmentTransfer``, on another node or on this one, read from front to back.
+/// Reads one source fragment of a ``FragmentTransfer`` sequentially, from another node or from the
+/// local store. It checks that the fragment has the expected slot and length.
 struct FragmentInput: Sendable {
-    /// The source is of no use, and what it turned out to hold.
+    /// The source is unusable. `holding` is what its node turned out to have.
     struct Failure: Error {
         let node: NodeID
         let holding: FragmentSurvey.Holding
@@ -21,10 +22,10 @@ struct FragmentInput: Sendable {
     let head: ProtoReadChunkReply
     let layout: StripeLayout
     private let origin: Origin
-    /// Received beyond the last read: less than one frame.
+    /// Bytes received beyond the last read: less than one frame.
     private var rest = ByteBuffer()
 
-    /// - Parameter stream: The `chunk.read`; `nil` for the fragment in `store`.
+    /// - Parameter stream: The `chunk.read` call; `nil` to read the fragment in `store`.
     init(
         _ chunk: ChunkID, from source: FragmentSurvey.Source, stream: ClientStream?,
         store: ChunkStore
@@ -51,7 +52,7 @@ struct FragmentInput: Sendable {
         self.layout = layout
     }
 
-    /// - Parameter stripes: Those that follow the last read.
+    /// - Parameter stripes: Must directly follow the stripes of the previous read.
     mutating func read(_ stripes: Range<Int>) async throws(Failure) -> ByteBuffer {
         let count = layout.bytes(of: source.slot, in: stripes)
         var bytes = ByteBufferAllocator().buffer(capacity: count)
@@ -85,7 +86,7 @@ extension FragmentInput.Failure {
         case .deleted: holding = .tombstone
         case .notFound: holding = .absent
         case .corrupt, .invalid: holding = .corrupt
-        // Also another slot than it reported a moment ago: a retry can use that.
+        // This includes a node with a different slot than it just reported, which a retry can use.
         default: holding = .unreachable
         }
     }

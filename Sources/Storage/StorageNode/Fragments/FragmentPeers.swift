@@ -3,13 +3,16 @@ import Messages
 import NIOCore
 import Wire
 
-/// Requests to other storage nodes about their fragments.
+/// The requests by which ``FragmentPull`` and ``StrayChunks`` learn which fragments of
+/// erasure-coded chunks another storage node has, and have it verify them.
 struct FragmentPeers: Sendable {
     typealias Holding = FragmentSurvey.Holding
 
     let pool: WirePool
 
-    /// - Returns: One for each chunk; `nil` without a valid response.
+    /// Asks `node` what its index has of each chunk.
+    ///
+    /// - Returns: One entry per chunk; `nil` without a valid response.
     func probe(_ chunks: [ChunkID], on node: NodeID) async -> [Holding]? {
         let reply = try? await pool.call(
             .chunkProbe, to: node, ProtoProbeChunksRequest.with { $0.chunks = chunks.map(\.data) },
@@ -27,10 +30,10 @@ struct FragmentPeers: Sendable {
         }
     }
 
-    /// Has a node read back or fetch its fragments, then asks which slots those are: it goes by its
-    /// own map, and may have to keep another slot.
+    /// Makes `node` verify or fetch its fragments, then asks which slots they are. The probe is
+    /// needed because the node follows its own map, and may have to keep another slot.
     ///
-    /// - Returns: What it holds of the chunks for which it succeeded; `nil` without a response.
+    /// - Returns: What the node has of the chunks whose pull succeeded; `nil` without a response.
     func readBack(
         _ chunks: [ChunkID], on node: NodeID, sources: [NodeID]
     ) async -> [ChunkID: Holding]? {

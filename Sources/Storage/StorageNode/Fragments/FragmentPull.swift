@@ -5,20 +5,26 @@ import Logging
 import Messages
 import Placement
 
-/// Brings this node's fragment of one chunk here. The shell around ``FragmentSurvey``.
+/// Fetches this node's fragment of one erasure-coded chunk, by copying or reconstructing it. This
+/// type does the I/O for ``ChunkPuller``, and ``FragmentSurvey`` makes the decisions.
 ///
-/// It holds no copy slot while it waits for a pull on another node, which may call back.
+/// The map assigns each *slot* (fragment position) to an *owner* node, but a node may hold the
+/// fragment of another slot. Such a fragment is overwritten only after the slot's owner, or a
+/// *keeper* that holds it in the owner's place, has verified its own.
+///
+/// No permit of ``CopySlots`` is held while waiting for a pull on another node, which may call
+/// back.
 struct FragmentPull: Sendable {
     typealias Outcome = ChunkPuller.Outcome
 
     private let puller: ChunkPuller
     private let chunk: ChunkID
-    /// The caller's. For a move: the nodes that list the chunk.
+    /// The sources that the caller named. For a move, these are the nodes that list the chunk.
     private let sources: [NodeID]
     private let kind: RepairPacer.Class
     private let isMove: Bool
     private var survey: FragmentSurvey
-    /// What transfers have shown, which outranks a probe.
+    /// What failed transfers have revealed about nodes. This overrides the result of a probe.
     private var failures: [NodeID: FragmentSurvey.Holding] = [:]
 
     static let staleMap = Outcome.refused(
@@ -45,7 +51,7 @@ struct FragmentPull: Sendable {
         Set(sources + survey.place.nodes + survey.place.next).sorted()
     }
 
-    /// - Parameter isKnownGood: Takes a fragment that is here by its header.
+    /// - Parameter isKnownGood: Accepts a local fragment by its header, without reading its blocks.
     mutating func run(isKnownGood: Bool) async -> Outcome {
         if puller.slots.handOvers.contains(chunk) { return .unreachable(me) }
         await puller.slots.take(kind)
@@ -69,7 +75,10 @@ struct FragmentPull: Sendable {
         return await realignOwners() ?? outcome
     }
 
-    /// - Parameter includingDown: Also the caller's sources that the map reports as down.
+    /// Fills the survey with what the other nodes have.
+    ///
+    /// - Parameter includingDown: Also probes those of the caller's sources that the map reports as
+    ///   down.
     private mutating func probe(includingDown: Bool) async {
         let map = puller.gate.map
         let peers = peers
@@ -94,12 +103,14 @@ struct FragmentPull: Sendable {
         }
     }
 
-    /// Each failed transfer rules out one source, so there are no more than there are nodes.
+    /// Copies or reconstructs the fragment. Each failed transfer rules out one source, so there are
+    /// at most as many attempts as nodes.
     private mutating func fetch(replacing: Bool) async -> Outcome {
-        // The first survey may be old by the time that its sources have failed.
+        // Probe a second time, because the first survey may be stale once its sources have failed.
         for includingDown in [false, true] {
             await probe(includingDown: includingDown)
-            // This node's own slot would be a duplicate, and the move would take another away.
+            // Another owner already has this node's slot, and the move would remove the slot on the
+            // node being replaced. Copy that one instead of creating a duplicate.
             if let departing = survey.departing, survey.isKeptElsewhere(survey.slot) {
                 return await transfer(departing.slot, from: [departing], replacing: replacing)
                     ?? .unreachable(departing.node)
@@ -119,7 +130,7 @@ struct FragmentPull: Sendable {
         }
         let outcome = survey.shortage
         guard outcome == .settled, replacing, !holdsGood else { return outcome }
-        // The chunk was deleted, and the corrupt fragment here missed that.
+        // The chunk was deleted, and the corrupt local fragment missed the deletion.
         do {
             try await puller.store.delete([chunk])
             return .settled
@@ -175,8 +186,9 @@ struct FragmentPull: Sendable {
         return survey.outcome(keeping: held, isDeclined: confirmed != nil)
     }
 
-    /// Where fragments are not in their slots, filling this one may only have made a duplicate,
-    /// while the move takes another slot away. The nodes concerned then fetch theirs first.
+    /// If fragments are not on their slots' owners, this pull may only have created a duplicate,
+    /// while the move removes another slot. The owners concerned are therefore made to fetch their
+    /// own slots before the move is committed.
     ///
     /// - Returns: `nil` if the move may be committed.
     private func realignOwners() async -> Outcome? {
@@ -186,11 +198,12 @@ struct FragmentPull: Sendable {
                 return .unreachable(owner)
             }
         }
-        // No fragment depends on these; the census queues those that fail.
+        // Failures here lose no fragment, and the census queues their repair.
         for node in survey.misplaced { _ = await readBack(on: node) }
         return nil
     }
 
+    /// Makes `node` verify or fetch its fragment, and returns what it then has; `nil` on failure.
     private func readBack(on node: NodeID) async -> FragmentSurvey.Holding? {
         if puller.gate.map.isDown(node) { return nil }
         return await peers.readBack([chunk], on: node, sources: candidates)?[chunk]
@@ -198,12 +211,12 @@ struct FragmentPull: Sendable {
 }
 
 extension ClusterState {
-    /// Lost or removed. Such a node stays in its slots until another replaces it.
+    /// Whether the node is lost or removed. It stays in its slots until another node replaces it.
     func isGone(_ node: NodeID) -> Bool {
         nodes[node]?.membership != .member && nodes[node]?.membership != .draining
     }
 
-    /// A request to such a node could cost a timeout.
+    /// Whether the node is neither up nor suspect, so that a request to it could cost a timeout.
     func isDown(_ node: NodeID) -> Bool {
         liveness[node].map { $0.state != .up && $0.state != .suspect } ?? isGone(node)
     }

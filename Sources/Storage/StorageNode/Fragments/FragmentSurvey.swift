@@ -1,13 +1,18 @@
 import Core
 import Placement
 
-/// What the other nodes hold of one erasure-coded chunk, and what follows for this node. Pure.
+/// Records which fragments of one erasure-coded chunk the other nodes have, and decides from that
+/// how this node obtains its own. It does no I/O; ``FragmentPull`` fills and consults it.
+///
+/// A *slot* is a fragment's position in the chunk, and any K distinct slots restore the others. The
+/// map names an *owner* for each slot, but a node may actually hold a different slot.
 struct FragmentSurvey: Sendable {
+    /// What one node has of the chunk.
     enum Holding: Equatable, Sendable {
         case slot(Int)
         case absent
         case tombstone
-        /// It has a fragment that cannot be read.
+        /// The node has a fragment that cannot be read.
         case corrupt
         /// No response, from a node that is expected back.
         case unreachable
@@ -25,9 +30,9 @@ struct FragmentSurvey: Sendable {
     let me: NodeID
     let place: PartitionPlace
     let profile: ErasureProfile
-    /// The one that the map assigns to this node.
+    /// The slot that the map assigns to this node.
     let slot: Int
-    /// Has this node only if it holds a fragment of another slot.
+    /// Includes this node only if it holds a fragment of another slot.
     var holdings: [NodeID: Holding] = [:]
 
     /// - Returns: `nil` if the place has no slot for this node.
@@ -41,7 +46,7 @@ struct FragmentSurvey: Sendable {
         self.slot = slot
     }
 
-    /// By slot, once any move in progress is committed.
+    /// The node of each slot, once any move in progress is committed.
     var owners: [NodeID] { place.next.isEmpty ? place.nodes : place.next }
 
     /// The node that this one replaces in the move in progress.
@@ -52,7 +57,8 @@ struct FragmentSurvey: Sendable {
         owners.contains { $0 != me && holdings[$0] == .slot(slot) }
     }
 
-    /// A fragment of another slot that would leave the partition with the ``predecessor``.
+    /// The ``predecessor``'s fragment, if it is of another slot that no other owner has. The
+    /// partition would lose that slot when the move is committed.
     var departing: Source? {
         guard let predecessor, let held = holdings[predecessor]?.slot, held != slot,
             !isKeptElsewhere(held)
@@ -65,7 +71,7 @@ struct FragmentSurvey: Sendable {
         owners.enumerated().filter { $1 != me && holdings[$1]?.slot ?? $0 != $0 }.map(\.element)
     }
 
-    /// One source for each slot that there is, in the order of the slots.
+    /// One source for each available slot, in slot order. The local fragment is preferred.
     private var distinct: [Source] {
         (0..<profile.width).compactMap { slot in
             let nodes = holdings.filter { $0.value == .slot(slot) }.keys
@@ -87,7 +93,7 @@ struct FragmentSurvey: Sendable {
     var shortage: ChunkPuller.Outcome {
         if holdings.values.contains(.tombstone) { return .settled }
         if let predecessor {
-            // The move loses nothing.
+            // The node being replaced has no fragment, so the move loses nothing.
             if holdings[predecessor] == .absent { return .partial }
             if holdings[predecessor] == .unreachable { return .unreachable(predecessor) }
         }
@@ -95,14 +101,16 @@ struct FragmentSurvey: Sendable {
         if let node = awaited.min(), distinct.count + awaited.count >= profile.dataCount {
             return .unreachable(node)
         }
-        // This node may have had a fragment too.
+        // Count the nodes that may once have had a fragment, this one included. Below the write
+        // quorum, the chunk's write cannot have succeeded.
         let written = place.nodes.count { holdings[$0] != .absent }
         return written >= profile.writeQuorum ? .failed : .partial
     }
 
-    /// The outcome when this node must keep `held`, because its owner has not read it back.
+    /// The outcome when this node must keep the fragment of slot `held`, because that slot's owner
+    /// has not verified one of its own.
     ///
-    /// - Parameter isDeclined: The owner keeps another slot itself.
+    /// - Parameter isDeclined: The owner responded, but did not confirm the slot: it keeps another.
     func outcome(keeping held: Int, isDeclined: Bool) -> ChunkPuller.Outcome {
         let owner = owners[held]
         let isCycle = isKeptElsewhere(slot) && misplaced.contains(owner)
@@ -111,9 +119,10 @@ struct FragmentSurvey: Sendable {
         return isDuplicate ? .unreachable(owner) : .present
     }
 
-    /// A node that holds a slot in place of its owner, and on which this node may rely for it. The
-    /// order is strict, so that two nodes with the same slot never both give it up: nodes that
-    /// stay come before destinations, then the lower slot.
+    /// Returns a node that holds slot `held` in place of its owner, and on which this node may rely
+    /// for that slot. A node relies only on nodes before it in a strict order, so that two nodes
+    /// with the same slot never both overwrite it: nodes that stay come before destinations, then
+    /// lower slots before higher ones.
     func keeper(of held: Int) -> NodeID? {
         (owners.filter(place.nodes.contains) + place.destinations).prefix { $0 != me }
             .first { $0 != owners[held] && holdings[$0] == .slot(held) }

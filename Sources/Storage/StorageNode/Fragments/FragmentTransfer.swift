@@ -7,9 +7,11 @@ import NIOCore
 import Placement
 import Wire
 
-/// Writes one fragment here, within the repair budget: copied from one source of its slot, or
-/// reconstructed from K others. It holds a few stripes at a time, beyond the streams' windows.
+/// Writes one fragment to the local store for ``FragmentPull``, at the pace of the repair budget.
+/// The fragment is copied from one source of the same slot, or reconstructed from K other slots.
+/// Apart from the streams' windows, only a few stripes are in memory at a time.
 struct FragmentTransfer: Sendable {
+    /// The partition's placement changed during the transfer, so the overwrite was abandoned.
     struct MapChanged: Error {}
 
     let puller: ChunkPuller
@@ -18,7 +20,7 @@ struct FragmentTransfer: Sendable {
     let slot: Int
     let sources: [FragmentSurvey.Source]
     let kind: RepairPacer.Class
-    /// The place by which the fragment that is here may be overwritten; `nil` if none may.
+    /// The placement under which the local fragment may be overwritten; `nil` if it may not be.
     let replacingIn: PartitionPlace?
 
     private var store: ChunkStore { puller.store }
@@ -38,6 +40,7 @@ struct FragmentTransfer: Sendable {
             inputs.append(
                 try await FragmentInput(chunk, from: source, stream: stream, store: store))
         }
+        // All sources must agree on the chunk's size. One that differs from the median is corrupt.
         let median = inputs.map(\.layout.chunkBytes).sorted()[inputs.count / 2]
         if let odd = inputs.first(where: { $0.layout.chunkBytes != median }) {
             throw FragmentInput.Failure(odd.source.node, .corrupt)
@@ -52,7 +55,7 @@ struct FragmentTransfer: Sendable {
         try await write(from: &inputs, reservation)
     }
 
-    /// - Returns: `nil` for this node.
+    /// Starts a `chunk.read` on the source. Returns `nil` if the source is this node.
     private func open(_ source: FragmentSurvey.Source) -> ClientStream? {
         guard source.node != puller.gate.me else { return nil }
         let request = ProtoReadChunkRequest.with {
