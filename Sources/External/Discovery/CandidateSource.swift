@@ -1,20 +1,21 @@
 import Cloud
 import Core
 
-/// What is known of one source: its schedule, its last good answer, and what to say about it. Pure.
+/// The state that ``Candidates`` keeps for one discovery plugin: its schedule, its last good result
+/// and its entry in the report. It does no I/O.
 struct CandidateSource: Sendable {
-    /// Something worth a line in the log.
+    /// A change that is worth logging.
     enum Event: Equatable, Sendable {
         case failed(String)
         case recovered
         case found(count: Int, isPartial: Bool)
-        /// It answers, and nobody is there; what it saw and left out.
+        /// The source responded with no peers. The payload lists what it found but rejected.
         case nobody([LeftOut])
     }
 
     private(set) var schedule: DiscoverySchedule
     private(set) var report: DiscoveryReport.Source
-    /// Whether it ever answered with somebody: until then the list on disk stands in.
+    /// Whether the source has ever returned a peer. Until then, the list on disk is used as well.
     private(set) var hasAnswered = false
     private var lastErrorKind: String?
     private var findsNobody = false
@@ -27,14 +28,18 @@ struct CandidateSource: Sendable {
     /// Addresses that may be coordinators.
     var candidates: [String] { report.peers.filter(\.isCandidate).map { "\($0.address)" } }
 
-    /// - Parameter isAwaited: Somebody looks for coordinators.
+    /// Begins a round, one query of the source, if it is due.
+    ///
+    /// - Parameter isAwaited: Whether a caller is waiting for the result. A background refresh
+    ///   begins only if the last result is stale.
+    /// - Returns: Whether the round has begun.
     mutating func begin(_ now: MonotonicTime, isAwaited: Bool) -> Bool {
         guard schedule.isDue(now), isAwaited || schedule.isStale(now) else { return false }
         schedule.began(now)
         return true
     }
 
-    /// - Returns: What changed.
+    /// Records the outcome of a round, and returns the changes to log.
     mutating func end(
         _ outcome: DiscoveryOutcome, now: MonotonicTime, wall: WallTime, chance: Double
     ) -> [Event] {
@@ -44,7 +49,7 @@ struct CandidateSource: Sendable {
         case .success(let found):
             return succeeded(found, now, chance)
         case .failure(let error):
-            // Where it came to no call, the round counts as one all the same.
+            // A round that failed before any API call is still charged as one call.
             let callCount = schedule.price == .calls ? max(1, outcome.callCount) : 0
             schedule.failed(
                 now, callCount: callCount, retryAfter: error.retryAfter, chance: chance)
@@ -65,7 +70,7 @@ struct CandidateSource: Sendable {
         let before = Set(report.peers)
         if !found.peers.isEmpty {
             hasAnswered = true
-            // Who is missing from a part of a list may be in the other part.
+            // A peer that is missing from a partial list may be in the part that was not returned.
             let known = found.isPartial ? report.peers : []
             report.peers = Self.merged(found.peers, known)
         }
@@ -85,7 +90,8 @@ struct CandidateSource: Sendable {
         return events
     }
 
-    /// `new`, and of `old` what is at other addresses; bounded, and in order of addresses.
+    /// Returns `new` plus the peers of `old` at other addresses, limited in number and sorted by
+    /// address.
     private static func merged(_ new: [Peer], _ old: [Peer]) -> [Peer] {
         var byAddress: [HostPort: Peer] = [:]
         for peer in new.prefix(DiscoveryLimits.peersMax) { byAddress[peer.address] = peer }

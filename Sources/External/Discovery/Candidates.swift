@@ -4,19 +4,19 @@ import Foundation
 import Logging
 import Synchronization
 
-/// Where coordinators may be: what all sources found last, kept on disk, so that a node comes back
-/// although they are silent.
+/// The addresses at which coordinators may be: the union of the last results of all discovery
+/// plugins. The list is saved to disk, so that a node can rejoin while its sources are unavailable.
 ///
-/// Whoever looks for coordinators asks as often as it likes; each source is asked when its
-/// ``DiscoverySchedule`` says so. The file is a JSON list of `host:port`. It is advice: one that is
-/// missing or damaged is empty.
+/// Callers may call ``find()`` as often as they like; each source is queried only when its
+/// ``DiscoverySchedule`` allows. The file is a JSON list of `host:port`. It is only a hint, so a
+/// missing or corrupt file counts as empty.
 package final class Candidates: Sendable {
-    /// Addresses that are kept and tried, at most.
+    /// The most addresses that are kept and tried.
     package static let countMax = DiscoveryLimits.candidatesMax
 
     private struct State {
         var sources: [CandidateSource]
-        /// As read from the disk or written to it.
+        /// The list as it was last read from or written to disk.
         var kept: [String]
     }
 
@@ -28,9 +28,9 @@ package final class Candidates: Sendable {
     private let state: Mutex<State>
 
     /// - Parameters:
-    ///   - plugins: ``DiscoveryLimits/sourcesMax`` at most.
-    ///   - path: The file; its directory exists. `nil`: nothing is kept.
-    ///   - chance: From 0 up to 1.
+    ///   - plugins: At most ``DiscoveryLimits/sourcesMax``.
+    ///   - path: The file, whose directory must exist. With `nil`, nothing is saved.
+    ///   - chance: Returns a random number in `0..<1`, for jitter.
     package init(
         plugins: [any DiscoveryPlugin], path: String?, logger: Logger,
         clocks: any Clocks = SystemClocks(),
@@ -48,8 +48,8 @@ package final class Candidates: Sendable {
                 kept: path.map(Self.read) ?? []))
     }
 
-    /// Asks the sources that are due, all at once, and answers with what all of them found last.
-    /// Sources that somebody else is just asking are not waited for.
+    /// Queries the sources that are due, concurrently, and returns the latest candidates of all
+    /// sources. It does not wait for a source that another caller is querying.
     package func find() async -> [String] { await find(isAwaited: true) }
 
     private func find(isAwaited: Bool) async -> [String] {
@@ -67,12 +67,11 @@ package final class Candidates: Sendable {
         return found
     }
 
-    /// Keeps the list fresh while nobody looks for coordinators, and the report with it. Goes on
-    /// until cancelled.
+    /// Refreshes the list and the report in the background, until cancelled.
     package func run() async {
         while !Task.isCancelled {
             let pause = DiscoveryLimits.settledPause * (1 + DiscoveryLimits.jitter * chance())
-            // Cancelled is the only way for it to fail.
+            // The sleep fails only on cancellation.
             guard (try? await Task.sleep(for: pause)) != nil else { return }
             _ = await find(isAwaited: false)
         }
@@ -89,7 +88,8 @@ package final class Candidates: Sendable {
         for event in events { log(event, outcome.name) }
     }
 
-    /// The list on disk stands in for sources that have not answered since the start.
+    /// Recomputes the list. The saved addresses stay in it until every source has returned a peer
+    /// in this process.
     private static func update(_ state: inout State) -> (found: [String], isNew: Bool) {
         var found = Set(state.sources.flatMap(\.candidates))
         if !state.sources.allSatisfy(\.hasAnswered) { found.formUnion(state.kept) }
@@ -122,7 +122,7 @@ package final class Candidates: Sendable {
         }
     }
 
-    /// What every source said last.
+    /// The last result of every source.
     package var report: DiscoveryReport {
         DiscoveryReport(sources: state.withLock { $0.sources.map(\.report) })
     }
@@ -132,7 +132,7 @@ package final class Candidates: Sendable {
         do {
             try DurableFile.replace(path, with: Array(try JSONEncoder().encode(found)))
         } catch {
-            // The next start asks the sources anyway.
+            // Not fatal: the next start queries the sources anyway.
             logger.warning("cannot save the discovered peers", metadata: ["error": "\(error)"])
         }
     }

@@ -1,8 +1,8 @@
 import Cloud
 import Core
 
-/// `aws`, `gcp`, `azure` and `cloud`: the instances that carry the cluster's tag, in this AWS
-/// account and region, Google project or Azure resource group.
+/// The discovery plugins `aws`, `gcp`, `azure` and `cloud`. They find the instances that carry the
+/// cluster's tag in this machine's AWS account and region, Google project or Azure resource group.
 package struct CloudDiscovery: DiscoveryPlugin {
     private let provider: Cloud?
     private let clients: CloudClients
@@ -10,9 +10,9 @@ package struct CloudDiscovery: DiscoveryPlugin {
     private let port: Int
 
     /// - Parameters:
-    ///   - provider: `nil`: the cloud that this machine runs on, which is detected once.
-    ///   - cluster: `CLUSTER_NAME`, the value of `dst-cluster`.
-    ///   - port: `DISCOVERY_PORT`.
+    ///   - provider: `nil` selects the cloud that this machine runs on, which is detected once.
+    ///   - cluster: The value of the `dst-cluster` tag (`CLUSTER_NAME`).
+    ///   - port: The port of every peer (`DISCOVERY_PORT`).
     package init(_ provider: Cloud?, clients: CloudClients, cluster: String, port: Int) {
         self.provider = provider
         self.clients = clients
@@ -24,7 +24,7 @@ package struct CloudDiscovery: DiscoveryPlugin {
     package var price: DiscoveryPrice { .calls }
     package var callCount: Int { clients.shell.callCount }
 
-    /// What is found names its cloud as the source.
+    /// The peers' source is the actual cloud, even if this plugin's name is `cloud`.
     package func find() async throws(DiscoveryError) -> Discovered {
         do throws(CloudError) {
             let cloud: Cloud

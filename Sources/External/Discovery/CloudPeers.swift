@@ -2,9 +2,10 @@ import Cloud
 import Core
 import Foundation
 
-/// Turns a cloud's list of machines into peers.
+/// Converts a cloud's instance list into peers for ``CloudDiscovery``, and records why each
+/// unusable instance was left out.
 enum CloudPeers {
-    /// - Parameter port: Of every node: lists have no ports.
+    /// - Parameter port: The port of every peer, since instance lists have none.
     static func discovered(
         _ list: CloudInstanceList, port: Int, source: String
     ) -> Discovered {
@@ -18,7 +19,8 @@ enum CloudPeers {
         for instance in list.instances {
             switch peer(instance, port: port, source: source) {
             case .success(let peer):
-                // An address belongs to one machine; who is there says who it is.
+                // Keep one peer per address. The node at that address identifies itself when
+                // contacted.
                 if seen.insert(peer.address).inserted { found.peers.append(peer) }
             case .failure(let reason):
                 guard found.leftOut.count < DiscoveryLimits.leftOutMax else { continue }
@@ -54,7 +56,7 @@ enum CloudPeers {
         return .success(Peer(address: address, role: role, zone: instance.zone, source: source))
     }
 
-    /// - Returns: `nil` for what is no IPv4 or IPv6 address.
+    /// - Returns: `nil` if `host` is not an IPv4 or IPv6 address.
     static func address(_ host: String, port: Int) -> HostPort? {
         var room = in6_addr()
         let family = host.contains(":") ? AF_INET6 : AF_INET

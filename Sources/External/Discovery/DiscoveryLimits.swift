@@ -1,44 +1,46 @@
 import Core
 
-/// What looking for peers may cost at most.
+/// The limits, rates and timeouts of peer discovery. A *round* is one query of one source, and may
+/// take several API calls.
 package enum DiscoveryLimits {
     /// Addresses that are kept and tried.
     package static let candidatesMax = 256
-    /// Peers and reasons of one source that a report shows.
+    /// Rejected entries of one source that a report shows.
     package static let leftOutMax = 1000
     /// Peers of one source that are remembered.
     package static let peersMax = 10_000
     package static let sourcesMax = 16
 
-    /// Calls of an API that are paid by a quota, in any 60 s.
+    /// Calls to an API with a quota, in any 60 s.
     package static let callsPerMinuteMax = 10
-    /// Between two rounds of such a source while it changes or somebody joins, per call.
+    /// The pause between two rounds of such a source, per call, while its result has changed
+    /// recently.
     package static let joiningPause = Duration.seconds(6)
-    /// The same once its answer has been the same for ``settlingTime``.
+    /// The same pause once its result has been unchanged for ``settlingTime``.
     package static let settledPause = Duration.seconds(60)
     package static let settlingTime = Duration.seconds(300)
-    /// Chance makes a pause longer by up to this part of it.
+    /// Random jitter lengthens a pause by up to this fraction.
     package static let jitter = 0.25
-    /// Between two rounds of a source that nobody pays for.
+    /// The pause between two rounds of a source without a quota, such as DNS.
     package static let freePause = Duration.seconds(1)
-    /// After errors: with full jitter.
+    /// The backoff after errors, used with full jitter.
     package static let backoff = Backoff(from: .seconds(1), to: .seconds(60))
-    /// Errors in a row that do not make the next pause longer: where every second call fails, a
-    /// group forms as long as it is asked again soon. ``callsPerMinuteMax`` holds all the same.
+    /// Consecutive errors that do not lengthen the backoff. A cluster can then form even if every
+    /// second call fails. ``callsPerMinuteMax`` still applies.
     package static let quickTries = 3
 
     /// Names that are looked up, and addresses of one name.
     package static let dnsNamesMax = 16
     package static let dnsAddressesMax = 256
-    /// Targets of SRV records whose addresses are asked for.
+    /// SRV targets whose addresses are looked up.
     package static let dnsTargetsMax = 64
-    /// Look-ups of one plugin at a time.
+    /// Concurrent lookups of SRV targets.
     package static let dnsLookUpsMax = 8
-    /// One name with its search domains, aliases and types.
+    /// The timeout for resolving one name, including its search domains and aliases.
     package static let dnsTime = Duration.seconds(5)
-    /// One question to one server.
+    /// The timeout of one query to one server.
     package static let dnsTryTime = Duration.seconds(1)
-    /// Times each server is asked.
+    /// How many times each server is tried.
     package static let dnsTries = 2
     package static let dnsServersMax = 3
     package static let dnsSearchMax = 6
@@ -49,16 +51,17 @@ package enum DiscoveryLimits {
     /// Pointers in one compressed name.
     package static let dnsPointersMax = 16
     package static let dnsRecordsMax = 4096
-    /// Of UDP: what passes every network unfragmented (DNS Flag Day 2020).
+    /// The largest UDP payload that passes every network unfragmented (DNS Flag Day 2020).
     package static let dnsDatagramBytes = 1232
     package static let dnsMessageBytesMax = 65535
-    /// An answer is used at least and at most this long, whatever its TTL says. The upper bound is
-    /// what a group that forms at once can wait for; the resolver behind has a cache of its own.
+    /// Bounds on how long an answer is cached, whatever its TTL. The upper bound is short because
+    /// nodes that start together must find each other soon. The upstream resolver has its own
+    /// cache.
     package static let dnsTTLMin = Duration.seconds(1)
     package static let dnsTTLMax = Duration.seconds(10)
     package static let dnsCacheMax = 1024
 
-    /// Relations between limits. Run once in a test.
+    /// Asserts the relations between the limits. A test runs it.
     package static func check() {
         precondition(joiningPause * callsPerMinuteMax >= .seconds(60), "the pace keeps the budget")
         precondition(backoff.initial <= backoff.maximum, "a back-off grows")

@@ -1,41 +1,41 @@
 import Cloud
 import Core
 
-/// One source of candidates. It never says who is alive or who belongs: a candidate is asked, and
-/// may be nobody.
+/// A source of addresses at which cluster nodes may be, such as a seed list, DNS or a cloud API. It
+/// does not decide liveness or membership: the caller contacts each address, and may find no node.
 package protocol DiscoveryPlugin: Sendable {
     /// `static`, `dns`, `aws`, …: also the ``Peer/source`` of what it finds.
     var name: String { get }
     var price: DiscoveryPrice { get }
-    /// Calls of an API so far, also of rounds that failed.
+    /// The number of API calls so far, including those of failed queries.
     var callCount: Int { get }
 
-    /// Asks once.
+    /// Queries the source once.
     ///
-    /// - Returns: Peers in no order, this node's own among them or not.
-    /// - Throws: ``DiscoveryError`` where the source can't be asked now; it is asked again.
+    /// - Returns: Peers in any order, which may or may not include this node.
+    /// - Throws: ``DiscoveryError`` if the source is unavailable. The caller retries later.
     func find() async throws(DiscoveryError) -> Discovered
 }
 
 extension DiscoveryPlugin {
-    /// Asks no API.
+    /// The default for a plugin that calls no API.
     package var callCount: Int { 0 }
 }
 
-/// How a source wants to be treated.
+/// The cost of querying a source, which determines how often ``DiscoverySchedule`` allows it.
 package enum DiscoveryPrice: Sendable, Equatable {
-    /// Costs nothing: asked whenever somebody wants to know.
+    /// Free: queried on every request.
     case nothing
-    /// Costs packets: at most once in ``DiscoveryLimits/freePause``.
+    /// Costs network traffic: queried at most once per ``DiscoveryLimits/freePause``.
     case packets
-    /// Costs calls of a quota that others share.
+    /// Costs API calls from a quota that is shared with other clients.
     case calls
 }
 
-/// Somebody who may be a node of the cluster.
+/// An address at which a node of the cluster may be.
 package struct Peer: Sendable, Hashable {
     package var address: HostPort
-    /// `nil`: the source does not know.
+    /// `nil` if the source does not know the role.
     package var role: NodeRole?
     package var zone: String?
     package var source: String
@@ -47,11 +47,11 @@ package struct Peer: Sendable, Hashable {
         self.source = source
     }
 
-    /// Only coordinators let others join. One of unknown role may be one.
+    /// Whether a node may be able to join through this peer, which requires a coordinator.
     package var isCandidate: Bool { role == nil || role == .coordinator }
 }
 
-/// Something that was found and is not used.
+/// An entry that a source found but that is not used, with the reason.
 package struct LeftOut: Sendable, Hashable {
     /// A machine, a name or an address.
     package var what: String
@@ -65,18 +65,18 @@ package struct LeftOut: Sendable, Hashable {
     }
 }
 
-/// What one source answered.
+/// The result of one query of one source.
 package struct Discovered: Sendable, Equatable {
     package var peers: [Peer] = []
     package var leftOut: [LeftOut] = []
-    /// Good for finding somebody, never for saying that somebody is gone.
+    /// Whether the list is incomplete. It may then add peers, but must not remove any.
     package var isPartial = false
-    /// Calls of an API that it cost.
+    /// The number of API calls that the query took.
     package var callCount = 0
 
     package init() {}
 
-    /// Everything that nobody joins through, and why.
+    /// All entries through which a node cannot join, each with the reason.
     package var notCandidates: [LeftOut] {
         leftOut
             + peers.filter { !$0.isCandidate }.map { peer in
@@ -87,7 +87,7 @@ package struct Discovered: Sendable, Equatable {
     }
 }
 
-/// The source gave no answer. The caller goes on with the last one it had.
+/// A source could not be queried. The caller keeps using its last result.
 package enum DiscoveryError: Error, Equatable, CustomStringConvertible {
     case unavailable(String)
     case cloud(CloudError)
@@ -101,7 +101,7 @@ package enum DiscoveryError: Error, Equatable, CustomStringConvertible {
         }
     }
 
-    /// Two of one kind are one line in the log.
+    /// Consecutive errors of the same kind are logged only once.
     package var kind: String {
         switch self {
         case .unavailable(let text): text
@@ -110,7 +110,7 @@ package enum DiscoveryError: Error, Equatable, CustomStringConvertible {
         }
     }
 
-    /// What the source asks to wait.
+    /// The delay that the source requested before a retry.
     package var retryAfter: Duration? {
         if case .cloud(let error) = self { error.retryAfter } else { nil }
     }

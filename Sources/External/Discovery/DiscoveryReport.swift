@@ -1,22 +1,22 @@
 import Core
 
-/// What every source said last, for status, metrics and people.
+/// The last result of every discovery source, for status output and metrics.
 package struct DiscoveryReport: Sendable, Equatable {
     package struct Source: Sendable, Equatable {
         package var name: String
-        /// When the last round ended; `nil`: none has.
+        /// When the last round (query of the source) ended; `nil` before the first.
         package var askedAt: WallTime?
-        /// `nil`: the last round succeeded.
+        /// The error of the last round; `nil` if it succeeded.
         package var error: String?
-        /// Since when it has been failing.
+        /// When the current series of failures began.
         package var failingSince: WallTime?
-        /// Of the last round that succeeded.
+        /// The last known peers. A failed or empty round leaves them unchanged.
         package var peers: [Peer] = []
         package var leftOut: [LeftOut] = []
         package var isPartial = false
         package var roundCount = 0
         package var failureCount = 0
-        /// Calls of an API.
+        /// The total number of API calls.
         package var callCount = 0
 
         package init(name: String) { self.name = name }
@@ -26,17 +26,17 @@ package struct DiscoveryReport: Sendable, Equatable {
 
     package init(sources: [Source]) { self.sources = sources }
 
-    /// What somebody should look at, one line per source that fails.
+    /// One line for operators per failing source.
     package var problems: [String] {
         sources.compactMap { source in source.error.map { "discovery \(source.name): \($0)" } }
     }
 }
 
-/// One source's answer in a round over all of them, for `dstnode discover`.
+/// The result or error of querying one source once.
 package struct DiscoveryOutcome: Sendable {
     package let name: String
     package let result: Result<Discovered, DiscoveryError>
-    /// Calls of an API that a failed round has cost; what succeeded says it by itself.
+    /// The API calls of a failed query. A successful result carries its own count.
     package let callCount: Int
 
     package init(name: String, result: Result<Discovered, DiscoveryError>, callCount: Int = 0) {
@@ -46,7 +46,8 @@ package struct DiscoveryOutcome: Sendable {
     }
 }
 
-/// Several sources at once: each answers or fails for itself.
+/// Queries several sources concurrently, as `dstnode discover` does. A failure of one does not
+/// affect the others.
 package enum CombinedDiscovery {
     package static func ask(_ plugins: [any DiscoveryPlugin]) async -> [DiscoveryOutcome] {
         await withTaskGroup(of: (Int, DiscoveryOutcome).self) { group in

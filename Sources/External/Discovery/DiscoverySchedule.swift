@@ -1,7 +1,9 @@
 import Cloud
 import Core
 
-/// When a source is asked next. Pure: time and chance are arguments.
+/// Decides when a discovery source may be queried next, given its cost, its recent errors and its
+/// API quota. A *round* is one query. The type does no I/O: the time and random numbers are
+/// arguments.
 ///
 /// ```
 /// due ── began ──► in flight ── succeeded / failed ──► waits until `nextAt` ──► due
@@ -10,20 +12,19 @@ package struct DiscoverySchedule: Sendable, Equatable {
     package let price: DiscoveryPrice
     package private(set) var isInFlight = false
     package private(set) var nextAt = MonotonicTime(milliseconds: 0)
-    /// In a row.
+    /// The number of consecutive failed rounds.
     package private(set) var failureCount = 0
     private var beganAt: MonotonicTime?
     private var changedAt: MonotonicTime?
     private var lastCallCount = 1
-    /// When the last calls were made, oldest first. At most
-    /// ``DiscoveryLimits/callsPerMinuteMax``.
+    /// The times of the last ``DiscoveryLimits/callsPerMinuteMax`` API calls, oldest first.
     private var calls: [MonotonicTime] = []
 
     package init(price: DiscoveryPrice) { self.price = price }
 
     package func isDue(_ now: MonotonicTime) -> Bool { !isInFlight && now >= nextAt }
 
-    /// Whether another round is worth its calls although nobody waits for it: one a minute.
+    /// Whether a background refresh is due. Those are limited to one API call a minute on average.
     package func isStale(_ now: MonotonicTime) -> Bool {
         guard let beganAt else { return true }
         let pause = DiscoveryLimits.settledPause * lastCallCount
@@ -38,9 +39,9 @@ package struct DiscoverySchedule: Sendable, Equatable {
     }
 
     /// - Parameters:
-    ///   - callCount: 0 or more.
-    ///   - isChanged: The answer is another than the one before.
-    ///   - chance: From 0 up to 1.
+    ///   - callCount: The API calls that the round took; may be 0.
+    ///   - isChanged: Whether the result differs from the previous one.
+    ///   - chance: A random number in `0..<1`, for jitter.
     package mutating func succeeded(
         _ now: MonotonicTime, callCount: Int, isChanged: Bool, chance: Double
     ) {
@@ -63,8 +64,8 @@ package struct DiscoverySchedule: Sendable, Equatable {
     }
 
     /// - Parameters:
-    ///   - callCount: What it has cost; `nil`: as much as the last round.
-    ///   - retryAfter: What the source asked for.
+    ///   - callCount: The API calls that the round took; `nil` assumes as many as the last round.
+    ///   - retryAfter: The delay that the source requested.
     package mutating func failed(
         _ now: MonotonicTime, callCount: Int? = nil, retryAfter: Duration?, chance: Double
     ) {
@@ -83,7 +84,8 @@ package struct DiscoverySchedule: Sendable, Equatable {
         calls.removeFirst(max(0, calls.count - DiscoveryLimits.callsPerMinuteMax))
     }
 
-    /// Never so soon that the next round would exceed the budget of a minute.
+    /// Schedules the next round after `pause`, or later if it would exceed the calls allowed per
+    /// minute.
     private mutating func wait(_ pause: Duration, _ now: MonotonicTime) {
         var at = now.milliseconds + pause.wholeMilliseconds
         let room =

@@ -1,7 +1,7 @@
 import Core
 
-/// `static`: the list in `SEED_NODES`. Names are resolved by whoever connects, each time anew, so
-/// that a name that can't be resolved costs nothing but itself.
+/// The discovery plugin `static`, which returns the list in `SEED_NODES`. Host names are resolved
+/// on each connection attempt, not here, so an unresolvable name does not affect the others.
 package struct StaticDiscovery: DiscoveryPlugin {
     private let seeds: [HostPort]
 

@@ -1,12 +1,13 @@
 import Core
 
-/// What a reply says to a question.
+/// The meaning of a DNS reply for the question that was asked, after following its CNAME records.
 package enum DNSAnswer: Equatable, Sendable {
-    /// Data of the type that was asked for; not empty.
+    /// Records of the requested type; never empty.
     case found([DNSDatum], ttl: Duration)
-    /// Another name has it, and the reply does not say what; it is asked next.
+    /// The name is an alias whose target the reply does not resolve. The target must be queried
+    /// next.
     case alias(DNSName, ttl: Duration)
-    /// The name has nothing of the type, or does not exist.
+    /// The name has no record of the type (NODATA), or does not exist (NXDOMAIN).
     case nothing(exists: Bool, ttl: Duration)
 
     package var ttl: Duration {
@@ -16,8 +17,9 @@ package enum DNSAnswer: Equatable, Sendable {
     }
 }
 
+/// The data of one A, AAAA or SRV record.
 package enum DNSDatum: Hashable, Sendable {
-    /// As text.
+    /// An IPv4 or IPv6 address in text form.
     case address(String)
     case service(target: DNSName, port: Int)
 }
@@ -27,6 +29,7 @@ extension DNSAnswer {
     ///
     /// - Throws: ``DNSError/refused(_:code:)``, ``DNSError/aliasLoop(_:)``.
     init(_ reply: DNSReply, to question: DNSQuestion) throws(DNSError) {
+        // 0 is NOERROR and 3 is NXDOMAIN.
         guard reply.code == 0 || reply.code == 3 else {
             throw .refused("\(question.name)", code: reply.code)
         }
@@ -56,14 +59,15 @@ extension DNSAnswer {
         throw .aliasLoop("\(question.name)")
     }
 
-    /// Nothing of `name` is in the reply.
+    /// The answer when the reply has neither data nor a further alias for `name`.
     private static func ending(
         _ reply: DNSReply, at name: DNSName, _ question: DNSQuestion, _ ttl: Duration
     ) -> DNSAnswer {
         if name != question.name, reply.code == 0, reply.authorities.isEmpty {
             return .alias(name, ttl: bounded(ttl))
         }
-        // The lesser of the record's TTL and its field (RFC 2308 section 5); without one, briefly.
+        // A negative answer is cached for the lesser of the SOA record's TTL and its MINIMUM field
+        // (RFC 2308 section 5). Without an SOA record, the shortest TTL applies.
         let start = reply.authorities.lazy.compactMap { record -> UInt32? in
             if case .authority(let minimum) = record.content {
                 min(minimum, record.ttl)
@@ -83,7 +87,7 @@ extension DNSAnswer {
             .address(bytes.map(String.init).joined(separator: "."))
         case (.address6(let bytes), .aaaa): .address(IPv6Text.text(bytes))
         case (.service(let target, let port), .srv):
-            // The root as target says that there is no such service (RFC 2782).
+            // A target of "." means that the service is not available (RFC 2782).
             target.isRoot || port == 0 ? nil : .service(target: target, port: port)
         default: nil
         }
@@ -94,9 +98,9 @@ extension DNSAnswer {
     }
 }
 
-/// IPv6 addresses as RFC 5952 writes them.
+/// Formats IPv6 addresses as RFC 5952 specifies.
 enum IPv6Text {
-    /// - Parameter bytes: 16.
+    /// - Parameter bytes: Exactly 16 bytes.
     static func text(_ bytes: [UInt8]) -> String {
         let groups = stride(from: 0, to: 16, by: 2).map {
             UInt16(bytes[$0]) << 8 | UInt16(bytes[$0 + 1])

@@ -1,7 +1,8 @@
 import Cloud
 import Core
 
-/// Answers until their time is over. Bounded: a full one forgets everything that is over, or all.
+/// Caches answers for their TTL. When full, it drops the expired entries, or all if none has
+/// expired.
 struct DNSCache: Sendable {
     private struct Entry {
         let answer: DNSAnswer

@@ -3,18 +3,19 @@ import Core
 
 /// One entry of `DISCOVERY_DNS_NAMES`.
 package enum DNSDiscoveryName: Hashable, Sendable {
-    /// `name:port`: its addresses (A and AAAA) with that port.
+    /// `name:port`: the name's A and AAAA records, each with that port.
     case host(HostPort)
-    /// `_dst._tcp.name`: services (SRV), and the addresses of their targets.
+    /// `_dst._tcp.name`: the name's SRV records, and the addresses of their targets.
     case service(String)
 
-    /// - Returns: `nil` for what is neither.
+    /// - Returns: `nil` if `text` has neither form.
     package init?(_ text: String) {
         if text.hasPrefix("_") {
             guard DNSName(text) != nil, text.contains(".") else { return nil }
             self = .service(text)
         } else {
-            // A dot at the end keeps search domains away; it belongs to no host name elsewhere.
+            // A trailing dot disables the search domains. `HostPort` does not parse one, so it is
+            // removed first and restored afterwards.
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)
             let isAbsolute = parts.count == 2 && parts[0].hasSuffix(".")
             let plain = isAbsolute ? "\(parts[0].dropLast()):\(parts[1])" : text
@@ -32,7 +33,8 @@ package enum DNSDiscoveryName: Hashable, Sendable {
     }
 }
 
-/// `dns`: whoever is behind some names. DNS knows neither roles nor zones.
+/// The discovery plugin `dns`, which resolves `DISCOVERY_DNS_NAMES` to peers. DNS provides neither
+/// roles nor zones.
 package struct DNSDiscovery: DiscoveryPlugin {
     private let names: [DNSDiscoveryName]
     private let resolver: DNSResolver
@@ -45,17 +47,17 @@ package struct DNSDiscovery: DiscoveryPlugin {
     package var name: String { "dns" }
     package var price: DiscoveryPrice { .packets }
 
-    /// What one name led to.
+    /// The result of resolving one name.
     private struct Outcome: Sendable {
         let name: DNSDiscoveryName
         var addresses: [HostPort] = []
-        /// `nil`: the name was looked up.
+        /// `nil` if the lookup succeeded.
         var error: DNSError?
     }
 
-    /// Looks all names up at once. One that fails hides no other's addresses.
+    /// Resolves all names concurrently. If only some fail, the result is partial.
     ///
-    /// - Throws: Where all fail.
+    /// - Throws: If every lookup fails.
     package func find() async throws(DiscoveryError) -> Discovered {
         let outcomes = await withTaskGroup(of: Outcome.self) { group in
             for name in names { group.addTask { await look(name) } }
@@ -103,7 +105,7 @@ package struct DNSDiscovery: DiscoveryPlugin {
         return outcome
     }
 
-    /// A and AAAA at once; one that fails is no loss where the other brings addresses.
+    /// Queries A and AAAA concurrently. A failure of one is ignored if the other returns addresses.
     private func addresses(of host: HostPort) async throws(DNSError) -> [HostPort] {
         if isAddress(host.host) { return [host] }
         async let four = result(host.host, .a)
@@ -138,12 +140,13 @@ package struct DNSDiscovery: DiscoveryPlugin {
         }
     }
 
-    /// Targets are looked up ``DiscoveryLimits/dnsLookUpsMax`` at a time. Priority and weight don't
-    /// matter: every node is asked.
+    /// Resolves an SRV name, looking up ``DiscoveryLimits/dnsLookUpsMax`` targets at a time.
+    /// Priority and weight are ignored, because every node is contacted.
     private func services(_ name: String) async throws(DNSError) -> [HostPort] {
         var targets: Set<HostPort> = []
         for case .service(let target, let port) in try await resolver.find(name, .srv) {
-            // A target is a whole name: no search domain belongs behind it.
+            // A target is fully qualified, so the trailing dot keeps search domains from being
+            // appended.
             targets.insert(HostPort(host: "\(target).", port: port))
         }
         let ordered = targets.sorted { "\($0)" < "\($1)" }.prefix(DiscoveryLimits.dnsTargetsMax)

@@ -1,10 +1,11 @@
-/// A name could not be looked up now.
+/// Why ``DNSResolver`` could not resolve a name. A name that does not exist is not an error. The
+/// first payload is the name, except in `noServer`.
 package enum DNSError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// Nobody to ask: no `nameserver` in /etc/resolv.conf.
+    /// The file at this path (/etc/resolv.conf) has no `nameserver` line.
     case noServer(String)
-    /// No server answered in time or at all; the last reason.
+    /// No server responded in time. `reason` describes the last attempt.
     case silent(String, reason: String)
-    /// Every server that answered failed.
+    /// The servers that responded returned an error. `code` is the last RCODE.
     case refused(String, code: UInt8)
     case aliasLoop(String)
     case cancelled

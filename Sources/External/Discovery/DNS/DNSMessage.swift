@@ -1,12 +1,13 @@
-/// The messages of DNS (RFC 1035 section 4), as far as a client needs them.
+/// Encodes DNS queries and parses replies (RFC 1035 section 4), as far as ``DNSResolver`` needs
+/// them. The header's fields, by byte offset:
 ///
 /// ```
 /// 0  id  2  flags  4  questions  6  answers  8  authorities  10  additionals  12  …
 /// ```
 enum DNSMessage {
 
-    /// A question for a resolver that does the work (RD), with the size of datagrams that we take
-    /// (EDNS, RFC 6891).
+    /// Encodes a query with the RD (recursion desired) flag, and an EDNS record (RFC 6891) that
+    /// gives the largest datagram that this client accepts.
     static func query(id: UInt16, _ question: DNSQuestion) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.appendBig(id)
@@ -19,7 +20,8 @@ enum DNSMessage {
         bytes.append(0)
         bytes.appendBig(question.type.rawValue)
         bytes.appendBig(internet)
-        // OPT: the root's name, the type, our size instead of a class, no flags, no options.
+        // The OPT record: root name, type 41, datagram size in the class field, no flags or
+        // options.
         bytes.append(0)
         bytes.appendBig(UInt16(41))
         bytes.appendBig(UInt16(DiscoveryLimits.dnsDatagramBytes))
@@ -27,11 +29,12 @@ enum DNSMessage {
         return bytes
     }
 
+    /// The class IN.
     static let internet: UInt16 = 1
 
-    /// Reads a reply. Never fails on more than the message's own length; work is bounded by it.
+    /// Parses a reply. It never reads beyond `bytes`, whose length bounds the work.
     ///
-    /// - Returns: `nil` for what is no reply to a question.
+    /// - Returns: `nil` if `bytes` is not a well-formed reply to a standard query.
     static func parse(_ bytes: [UInt8]) -> DNSReply? {
         guard bytes.count <= DiscoveryLimits.dnsMessageBytesMax else { return nil }
         var reader = DNSReader(bytes: bytes)
@@ -46,7 +49,7 @@ enum DNSMessage {
         var reply = DNSReply(
             id: id, name: name, type: type, isTruncated: flags & 0x0200 != 0,
             code: UInt8(flags & 0x000F))
-        // What is cut off counts for nothing; TCP brings the whole.
+        // The records of a truncated reply are ignored; the resolver repeats the query over TCP.
         if reply.isTruncated { return reply }
         let total = Int(answerCount) + Int(authorityCount) + Int(additionalCount)
         guard total <= DiscoveryLimits.dnsRecordsMax else { return nil }
@@ -62,7 +65,7 @@ enum DNSMessage {
     }
 }
 
-/// What is asked for.
+/// The name and record type of a query.
 package struct DNSQuestion: Hashable, Sendable {
     package enum RecordType: UInt16, Sendable {
         case a = 1
@@ -76,16 +79,17 @@ package struct DNSQuestion: Hashable, Sendable {
 
 struct DNSReply: Equatable, Sendable {
     var id: UInt16
-    /// The question as it was repeated.
+    /// The name and type in the reply's question section.
     var name: DNSName
     var type: UInt16
     var isTruncated: Bool
-    /// 0 fine, 2 server failure, 3 no such name, … (RFC 1035 section 4.1.1).
+    /// The RCODE: 0 no error, 2 server failure, 3 no such name, … (RFC 1035 section 4.1.1).
     var code: UInt8
     var answers: [DNSRecord] = []
     var authorities: [DNSRecord] = []
 
-    /// Whether this answers that question: a stranger would have to guess id, port and question.
+    /// Whether this is the reply to that query. A spoofer would have to guess the id, the source
+    /// port and the question.
     func answers(_ question: DNSQuestion, id: UInt16) -> Bool {
         self.id == id && name == question.name && type == question.type.rawValue
     }
@@ -97,7 +101,7 @@ struct DNSRecord: Equatable, Sendable {
         case address6([UInt8])
         case alias(DNSName)
         case service(target: DNSName, port: Int)
-        /// Of a zone's start: how long a "no" may be kept, in seconds.
+        /// An SOA record. `minimum` is how long a negative answer may be cached, in seconds.
         case authority(minimum: UInt32)
         case other
     }

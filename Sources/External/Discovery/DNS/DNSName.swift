@@ -1,5 +1,5 @@
 /// A domain name (RFC 1035 section 3.1): labels of 1...63 bytes, at most 255 bytes on the wire.
-/// Compared without case (RFC 4343); kept in lower case.
+/// Names are case-insensitive (RFC 4343), so they are stored in lower case.
 package struct DNSName: Hashable, Sendable, CustomStringConvertible {
     /// Bytes of each label, without the root's empty one.
     let labels: [[UInt8]]
@@ -7,7 +7,7 @@ package struct DNSName: Hashable, Sendable, CustomStringConvertible {
     static let bytesMax = 255
     static let labelBytesMax = 63
 
-    /// - Returns: `nil` where a label or the whole is too long.
+    /// - Returns: `nil` if a label is empty or too long, or the whole name is too long.
     init?(labels: [[UInt8]]) {
         guard labels.allSatisfy({ (1...Self.labelBytesMax).contains($0.count) }),
             labels.reduce(1, { $0 + $1.count + 1 }) <= Self.bytesMax
@@ -15,8 +15,8 @@ package struct DNSName: Hashable, Sendable, CustomStringConvertible {
         self.labels = labels.map { $0.map(Self.lower) }
     }
 
-    /// Reads `a.example.com`, with or without a dot at its end: letters, digits, `-` and `_`, as in
-    /// names of hosts and services.
+    /// Parses a name such as `a.example.com`, with or without a trailing dot. Labels may contain
+    /// letters, digits, `-` and `_`, as in host and service names.
     package init?(_ text: some StringProtocol) {
         let plain = Substring(text.hasSuffix(".") ? text.dropLast() : text[...])
         guard !plain.isEmpty, plain.utf8.allSatisfy({ Self.isNameByte($0) || $0 == Self.dot })
@@ -25,10 +25,10 @@ package struct DNSName: Hashable, Sendable, CustomStringConvertible {
         self.init(labels: parts.map { Array($0) })
     }
 
-    /// The name with `suffix` behind it.
+    /// Returns the name with `suffix` appended; `nil` if that is too long.
     func under(_ suffix: DNSName) -> DNSName? { DNSName(labels: labels + suffix.labels) }
 
-    /// Bytes that a host's name has none of are written as `\DDD` (RFC 1035 section 5.1).
+    /// Bytes that are not valid in a host name are escaped as `\DDD` (RFC 1035 section 5.1).
     package var description: String {
         labels.map { label in
             label.map { byte in

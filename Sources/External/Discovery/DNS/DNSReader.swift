@@ -1,4 +1,5 @@
-/// Reads the parts of a message from its start to its end. Every read is checked; nothing traps.
+/// A cursor over the bytes of a DNS message, used by ``DNSMessage``. The input is untrusted, so
+/// every read is bounds-checked and returns `nil` instead of trapping.
 struct DNSReader {
     private let bytes: [UInt8]
     private(set) var position = 0
@@ -21,9 +22,9 @@ struct DNSReader {
         return bytes[position..<(position + count)]
     }
 
-    /// A name, perhaps compressed (RFC 1035 section 4.1.4). A pointer must point before everything
-    /// read of the name so far, so that there is no way round, and there are
-    /// ``DiscoveryLimits/dnsPointersMax`` at most.
+    /// Reads a name, which may be compressed (RFC 1035 section 4.1.4). To rule out loops, a pointer
+    /// must point before every part of the name read so far. At most
+    /// ``DiscoveryLimits/dnsPointersMax`` pointers are followed.
     mutating func name() -> DNSName? {
         var labels: [[UInt8]] = []
         var byteCount = 1
@@ -71,11 +72,13 @@ struct DNSReader {
             family == DNSMessage.internet ? content(type: type, end: end) : .other
         guard let content else { return nil }
         position = end
-        // With the highest bit set it counts as 0 (RFC 2181 section 8).
+        // A TTL with the highest bit set counts as 0 (RFC 2181 section 8).
         return DNSRecord(name: name, ttl: ttl > UInt32(Int32.max) ? 0 : ttl, content: content)
     }
 
-    /// - Returns: `nil` for data that do not fit their type.
+    /// Reads a record's data. The types are A (1), AAAA (28), CNAME (5), SRV (33) and SOA (6).
+    ///
+    /// - Returns: `nil` if the data is malformed for its type.
     private mutating func content(type: UInt16, end: Int) -> DNSRecord.Content? {
         let length = end - position
         switch type {

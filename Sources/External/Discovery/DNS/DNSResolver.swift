@@ -2,7 +2,11 @@ import Cloud
 import Core
 import Synchronization
 
-/// Looks names up: search domains, several servers, aliases, TCP where a reply is cut, a cache.
+/// A caching stub resolver for ``DNSDiscovery``. It applies search domains, tries several servers,
+/// follows aliases, and falls back to TCP for truncated replies.
+///
+/// The system's resolver is not used because it cannot be pointed at another server, blocks, and
+/// does not expose TTLs.
 package final class DNSResolver: Sendable {
     private let fixed: ResolverSettings?
     private let transport: any DNSTransport
@@ -11,8 +15,9 @@ package final class DNSResolver: Sendable {
     private let cache = Mutex(DNSCache())
 
     /// - Parameters:
-    ///   - settings: `nil`: those of /etc/resolv.conf, read anew each time.
-    ///   - chance: The id of a question; all that nobody else may know, with the port.
+    ///   - settings: With `nil`, /etc/resolv.conf is read for every lookup.
+    ///   - chance: Returns a random query id. The id and the source port are all that a spoofer has
+    ///     to guess.
     package init(
         settings: ResolverSettings?, transport: any DNSTransport, clocks: any Clocks,
         chance: @escaping @Sendable () -> UInt16 = { UInt16.random(in: 0...UInt16.max) }
@@ -23,7 +28,7 @@ package final class DNSResolver: Sendable {
         self.chance = chance
     }
 
-    /// A question and until when there must be an answer.
+    /// The settings and deadline that all queries of one lookup share.
     private struct Search {
         let settings: ResolverSettings
         let deadline: MonotonicTime
@@ -31,8 +36,9 @@ package final class DNSResolver: Sendable {
 
     /// Looks `name` up under its search domains.
     ///
-    /// - Returns: Data in no order; empty where no such name exists or it has nothing of the type.
-    /// - Throws: ``DNSError`` where a server did not say either.
+    /// - Returns: The records in any order; empty if the name does not exist or has none of the
+    ///   type.
+    /// - Throws: ``DNSError`` if no server gave a definite answer.
     package func find(
         _ name: String, _ type: DNSQuestion.RecordType
     ) async throws(DNSError) -> [DNSDatum] {
@@ -72,7 +78,7 @@ package final class DNSResolver: Sendable {
         return answer
     }
 
-    /// Asks one server after the other, all of them ``DiscoveryLimits/dnsTries`` times.
+    /// Tries the servers in order, going through the list up to ``DiscoveryLimits/dnsTries`` times.
     private func ask(
         _ question: DNSQuestion, _ search: Search
     ) async throws(DNSError) -> DNSAnswer {
@@ -103,7 +109,7 @@ package final class DNSResolver: Sendable {
         return try DNSAnswer(reply, to: question)
     }
 
-    /// By datagram, and by TCP where the reply does not fit one.
+    /// Sends the query over UDP, and again over TCP if the reply is truncated.
     private func exchange(
         _ question: DNSQuestion, _ server: HostPort, _ search: Search
     ) async throws(DNSTransportError) -> DNSReply {

@@ -4,11 +4,12 @@ import HTTPTransport
 import NIOCore
 import NIOPosix
 
-/// The one door to a DNS server.
+/// The network interface of ``DNSResolver``: one exchange with one DNS server. Tests replace the
+/// implementation.
 package protocol DNSTransport: Sendable {
     /// Sends a message and waits for one that `isReply` accepts; others are dropped.
     ///
-    /// - Parameter isStream: TCP, for replies that a datagram can't hold.
+    /// - Parameter isStream: Uses TCP instead of UDP, for replies that do not fit in a datagram.
     /// - Throws: ``DNSTransportError``.
     func exchange(
         _ query: [UInt8], with server: HostPort, isStream: Bool, within limit: Duration,
@@ -28,7 +29,8 @@ package enum DNSTransportError: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// A socket per question: the kernel draws its port, and only the server's packets reach it.
+/// Opens a connected socket for each query, so that the kernel picks a random source port and
+/// delivers only the server's packets.
 package struct NIODNSTransport: DNSTransport {
     private let group: any EventLoopGroup
 
@@ -40,7 +42,7 @@ package struct NIODNSTransport: DNSTransport {
     ) async throws(DNSTransportError) -> [UInt8] {
         let loop = group.next()
         let promise = loop.makePromise(of: [UInt8].self)
-        // Whoever comes second finds the promise kept; NIO ignores it.
+        // The timer races with the reply. NIO ignores the second completion of a promise.
         let timer = loop.scheduleTask(in: TimeAmount(limit)) {
             promise.fail(DNSTransportError.late)
         }
@@ -114,7 +116,7 @@ package struct NIODNSTransport: DNSTransport {
     }
 }
 
-/// Takes the envelopes from datagrams, and puts them around.
+/// Unwraps inbound datagrams from their `AddressedEnvelope`, and wraps outbound ones.
 private final class DNSDatagramHandler: ChannelDuplexHandler {
     typealias InboundIn = AddressedEnvelope<ByteBuffer>
     typealias InboundOut = ByteBuffer
@@ -139,7 +141,7 @@ private final class DNSDatagramHandler: ChannelDuplexHandler {
     }
 }
 
-/// Two bytes of length before each message (RFC 1035 section 4.2.2).
+/// Splits a TCP stream into messages, each with a two-byte length prefix (RFC 1035 section 4.2.2).
 private struct DNSFrameDecoder: ByteToMessageDecoder {
     typealias InboundOut = ByteBuffer
 
@@ -154,7 +156,7 @@ private struct DNSFrameDecoder: ByteToMessageDecoder {
     }
 }
 
-/// Waits for the reply.
+/// Completes `promise` with the first message that `isReply` accepts.
 private final class DNSExchangeHandler: ChannelInboundHandler, Sendable {
     typealias InboundIn = ByteBuffer
 

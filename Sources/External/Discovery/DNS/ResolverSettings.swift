@@ -1,11 +1,12 @@
 import Core
 import Foundation
 
-/// Whom to ask, and what to add to short names (resolv.conf(5)).
+/// The name servers that ``DNSResolver`` queries, and the search domains that it appends to short
+/// names (resolv.conf(5)).
 package struct ResolverSettings: Equatable, Sendable {
     package var servers: [HostPort]
     package var searches: [DNSName]
-    /// A name with at least this many dots is tried as it is first.
+    /// A name with at least this many dots is first tried without a search domain (`ndots`).
     package var dots: Int
 
     package static let path = "/etc/resolv.conf"
@@ -17,7 +18,7 @@ package struct ResolverSettings: Equatable, Sendable {
         self.dots = dots
     }
 
-    /// Reads the file's text. What can't be understood is skipped, as resolvers do.
+    /// Parses the text of a resolv.conf file. Like other resolvers, it skips invalid lines.
     package init(text: String) {
         self.init(servers: [])
         for line in text.split(whereSeparator: \.isNewline) {
@@ -44,7 +45,7 @@ package struct ResolverSettings: Equatable, Sendable {
 
     private mutating func add(server: String) {
         guard servers.count < DiscoveryLimits.dnsServersMax else { return }
-        // `fe80::1%eth0`: the zone belongs to the address and is not served.
+        // An IPv6 address with a zone, such as `fe80::1%eth0`, is not supported.
         let host = server.contains(":") ? "[\(server)]" : server
         if let address = HostPort(host, defaultPort: Self.port) { servers.append(address) }
     }
@@ -71,7 +72,7 @@ package struct ResolverSettings: Equatable, Sendable {
 }
 
 extension ResolverSettings {
-    /// One server, and names as they are.
+    /// Settings with one server and no search domains.
     package static func only(_ server: HostPort) -> ResolverSettings {
         ResolverSettings(servers: [server])
     }
