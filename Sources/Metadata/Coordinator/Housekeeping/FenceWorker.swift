@@ -5,15 +5,18 @@ import Messages
 import NIOCore
 import Wire
 
-/// Finishes the deletion of buckets that a gateway began and did not end: a fenced bucket is
-/// removed from the system range, then its fence is confirmed.
+/// Completes bucket deletions that a gateway began but did not finish.
+///
+/// A deletion first writes a bucket fence, a record in the data range that closes the bucket
+/// permanently. For each unconfirmed fence, this worker removes the bucket from the system range
+/// and then confirms the fence. In that order, an interrupted attempt is found and repeated.
 struct FenceWorker: Sendable {
     let consensus: any Consensus
     let client: CatalogueClient
     let clocks: any Clocks
     let logger: Logger
 
-    /// - Returns: Fences confirmed.
+    /// - Returns: The number of fences confirmed.
     func round(_ range: RangeID) async throws -> Int {
         let query = ProtoRangeQuery.with {
             $0.listFences.limit = UInt32(CoordinatorLimits.fencesPerRound)

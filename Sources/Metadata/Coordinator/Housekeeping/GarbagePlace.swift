@@ -1,35 +1,39 @@
 import Core
 
-/// Where the removal of a range's garbage has got to, and which rows this node has known for long.
+/// `GarbageWorker`'s position in one range's garbage queue, and its record of which rows have been
+/// queued for the whole grace period.
 ///
-/// The time that a row bears says little: it is that of the gateway that deleted, and its clock may
-/// be behind, or this node's ahead. So the grace period is counted from when this node saw the row,
-/// by a clock that nobody sets. All members look, whoever leads: the next leader goes on where the
-/// last one was. A process that starts anew knows nothing, and lets its first rows wait a little
-/// longer; at most until the sweep's fence has passed them by the grace period.
+/// A row's own timestamp is unreliable: it comes from the gateway that deleted the object, whose
+/// clock may be behind, and this node's clock may be ahead. So the grace period runs from when this
+/// node first saw the row, by the monotonic clock. Followers sample the queue too, so that a new
+/// leader can continue without waiting again. A restart loses the samples, which delays the first
+/// rows, at most until the range's sweep fence has passed them by the grace period.
 struct GarbagePlace {
-    /// How many looks at the queue's end there are in a grace period: a row goes about a quarter of
-    /// one later than it could.
+    /// How often the end of the queue is sampled per grace period. Sampling delays a row by up to
+    /// about a quarter of that period.
     private static let looksPerGrace: Int64 = 4
 
-    /// The last row looked at; 0 once the end of the queue was reached.
+    /// The last row processed; 0 once the end of the queue was reached.
     var after: UInt64 = 0
+    /// The last row that is known to have been queued for the grace period.
     private var known: UInt64 = 0
-    /// The newest row at some times within the last grace period, ascending.
+    /// Samples of the queue's newest row from within the last grace period, oldest first.
     private var looks: [(row: UInt64, time: MonotonicTime)] = []
 
-    /// - Parameter grace: In milliseconds, here and below.
+    /// - Parameter grace: The grace period in milliseconds.
     func isLookDue(at time: MonotonicTime, grace: Int64) -> Bool {
         guard let last = looks.last else { return true }
         return time.milliseconds - last.time.milliseconds >= grace / Self.looksPerGrace
     }
 
+    /// Records a sample of the queue's end.
+    ///
     /// - Parameters:
-    ///   - row: The newest in the queue; rows are numbered in ascending order, and never anew.
-    ///   - time: Not earlier than the queue was looked at.
+    ///   - row: The newest row. Row numbers ascend and are never reused.
+    ///   - time: Must not be earlier than the read of the queue.
     mutating func saw(_ row: UInt64, at time: MonotonicTime) { looks.append((row, time)) }
 
-    /// Up to this row, all were in the queue a grace period before `time`.
+    /// The last row that was already queued a grace period before `time`; 0 if none is known.
     mutating func known(at time: MonotonicTime, grace: Int64) -> UInt64 {
         while let look = looks.first, time.milliseconds - look.time.milliseconds >= grace {
             known = max(known, look.row)

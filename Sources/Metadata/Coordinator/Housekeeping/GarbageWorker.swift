@@ -6,13 +6,13 @@ import NIOCore
 import Placement
 import Wire
 
-/// Removes the chunks that nobody names any more, so that space comes back: of the ranges that this
-/// node leads, after the grace period that readers of an overwritten object have
-/// (``GarbagePlace``).
+/// Deletes the chunks of overwritten and deleted objects, which each range lists in its garbage
+/// queue. It works on the ranges that this node leads. A row first waits for a grace period, so
+/// that reads of the old object can finish (``GarbagePlace``).
 ///
-/// A row leaves the queue only when every holder of its chunks has said that they are gone, and the
-/// partitions have not moved meanwhile: a node that is away, or one that was copying, is asked
-/// again when all other rows had their turn.
+/// A row leaves the queue only when every replica node of its chunks has confirmed the deletion,
+/// and their partitions have not moved meanwhile. A row with a node that is down, or that was still
+/// copying the partition, is retried after all other rows.
 struct GarbageWorker: Sendable {
     let consensus: any Consensus
     let witnesses: any Witnessing
@@ -20,7 +20,7 @@ struct GarbageWorker: Sendable {
     let pool: WirePool
     let clocks: any Clocks
     let logger: Logger
-    /// GARBAGE_GRACE.
+    /// The grace period (`GARBAGE_GRACE`).
     let graceMilliseconds: Int64
 
     static let callDeadline = TimeAmount.seconds(10)
@@ -29,10 +29,11 @@ struct GarbageWorker: Sendable {
         NewestMap(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
     }
 
-    /// Goes on where the round before ended, so that rows that can't leave now, however many, don't
-    /// stand in the way of those behind them.
+    /// Processes the next pages of the queue. It continues where the previous round ended, so that
+    /// blocked rows, however many, do not hold up later ones. A second catalogue replica must
+    /// confirm each page before any of its chunks is deleted.
     ///
-    /// - Returns: Rows that left the queue.
+    /// - Returns: The number of rows that left the queue.
     func round(_ range: RangeID, _ place: inout GarbagePlace) async throws -> Int {
         let known = try await knownRow(of: range, &place)
         guard consensus.isLeader(range) else { return 0 }
@@ -57,20 +58,21 @@ struct GarbageWorker: Sendable {
         return removed
     }
 
-    /// Whether the row is older than the grace period although this node has not known it for so
-    /// long, as where coordinators start anew more often than that.
+    /// Whether the sweep fence proves that the row is older than the grace period. This keeps
+    /// garbage collection going when coordinators restart more often than once per grace period.
     ///
-    /// - Parameter fence: Of the range's sweep, in seconds: SWEEP_AGE before the earlier of two
-    ///   clocks. A gateway whose clock is behind by so much can overwrite nothing. A fence
-    ///   in the future comes from clocks that were corrected since, and proves nothing.
+    /// - Parameter fence: The range's sweep fence in seconds, which lies `SWEEP_AGE` before the
+    ///   earlier of two nodes' clocks. A gateway whose clock is that far behind cannot overwrite
+    ///   anything. A fence in the future comes from clocks that have since been corrected, and
+    ///   proves nothing.
     private func isOld(_ row: ProtoGarbageRow, by fence: UInt32) -> Bool {
         let fence = Int64(fence) * 1000
         return fence <= clocks.wall.milliseconds && row.queuedMs < fence - graceMilliseconds
     }
 
-    /// Looks at the end of the queue now and then, as far as it is applied here.
+    /// Samples the end of the queue in the local replica, if a sample is due.
     ///
-    /// - Returns: The last row that this node has known for the grace period; 0: none.
+    /// - Returns: The last row that this node has seen queued for the grace period; 0 if none.
     private func knownRow(
         of range: RangeID, _ place: inout GarbagePlace
     ) async throws -> UInt64 {
@@ -85,8 +87,11 @@ struct GarbageWorker: Sendable {
         return place.known(at: clocks.monotonic, grace: grace)
     }
 
-    /// - Parameter silent: Nodes that did not confirm in this round; they are not asked again.
-    /// - Returns: Rows that left the queue.
+    /// Deletes the rows' chunks on the storage nodes, then dequeues the rows that are complete.
+    ///
+    /// - Parameter silent: Nodes that failed to confirm a deletion in this round. They get no
+    ///   further requests in it.
+    /// - Returns: The number of rows that left the queue.
     private func remove(
         _ rows: [ProtoGarbageRow], of range: RangeID, _ silent: inout Set<NodeID>
     ) async throws -> Int {
@@ -107,6 +112,7 @@ struct GarbageWorker: Sendable {
                     && (now.isDisjoint(with: failed) || Mutation.isOn(.garbageForgetsAbsent))
             }
         }
+        // A multipart upload's parts are listed in batches. Its row stays until the last one.
         let whole = done.filter { $0.upload.isEmpty || $0.isLastBatch }.map(\.row)
         for row in done where !row.upload.isEmpty && !row.isLastBatch {
             _ = await SystemProposal.propose(range, consensus, clocks, logger) {
@@ -121,7 +127,7 @@ struct GarbageWorker: Sendable {
         return result == nil ? 0 : whole.count
     }
 
-    /// - Returns: Nodes that did not confirm all.
+    /// - Returns: The nodes that did not confirm all of their deletions.
     private func delete(_ chunksByNode: [NodeID: [ChunkID]]) async -> Set<NodeID> {
         await withTaskGroup(of: NodeID?.self) { group in
             for (node, chunks) in chunksByNode {
@@ -151,6 +157,8 @@ struct GarbageWorker: Sendable {
         return true
     }
 
+    /// The chunk's replica nodes and the destinations of a move in progress, except for nodes that
+    /// are lost or have left.
     private func holders(of chunk: ChunkID, in state: ClusterState) -> Set<NodeID> {
         let place = state.place(of: chunk)
         let arriving = Mutation.isOn(.garbagePassesArriving) ? [] : place.next
@@ -163,9 +171,9 @@ struct GarbageWorker: Sendable {
 }
 
 extension Consensus {
-    /// Asks a range that this node leads.
+    /// Queries a range that this node leads.
     ///
-    /// - Returns: `nil` where it does not lead it any more, or has no answer.
+    /// - Returns: `nil` if this node no longer leads the range, or the query did not complete.
     func ask(_ range: RangeID, _ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer? {
         let outcome = await self.query(
             range, try query.serializedBytes(), deadline: now + GarbageWorker.callDeadline)

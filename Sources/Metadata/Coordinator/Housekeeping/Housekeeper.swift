@@ -1,12 +1,14 @@
 import Core
 import Logging
 
-/// Runs the workers of the ranges, each in rounds of its own: repairs that wait for a node, or for
-/// room, don't keep the removal of garbage from making some. Quicker while there is something to
-/// do. They work where this node leads; that of garbage also looks where another one does.
+/// Runs the background workers of the data ranges, each in its own loop, so that a repair that
+/// waits for a node or for free space does not block the garbage collection that would free some.
+///
+/// A loop pauses less while it makes progress. Workers act on the ranges that this node leads; the
+/// garbage worker also samples the queues of the other ranges.
 struct Housekeeper: Sendable {
     let consensus: any Consensus
-    /// Whether the cluster is known not to be on hold.
+    /// Whether the cluster is known not to be on hold, which pauses all background deletion.
     let allowsDeletion: @Sendable () -> Bool
     let garbage: GarbageWorker
     let repairs: RepairWorker
@@ -19,7 +21,7 @@ struct Housekeeper: Sendable {
     static let idlePause = Duration.seconds(2)
     static let busyPause = Duration.milliseconds(100)
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
@@ -45,7 +47,7 @@ struct Housekeeper: Sendable {
         }
     }
 
-    /// Pauses only when no range's queue makes progress: the storage nodes set the pace.
+    /// Does not pause while a pass is making progress, so the storage nodes set the pace.
     private func repair() async throws {
         var places: [RangeID: RepairPlace] = [:]
         while !Task.isCancelled {
@@ -65,11 +67,13 @@ struct Housekeeper: Sendable {
         }
     }
 
+    /// Runs one worker over the data ranges until cancelled.
+    ///
     /// - Parameters:
-    ///   - start: Where each range's queue is begun.
-    ///   - onlyLed: Pass over ranges that another node leads.
-    ///   - round: Looks at a part of a range's queue. Told where the one before ended; says where
-    ///     it ended itself, and how many rows have left.
+    ///   - start: The initial position in each range.
+    ///   - onlyLed: Whether to skip ranges that another node leads.
+    ///   - round: Processes a part of a range's queue, advances the position, and returns the number
+    ///     of rows completed.
     private func work<Place>(
         _ name: String, from start: Place, onlyLed: Bool = true,
         _ round: (RangeID, inout Place) async throws -> Int

@@ -4,8 +4,10 @@ import Messages
 import NIOCore
 import Wire
 
-/// The map as the system range's leader has it now. A mirror may be behind: what was done by it is
-/// done only if the map still says the same.
+/// Reads the current cluster state from the system range's leader.
+///
+/// Background jobs act on the local `SystemMirror`, which may lag. Before they record their work as
+/// done, they use this type to check that the cluster map has not changed.
 struct NewestMap: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
@@ -14,8 +16,8 @@ struct NewestMap: Sendable {
 
     static let callDeadline = TimeAmount.seconds(10)
 
-    /// - Parameter state: What is known; what has changed since is added.
-    /// - Throws: Where the leader does not answer.
+    /// - Parameter state: A known state, to which the changes since its revision are applied.
+    /// - Throws: If the leader does not respond.
     func state(since state: ClusterState) async throws -> ClusterState {
         if Mutation.isOn(.newestMapNotAsked) { return mirror.state }
         let answer = try await answer(to: .with { $0.getChanges.since = state.revision })
@@ -27,7 +29,7 @@ struct NewestMap: Sendable {
         return newest
     }
 
-    /// Asks the system range's leader, which may be this node.
+    /// Queries the system range's leader, which may be this node.
     func answer(to query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
         let outcome = await consensus.query(
             .system, try query.serializedBytes(), deadline: pool.now + Self.callDeadline)

@@ -2,13 +2,13 @@ import Core
 import Messages
 import Synchronization
 
-/// Copies of a range's chunks that are missing and wait for repair.
+/// The size and age of one range's repair queue, which lists missing copies of chunks.
 struct RepairCount: Equatable, Sendable {
     var copies: UInt64 = 0
-    /// Since the chunk was written that has waited longest; 0 where none waits.
+    /// The age of the chunk that has been queued longest; 0 if the queue is empty.
     var seconds: UInt64 = 0
 
-    /// By what this node has applied, which may be old.
+    /// Reads the local replica, which may lag.
     static func read(
         _ range: RangeID, _ consensus: any Consensus, now: WallTime
     ) async throws -> Self {
@@ -27,9 +27,10 @@ struct RepairCount: Equatable, Sendable {
     }
 }
 
-/// Moves as the system range's leader counts them; the gauges are 0 on other coordinators.
+/// Metrics of partition moves. Only the system range's leader counts them, so the gauges are 0 on
+/// other coordinators.
 package struct MoveCounts: Sendable {
-    /// Copies of partitions that are still to be made.
+    /// Copies of partitions that have yet to be created.
     package var pending: UInt64 = 0
     /// Partitions that one more failure would make unreadable.
     package var lastCopies: UInt64 = 0
@@ -37,10 +38,10 @@ package struct MoveCounts: Sendable {
     package var incomplete: UInt64 = 0
 }
 
-/// What the repair worker and the mover have left, as of their last rounds: for metrics and
-/// `dstnode repair status`.
+/// The work that `RepairWorker` and `PartitionMover` had left after their last rounds. They publish
+/// it here for metrics and `dstnode repair status`.
 final class RepairBacklog: Sendable {
-    /// On the system leader: whether a partition moves.
+    /// Whether any partition is moving. Set on the system range's leader.
     let isMoving = Atomic(false)
     private let queues = Mutex<[RangeID: ProtoRepairQueueStatus]>([:])
     private let moveStatus = Mutex<ProtoMoveStatus?>(nil)
@@ -58,7 +59,7 @@ final class RepairBacklog: Sendable {
         queues.withLock { $0 }.reduce(0) { $0 + (isCounted($1.key) ? $1.value.copies : 0) }
     }
 
-    /// `nil` unless this node leads the system range and has planned.
+    /// `nil` unless this node leads the system range and has planned moves.
     var moves: ProtoMoveStatus? {
         get { moveStatus.withLock { $0 } }
         set { moveStatus.withLock { $0 = newValue } }

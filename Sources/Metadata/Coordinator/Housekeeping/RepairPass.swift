@@ -9,7 +9,7 @@ struct RepairJob: Sendable, Equatable {
     let chunk: ChunkID
     /// The node that lacks the chunk.
     let node: NodeID
-    /// Nothing references the chunk any more, so the row needs no copy.
+    /// The chunk is no longer referenced, so the row can be dropped without a repair.
     var isUnnamed = false
     /// Counts the replica nodes that are up and have no row for this chunk.
     var redundancy = Redundancy(available: 0)
@@ -17,22 +17,24 @@ struct RepairJob: Sendable, Equatable {
     var isLastCopy = false
 }
 
-/// One pass over a range's repair queue: each row is tried once, the chunks that can survive the
-/// fewest failures first. Pure.
+/// The order of work in one pass of `RepairWorker` over a range's repair queue. Each row is tried
+/// once, starting with the chunks that can survive the fewest failures. Pure.
 ///
-/// The rows are read again during a long pass, so that new last copies do not wait for its end.
-/// Rows that were tried stay out, so that those that cannot be repaired keep no other waiting.
+/// A long pass reloads the queue, so that a chunk that is newly down to its last copy does not wait
+/// for the next pass. Rows already tried are skipped, so unrepairable rows block no others.
 struct RepairPass {
-    /// The next is last.
+    /// The rows yet to be tried, the most urgent last.
     private var waiting: [RepairJob] = []
     private var tried: Set<UInt64> = []
     private var lastCopyRows: Set<UInt64> = []
 
     var isFinished: Bool { waiting.isEmpty }
     var triedCount: Int { tried.count }
-    /// Rows of last copies that are still in the queue.
+    /// The number of queued rows whose chunk one more failure would lose.
     var lastCopyCount: Int { lastCopyRows.count }
 
+    /// Replaces the waiting rows with the untried ones among `rows`, sorted by urgency.
+    ///
     /// - Parameter down: Nodes without a recent heartbeat.
     mutating func load(_ rows: [RepairJob], map: ClusterState, down: Set<NodeID>) {
         var lacking: [ChunkID: [NodeID]] = [:]
@@ -50,14 +52,14 @@ struct RepairPass {
             return job
         }
         lastCopyRows = Set(jobs.filter(\.isLastCopy).map(\.row))
-        // A chunk without any live copy can hardly be repaired now.
+        // An unreadable chunk goes last, since its repair is unlikely to succeed at present.
         func rank(_ job: RepairJob) -> (Int, UInt64) {
             (job.redundancy.isReadable ? job.redundancy.lossesTolerated : .max, job.row)
         }
         waiting = jobs.filter { !tried.contains($0.row) }.sorted { rank($0) > rank($1) }
     }
 
-    /// The most urgent rows; they count as tried.
+    /// Takes up to `count` of the most urgent rows, and marks them as tried.
     mutating func next(_ count: Int) -> [RepairJob] {
         let jobs = Array(waiting.suffix(count).reversed())
         waiting.removeLast(jobs.count)
@@ -65,20 +67,20 @@ struct RepairPass {
         return jobs
     }
 
-    /// Takes back rows of ``next(_:)`` for which there was no time.
+    /// Puts back rows from ``next(_:)`` that were not started before the round ended.
     mutating func putBack(_ jobs: [RepairJob]) {
         waiting += jobs.reversed()
         tried.subtract(jobs.map(\.row))
     }
 
-    /// These rows have left the queue.
+    /// Forgets rows that have left the queue.
     mutating func remove(_ rows: [UInt64]) {
         lastCopyRows.subtract(rows)
         tried.subtract(rows)
     }
 
-    /// Splits jobs into those that can share a request: same node, same replica nodes, same class
-    /// and profile. In the order of their first jobs.
+    /// Groups jobs that can share a pull request: those with the same node, replica nodes,
+    /// last-copy urgency and erasure profile. Batches are in the order of their first jobs.
     static func batches(of jobs: [RepairJob], map: ClusterState) -> [[RepairJob]] {
         struct Key: Hashable {
             let node: NodeID

@@ -6,13 +6,17 @@ import NIOCore
 import Placement
 import Wire
 
-/// A successful pull does not show that an erasure-coded chunk is complete: the node may have kept
-/// a fragment of another slot. So a row leaves the queue only once the slots are seen to differ.
+/// Repair of erasure-coded chunks, whose replica nodes must each hold the fragment of a different
+/// slot (position in the code).
+///
+/// A successful pull does not prove that, because the node may have kept a fragment of another
+/// slot. So a row leaves the queue only once a probe shows that the slots are distinct.
 extension RepairWorker {
-    /// Probes the replica nodes, and has those that lack a distinct fragment get theirs. A node
-    /// that is down keeps the rows in the queue, but does not delay the repair of the others.
+    /// Probes the replica nodes, and has each one that lacks a distinct fragment pull one. A node
+    /// that is down keeps the rows in the queue, but does not delay the repair on the other nodes.
     ///
-    /// - Parameter jobs: Of one batch. Their node has a good fragment, or has left the partition.
+    /// - Parameter jobs: Jobs of one batch, whose node either has an intact fragment or is no
+    ///   longer a replica node of the partition.
     func completeFragments(
         of jobs: [RepairJob], by map: ClusterState, without unable: Set<NodeID>,
         _ outcome: inout Outcome
@@ -28,7 +32,7 @@ extension RepairWorker {
         let down = down()
         outcome.unable.formUnion(required.filter { down.contains($0) || unable.contains($0) })
         var rest = jobs
-        // Each round frees at least one node that kept another's fragment.
+        // Each iteration resolves at least one node that kept another node's fragment.
         for _ in 0...holders.count where !rest.isEmpty {
             let asked = required.filter { !outcome.unable.contains($0) }
             let responses = await probe(rest.map(\.chunk), on: asked, &outcome.unable)
@@ -48,7 +52,7 @@ extension RepairWorker {
         }
     }
 
-    /// - Parameter unable: Gains the nodes that do not respond.
+    /// - Parameter unable: Nodes that do not respond are added to it.
     private func probe(
         _ chunks: [ChunkID], on nodes: [NodeID], _ unable: inout Set<NodeID>
     ) async -> [ChunkResponses] {

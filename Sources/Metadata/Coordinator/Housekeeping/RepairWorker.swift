@@ -6,33 +6,33 @@ import NIOCore
 import Placement
 import Wire
 
-/// Where the repair of a range has got to. Times are milliseconds of the monotonic clock.
+/// `RepairWorker`'s state for one range between rounds. Times are monotonic milliseconds.
 struct RepairPlace {
-    /// The pass covers the rows behind this one: 0 unless the queue is too long for one pass.
+    /// The pass covers the rows after this one: 0 unless the queue is too long for one pass.
     var after: UInt64 = 0
     /// Where the next pass begins.
     var nextAfter: UInt64 = 0
     var pass = RepairPass()
     /// When the pass last read the queue; `nil` between passes.
     var loadedAt: UInt64?
-    /// No pass begins before this.
+    /// The next pass does not begin before this time.
     var restUntil: UInt64 = 0
-    /// Rows whose nodes have good copies since they were asked, while others did not answer.
-    /// Each such question costs the reading of a chunk: it is those others that are asked again.
+    /// Rows whose own node has confirmed an intact copy, while other replica nodes have yet to.
+    /// Each confirmation costs a chunk read, so retries go only to those other nodes.
     var present: Set<UInt64> = []
-    /// Nodes that did not respond, or whose disks take nothing: not asked again until the queue is
-    /// read again.
+    /// Nodes that did not respond, or whose disks refuse writes. They get no further requests until
+    /// the queue is reloaded.
     var unable: Set<NodeID> = []
-    /// Rows of this pass whose chunk no replica node returned.
+    /// The number of rows in this pass whose chunk no replica node could supply.
     var noSourceCount = 0
 }
 
-/// Makes good the copies that a write could not place, or that a census found missing: of the
-/// ranges that this node leads, each row of the repair queue names a chunk and the node that lacks
-/// it.
+/// Restores copies that a write could not store, or that a census found missing. It works through
+/// the repair queues of the ranges that this node leads. Each row names a chunk and a storage node
+/// that lacks it, and that node is told to pull the chunk from the other replica nodes.
 ///
-/// A row leaves the queue only when the copies are where the newest map wants them, or when nothing
-/// names the chunk any more.
+/// A row leaves the queue only when all replica nodes in the current cluster map have their copies,
+/// or when the chunk is no longer referenced.
 struct RepairWorker: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
@@ -47,16 +47,17 @@ struct RepairWorker: Sendable {
         NewestMap(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
     }
 
-    /// What came of some batches.
+    /// The result of repairing one batch.
     struct Outcome: Sendable {
-        /// Those whose copies are where the map wants them.
+        /// Jobs whose chunk is on all of its replica nodes.
         var good: [RepairJob] = []
-        /// Rows whose nodes have good copies.
+        /// Rows whose own node has confirmed an intact copy.
         var present: [UInt64] = []
         var unable: Set<NodeID> = []
         var noSourceCount = 0
     }
 
+    /// A storage node did not respond, or refused the request as a whole.
     struct Unable: Error {
         let node: NodeID
         let reason: String
@@ -64,10 +65,10 @@ struct RepairWorker: Sendable {
 
     private var now: UInt64 { clocks.monotonic.milliseconds }
 
-    /// Goes on with the range's pass until rows leave the queue, the pass ends, or it is another
-    /// range's turn.
+    /// Continues the range's pass until rows leave the queue, the pass ends, or the round's time is
+    /// up and another range gets its turn.
     ///
-    /// - Returns: Rows that left the queue.
+    /// - Returns: The number of rows that left the queue.
     func round(_ range: RangeID, _ place: inout RepairPlace) async throws -> Int {
         let copies = try await RepairCount.read(range, consensus, now: clocks.wall).copies
         backlog.update(range) { $0.copies = copies }
@@ -92,7 +93,8 @@ struct RepairWorker: Sendable {
     }
 
     private func finish(_ place: inout RepairPlace) {
-        // A long queue that cannot be repaired is not read over and over.
+        // Pause for each 1,000 rows left, so that a long, unrepairable queue is not read
+        // constantly.
         let rest = place.pass.triedCount / 1_000 * CoordinatorLimits.repairRestMilliseconds
         place = RepairPlace(
             after: place.nextAfter, nextAfter: place.nextAfter, restUntil: now + UInt64(rest),
@@ -125,7 +127,7 @@ struct RepairWorker: Sendable {
 
     /// Repairs the next rows of the pass.
     ///
-    /// - Returns: Rows that left the queue.
+    /// - Returns: The number of rows that left the queue.
     private func makeGood(
         _ range: RangeID, _ place: inout RepairPlace, until end: UInt64
     ) async throws -> Int {
@@ -135,7 +137,7 @@ struct RepairWorker: Sendable {
         let wanted = jobs.filter { job in
             guard !job.isUnnamed else { return false }
             let partition = before.place(of: job.chunk)
-            // While it moves, the mover copies what is there; then it is looked at again.
+            // `PartitionMover` copies what a moving partition has. The row is retried afterwards.
             guard partition.next.isEmpty, !partition.nodes.isEmpty else {
                 if Mutation.isOn(.moveCountsAsRepair) { good.append(job) }
                 return false
@@ -143,8 +145,8 @@ struct RepairWorker: Sendable {
             return true
         }
         good += await repair(RepairPass.batches(of: wanted, map: before), before, &place, end)
-        // Who holds the partition now has no tombstone of a chunk that went before, and could not
-        // say that it is deleted.
+        // Rows of unreferenced chunks need no confirmation. A node that joined the partition after
+        // a chunk's deletion has no tombstone for it, and could never report it as deleted.
         let done = try await (jobs.filter(\.isUnnamed) + stillHeld(good, by: before)).map(\.row)
         guard !done.isEmpty else { return 0 }
         let result = await SystemProposal.propose(range, consensus, clocks, logger) {
@@ -156,7 +158,7 @@ struct RepairWorker: Sendable {
         return done.count
     }
 
-    /// - Returns: Those whose partitions have not moved meanwhile.
+    /// - Returns: The jobs whose partitions have not moved since `before`.
     private func stillHeld(_ jobs: [RepairJob], by before: ClusterState) async throws -> [RepairJob]
     {
         guard !jobs.isEmpty else { return [] }
@@ -164,9 +166,9 @@ struct RepairWorker: Sendable {
         return jobs.filter { before.place(of: $0.chunk) == after.place(of: $0.chunk) }
     }
 
-    /// Runs the batches in order, several for each node at a time. None begins after `end`.
+    /// Runs the batches in order, several per node at a time. No batch begins after `end`.
     ///
-    /// - Returns: The jobs whose copies are where the map wants them.
+    /// - Returns: The jobs whose chunk is on all of its replica nodes.
     private func repair(
         _ batches: [[RepairJob]], _ map: ClusterState, _ place: inout RepairPlace, _ end: UInt64
     ) async -> [RepairJob] {
@@ -201,15 +203,15 @@ struct RepairWorker: Sendable {
         return good
     }
 
-    /// - Parameter jobs: One of ``RepairPass/batches(of:map:)``.
+    /// - Parameter jobs: One batch from ``RepairPass/batches(of:map:)``.
     private func repair(
         _ jobs: [RepairJob], by map: ClusterState, _ present: Set<UInt64>,
         without unable: Set<NodeID>
     ) async -> Outcome {
         var outcome = Outcome()
         let (node, holders) = (jobs[0].node, map.place(of: jobs[0].chunk).nodes)
-        // A writer by an old map names a node that is no holder any more, and knows nothing of the
-        // one that took its place.
+        // A gateway with an outdated map queues the repair for a former replica node, and does not
+        // know of the node that replaced it.
         let isHolder = holders.contains(node)
         if !isHolder, Mutation.isOn(.repairForgetsMoved) { return Outcome(good: jobs) }
         if isHolder, unable.contains(node) { return outcome }
@@ -226,9 +228,9 @@ struct RepairWorker: Sendable {
                 try await completeFragments(of: good, by: map, without: unable, &outcome)
                 return outcome
             }
-            // The row's node need not be the only one that lacks the chunk: the writer's map may
-            // have been old, or a later holder have copied the partition from that very node
-            // (decision 15).
+            // Other replica nodes may lack the chunk too: the gateway's map may have been outdated,
+            // or a newer replica node may have copied the partition from the row's node (decision
+            // 15).
             let others = holders.filter { $0 != node }
             if others.contains(where: unable.contains) { return outcome }
             for holder in others {
@@ -250,7 +252,9 @@ struct RepairWorker: Sendable {
         return outcome
     }
 
-    /// - Returns: The jobs of whose chunks the node now has a good copy or a tombstone.
+    /// Has `node` fetch the chunks that it lacks from the other replica nodes.
+    ///
+    /// - Returns: The jobs for whose chunk the node has an intact copy or a tombstone afterwards.
     func pull(
         _ jobs: [RepairJob], to node: NodeID, of holders: [NodeID]
     ) async throws(Unable) -> [RepairJob] {
@@ -271,7 +275,7 @@ struct RepairWorker: Sendable {
         case .done:
             let failed = Set(reply.failed)
             return jobs.filter { !failed.contains($0.chunk.data) }
-        // One chunk can cause this, and must not keep the others of its batch in the queue.
+        // A single chunk can fail the whole batch, so retry the chunks one by one.
         case .invalid, .corrupt, .notFound:
             guard jobs.count > 1 else { return [] }
             var good: [RepairJob] = []

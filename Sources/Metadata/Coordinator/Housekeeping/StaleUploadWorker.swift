@@ -2,30 +2,31 @@ import Core
 import Logging
 import Messages
 
-/// Where the search for a range's stale uploads has got to.
+/// `StaleUploadWorker`'s position in the scan of one range's multipart uploads.
 struct StaleUploadPlace {
-    /// The last upload looked at; empty at the beginning.
+    /// The last upload examined; empty at the start of a scan.
     var after = ProtoAbortUpload()
-    /// The range's sweep fence in seconds, as the last answer had it. It only rises, so an older
-    /// one errs on the safe side; 0 is that of a leader that has not asked yet.
+    /// The range's sweep fence in seconds, from the last response; 0 before the first. The fence
+    /// only rises, so an outdated value can only delay an expiry.
     var fence: UInt32 = 0
 }
 
-/// Aborts uploads in parts to which nothing was added for long, of the ranges that this node leads:
-/// their clients are gone, and no list of objects shows what they hold.
+/// Aborts multipart uploads that have been idle for too long, in the ranges that this node leads.
+/// Their clients are gone, and their parts take up space that no object listing shows. A second
+/// catalogue replica must confirm that the uploads are stale.
 struct StaleUploadWorker: Sendable {
     let consensus: any Consensus
     let witnesses: any Witnessing
     let clocks: any Clocks
     let logger: Logger
-    /// STALE_UPLOADS_EXPIRY; `nil`: never.
+    /// How long an upload may be idle (`STALE_UPLOADS_EXPIRY`); `nil` if uploads never expire.
     let expiryMilliseconds: Int64?
-    /// SWEEP_AGE.
+    /// How far the sweep fence lags behind the clocks (`SWEEP_AGE`).
     let sweepAgeMilliseconds: Int64
 
-    /// Looks at one page of uploads, behind the one of the round before.
+    /// Examines the next page of uploads.
     ///
-    /// - Returns: Uploads aborted.
+    /// - Returns: The number of uploads aborted.
     func round(_ range: RangeID, _ place: inout StaleUploadPlace) async throws -> Int {
         guard let expiryMilliseconds else { return 0 }
         let now = Self.time(
@@ -55,17 +56,18 @@ struct StaleUploadWorker: Sendable {
             let result = await SystemProposal.propose(range, consensus, clocks, logger) {
                 $0.abortUpload = upload
             }
-            // The next round looks at the same page again.
+            // The outcome is unknown, so the next round reads the same page again.
             guard let result else { return count }
-            // It may have been completed, or aborted, meanwhile.
+            // The upload may have been completed or aborted meanwhile.
             if result.failure == .none { count += 1 }
         }
         place.after = list.last
         return count
     }
 
-    /// What time it is at least, in milliseconds since 1970: the fence was raised to SWEEP_AGE
-    /// before the earlier of two clocks, so that one that is ahead alone makes no upload old.
+    /// A lower bound on the current time, in milliseconds since 1970. The sweep fence was set to
+    /// `SWEEP_AGE` before the earlier of two nodes' clocks, so a single clock that is ahead cannot
+    /// expire an upload early.
     static func time(clock: Int64, fence: UInt32, sweepAgeMilliseconds: Int64) -> Int64 {
         min(clock, Int64(fence) * 1000 + sweepAgeMilliseconds)
     }

@@ -5,17 +5,21 @@ import Messages
 import NIOCore
 import Wire
 
-/// Answers `catalogue.sweep` for a range that this node leads: raises the range's fence where it
-/// is time, then says which chunks nothing in the range names. Decision 7 has the proof that what
-/// every range answers so can be removed.
+/// Serves `catalogue.sweep` for a range that this node leads. A storage node sends chunk ids, and
+/// the response lists those that are unreferenced and older than the range's sweep fence.
+///
+/// The sweep fence is a cut-off time: the range refuses new references to chunks created before it.
+/// A chunk that every range reports can therefore be deleted; decision 7 has the proof.
 struct SweepService: Sendable {
     let consensus: any Consensus
     let witnesses: Witnesses
     let clocks: any Clocks
     let logger: Logger
-    /// SWEEP_AGE.
+    /// How far the sweep fence lags behind the clocks (`SWEEP_AGE`).
     let ageMilliseconds: Int64
 
+    /// Responds only if a second catalogue replica confirms the unreferenced chunks. On request, it
+    /// also reports whether the range has passed a recent integrity check.
     func answer(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws -> ProtoSweepReply {
@@ -42,6 +46,7 @@ struct SweepService: Sendable {
         return reply
     }
 
+    /// Queries this node's replica. If the fence is due to rise, raises it and queries again.
     private func ownAnswer(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws -> ProtoSweepReply {
@@ -90,17 +95,18 @@ struct SweepService: Sendable {
     }
 }
 
-/// When a range's fence moves, and where to. Pure.
+/// Decides when a range's sweep fence rises, and to what time. Pure.
 enum SweepFence {
-    /// The earlier of both clocks, so that one that runs ahead cannot move the fence.
+    /// The earlier of the two clocks, so that a single clock that is ahead cannot move the fence.
     static func time(leader: Int64, storageNode: Int64) -> Int64 {
         Mutation.isOn(.loneClockFence) ? leader : min(leader, storageNode)
     }
 
     /// - Parameters:
     ///   - now: Milliseconds since 1970.
-    ///   - fence: As it is, in seconds.
-    /// - Returns: The new fence in seconds; `nil` where it is not worth a command yet.
+    ///   - fence: The current fence, in seconds since 1970.
+    /// - Returns: The new fence in seconds; `nil` if it would rise by less than an eighth of the
+    ///   age, which is not worth a Raft command.
     static func due(now: Int64, ageMilliseconds: Int64, fence: UInt32) -> UInt32? {
         let wanted = UInt32(clamping: (max(0, now) - ageMilliseconds) / 1000)
         let step = UInt32(clamping: max(1, ageMilliseconds / 1000 / 8))

@@ -2,9 +2,12 @@ import Core
 import Messages
 import Wire
 
-/// Answers `catalogue.unreferenced` for a range that this node leads: which chunks nothing in it
-/// references now. It uses the messages of the sweep but ignores the sweep fence, so the chunks may
-/// yet be referenced: the response serves salvage, and is never a reason to delete.
+/// Serves `catalogue.unreferenced` for a range that this node leads: reports which of the given
+/// chunks the range does not reference.
+///
+/// It uses the sweep's messages but ignores the sweep fence, the cut-off time before which chunks
+/// can gain no reference. A reported chunk may therefore still become referenced. The response is
+/// meant for salvage, and never justifies a deletion.
 struct UnreferencedService: Sendable {
     let context: CoordinatorContext
 

@@ -2,8 +2,9 @@ import Core
 import Logging
 import Messages
 
-/// Counts the objects and uploads from before feature version 3 into their buckets' usage, in the
-/// ranges that this node leads. The position is in the range, so a new leader continues.
+/// Backfills bucket usage with the objects and uploads that were written before feature version 3.
+/// `Housekeeper` runs it for the ranges that this node leads. The position is part of the range's
+/// replicated state, so a new leader continues from it.
 struct UsageWorker: Sendable {
     enum Progress { case unknown, counting, done }
 
@@ -11,7 +12,9 @@ struct UsageWorker: Sendable {
     let clocks: any Clocks
     let logger: Logger
 
-    /// - Returns: 1 if a page was counted.
+    /// Counts the next page of rows, unless the backfill is complete.
+    ///
+    /// - Returns: 1 if a page was counted, otherwise 0.
     func round(_ range: RangeID, _ progress: inout Progress) async throws -> Int {
         guard progress != .done, consensus.rules(of: range) >= FeatureVersion.recovery,
             case .usage(let usage) = try await consensus.ask(range, .with { $0.usage = .init() })?

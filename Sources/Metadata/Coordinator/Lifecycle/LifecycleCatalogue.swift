@@ -3,9 +3,9 @@ import Core
 import Foundation
 import Messages
 
-/// Why a bucket's turn ended early. The pass continues later, with the same page.
+/// Why `LifecycleWorker` stopped work on a bucket early. The pass resumes later at the same page.
 enum LifecycleError: Error, Equatable, CustomStringConvertible {
-    /// The rules have changed, the bucket is gone or the cluster is on hold: no failure.
+    /// The rules have changed, the bucket was deleted, or the cluster is on hold. Not a failure.
     case superseded
     case noSecondClock
     case unanswered
@@ -21,13 +21,16 @@ enum LifecycleError: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// Lifecycle's queries and commands for one bucket.
+/// The catalogue queries and commands by which `LifecycleWorker` applies one bucket's rules. Before
+/// each batch of deletions it checks that the rules are unchanged, and that the cluster is not on
+/// hold (a pause of all background deletion).
 struct LifecycleCatalogue: Sendable {
     let context: CoordinatorContext
     let bucket: ProtoBucket
     let range: RangeID
 
-    /// The stored configuration as the system range's leader and a second replica have it.
+    /// The bucket's lifecycle configuration, read from the system range's leader and confirmed by a
+    /// second replica.
     func rules() async throws -> (document: [UInt8], revision: UInt64) {
         let answer = try await context.confirmedAnswer(
             to: .with { $0.getDocuments.bucket = bucket.id })
@@ -46,7 +49,8 @@ struct LifecycleCatalogue: Sendable {
         return answer.page
     }
 
-    /// - Parameter now: Becomes the command's time, by which retentions end.
+    /// - Parameter now: The command's timestamp, by which the range decides whether an object
+    ///   lock's retention has ended.
     func expire(
         _ expiries: [ProtoExpiry], by revision: UInt64, now: WallTime
     ) async throws -> LifecycleCounts {
@@ -64,7 +68,7 @@ struct LifecycleCatalogue: Sendable {
         return counts
     }
 
-    /// One command each, all at once.
+    /// Aborts multipart uploads concurrently, with one command each.
     func abort(
         _ uploads: ArraySlice<ProtoWalkUpload>, by revision: UInt64
     ) async throws -> LifecycleCounts {
@@ -91,7 +95,7 @@ struct LifecycleCatalogue: Sendable {
         return counts
     }
 
-    /// Asks the system range's leader, because this node's copy may lack a hold or new rules.
+    /// Reads from the system range's leader, because the local mirror may lack a hold or new rules.
     private func confirm(_ revision: UInt64) async throws {
         let state = try await newest.state(since: context.mirror.state)
         let current = state.bucketsByName[bucket.name]

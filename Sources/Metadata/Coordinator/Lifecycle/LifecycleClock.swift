@@ -3,16 +3,18 @@ import Messages
 import NIOCore
 import Wire
 
-/// The time by which versions expire: the earlier of this node's clock and the storage nodes', so
-/// that one clock that is ahead expires nothing early.
+/// The time by which lifecycle rules are evaluated: the earlier of this node's clock and the median
+/// of up to three storage nodes' clocks. A single clock that is ahead thus expires nothing early.
 struct LifecycleClock {
     private static let witnessesMax = 3
+    /// How long a sample of the storage nodes' time is extrapolated before a new one is taken.
     private static let sampleMilliseconds: UInt64 = 10_000
     private static let deadline = TimeAmount.seconds(2)
 
     private let context: CoordinatorContext
     private var sample: (time: Int64, at: MonotonicTime)?
-    /// Moves on after a node did not respond, so that it is not asked for ever.
+    /// The index of the first storage node to sample. It advances after a node fails to respond, so
+    /// that other nodes get a turn.
     private var firstWitness = 0
 
     init(_ context: CoordinatorContext) { self.context = context }
@@ -30,7 +32,7 @@ struct LifecycleClock {
         return time
     }
 
-    /// Of two, the earlier. Of three, one that is wrong in either direction has no effect.
+    /// The lower median. Of two times it is the earlier; of three, one wrong clock has no effect.
     static func median(_ times: [Int64]) -> Int64? {
         times.isEmpty ? nil : times.sorted()[(times.count - 1) / 2]
     }
@@ -53,6 +55,7 @@ struct LifecycleClock {
         }
     }
 
+    /// Reads a storage node's clock from its reply to an empty chunk probe.
     private static func time(of node: NodeID, _ context: CoordinatorContext) async -> Int64? {
         do {
             let reply: ProtoProbeChunksReply = try await context.pool.call(

@@ -1,20 +1,20 @@
 import Messages
 import Synchronization
 
-/// What lifecycle rules have done.
+/// Counts of the actions that `LifecycleWorker` has taken, for its log and for metrics.
 package struct LifecycleCounts: Equatable, Sendable {
-    /// Versions and uploads.
+    /// Versions and multipart uploads that were checked against the rules.
     package var examined = 0
     /// Current versions that were deleted, or replaced by a delete marker.
     package var current = 0
     package var noncurrent = 0
     package var markers = 0
     package var uploads = 0
-    /// Of the versions that were removed permanently.
+    /// The size of the versions that were removed permanently.
     package var bytes: UInt64 = 0
-    /// Due, and kept because of a retention or a legal hold.
+    /// Versions that were due, but were kept because of a retention or a legal hold.
     package var locked = 0
-    /// Due, and changed before the command was applied.
+    /// Versions and uploads that were due, but changed before the command was applied.
     package var changed = 0
     package var passes = 0
     package var failures = 0
@@ -46,12 +46,13 @@ package struct LifecycleCounts: Equatable, Sendable {
     }
 }
 
-/// Carries the worker's progress to the metrics.
+/// Shares `LifecycleWorker`'s progress with the code that exports metrics.
 package final class LifecycleProgress: Sendable {
     package struct State: Sendable {
-        /// Since the process started.
+        /// Totals since the process started.
         package var counts = LifecycleCounts()
-        /// With a lifecycle configuration, in the ranges that this node leads.
+        /// The number of buckets with a lifecycle configuration, in the ranges that this node
+        /// leads.
         package var buckets = 0
         /// How long the oldest unfinished pass has been due.
         package var backlogMilliseconds: Int64 = 0

@@ -4,11 +4,12 @@ import Messages
 import S3Base
 import S3Lifecycle
 
-/// The actions that are due in one page of a walk. Pure.
+/// Evaluates a bucket's lifecycle rules on one page of its versions and multipart uploads, and
+/// lists the expirations and aborts that are due. `LifecycleWorker` carries them out. Pure.
 struct LifecyclePlan {
     private(set) var expiries: [ProtoExpiry] = []
     private(set) var uploads: [ProtoWalkUpload] = []
-    /// Due, and locked. The catalogue would refuse them.
+    /// Versions that are due but locked. They are left out because the catalogue would refuse them.
     private(set) var lockedCount = 0
 
     init(_ page: ProtoWalkPage, by rules: LifecycleEvaluator, now: WallTime) {
@@ -33,7 +34,7 @@ struct LifecyclePlan {
 
     var count: Int { expiries.count + uploads.count }
 
-    /// The actions that are also due by another replica's page.
+    /// The actions that are also due according to another catalogue replica's page.
     func intersection(_ other: LifecyclePlan) -> LifecyclePlan {
         var shared = self
         shared.expiries = expiries.filter(Set(other.expiries).contains)
@@ -52,7 +53,7 @@ struct LifecyclePlan {
             scope.skipsVersions = rules.rules.allSatisfy {
                 $0.expiration == nil && $0.noncurrent == nil
             }
-            // A delete marker has no tags.
+            // A delete marker has no tags, so an expiration with a tag filter never applies to one.
             scope.latestOnly = rules.rules.allSatisfy {
                 $0.noncurrent == nil && ($0.expiration == nil || !$0.filter.tags.isEmpty)
             }
@@ -101,7 +102,8 @@ extension LifecycleVersion {
 }
 
 extension ProtoExpiry {
-    /// Conditional on everything that made the rule apply.
+    /// An expiry that is conditional on everything that made the rule apply, so that it has no
+    /// effect if the version changes before the command is applied.
     fileprivate init(_ found: ProtoWalkVersion, by rule: LifecycleRule) {
         self.init()
         key = found.key

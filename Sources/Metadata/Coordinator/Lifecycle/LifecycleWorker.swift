@@ -4,10 +4,11 @@ import Logging
 import Messages
 import S3Lifecycle
 
-/// Applies the lifecycle rules of the buckets in the ranges that this node leads.
+/// Applies the S3 lifecycle rules of the buckets in the ranges that this node leads. Before it
+/// deletes, a witness (a second catalogue replica) must confirm what is due.
 ///
-/// Buckets that are due take turns, so a large one delays no other. Without rules the worker sends
-/// nothing.
+/// Buckets that are due take turns of limited length, so a large bucket delays no other. If no
+/// bucket has rules, the worker sends no requests.
 struct LifecycleWorker {
     private let context: CoordinatorContext
     private let witnesses: Witnesses
@@ -16,6 +17,7 @@ struct LifecycleWorker {
     private var clock: LifecycleClock
     /// The buckets that have rules, as of a revision of the system range.
     private var configured: (revision: UInt64, buckets: [LifecycleCatalogue]) = (0, [])
+    /// The pass of each bucket with rules in a range that this node leads, by bucket id.
     private var passes: [UInt64: LifecyclePass] = [:]
 
     init(_ witnesses: Witnesses, settings: LifecycleSettings, progress: LifecycleProgress) {
@@ -117,7 +119,7 @@ struct LifecycleWorker {
         return false
     }
 
-    /// One page: reads it, deletes what is due, and waits as long as LIFECYCLE_RATE requires.
+    /// Reads one page, deletes what is due, and waits as long as `LIFECYCLE_RATE` requires.
     private mutating func step(
         _ target: LifecycleCatalogue, under prefix: [UInt8], by rules: LifecycleEvaluator,
         _ pass: inout LifecyclePass
@@ -151,7 +153,8 @@ struct LifecycleWorker {
         }
         let examined = page.uploads.count + page.versions.count
         record(LifecycleCounts(examined: examined, locked: plan.lockedCount), in: &pass)
-        // A write may have moved the rest out of the other replica's page.
+        // If the witness confirmed only a part, repeat the page: a write may have moved the rest
+        // out of the witness's page.
         if plan.count == own.count { pass.advance(past: page) }
         let least = settings.pageMilliseconds(
             examined: examined, deletions: plan.count)
