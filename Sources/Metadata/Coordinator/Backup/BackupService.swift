@@ -1,6 +1,7 @@
 import Wire
 
-/// A coordinator's part in backups: it sends snapshots to gateways, and ends leases and pins.
+/// A coordinator's part in backups. It streams catalogue snapshots to the gateway that writes a
+/// backup, and runs `PinController`, which ends the leases and garbage pins of backups.
 struct BackupService: Sendable {
     private let context: CoordinatorContext
     private let snapshots: BackupSnapshots
@@ -16,7 +17,7 @@ struct BackupService: Sendable {
         routes.on(.backup) { call in call.run { try await snapshots.send($0) } }
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         defer { snapshots.stop() }
         var controller = PinController(context, nodes: nodes)

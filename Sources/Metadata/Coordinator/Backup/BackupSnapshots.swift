@@ -7,13 +7,15 @@ import SQLite
 import Synchronization
 import Wire
 
-/// Answers `catalogue.backup`: copies a range to a temporary file and streams it, one at a time.
+/// Serves `catalogue.backup`: copies a range to a temporary file and streams it to the gateway that
+/// writes a backup, one snapshot at a time.
 ///
-/// Streaming from the live file instead would hold a read transaction, and with it the write-ahead
-/// log, for as long as the slowest target takes.
+/// Streaming from the live file would keep a read transaction open for as long as the slowest
+/// backup target takes, and SQLite could not truncate its write-ahead log meanwhile.
 final class BackupSnapshots: Sendable {
-    /// For the replica to apply the backup's pin, and for an abandoned snapshot to end.
+    /// How long a request waits for the local replica to apply the backup's start.
     private static let replicaWait = Duration.seconds(10)
+    /// How long a request waits for an earlier snapshot, possibly an abandoned one, to end.
     private static let turnWait = Duration.seconds(60)
     /// Suffix of the file in which a snapshot's chunks are sorted.
     private static let sorted = "-chunks"
@@ -60,6 +62,9 @@ final class BackupSnapshots: Sendable {
         call.finish()
     }
 
+    /// Streams the snapshot while a second thread checks it, so damage fails the call at its end.
+    ///
+    /// - Parameter withChunks: Whether a sorted list of the range's chunks follows the file.
     private func send(
         _ store: any CatalogueStore, withChunks: Bool, by call: ServerCall
     ) async throws {
@@ -127,7 +132,7 @@ final class BackupSnapshots: Sendable {
         try CatalogueSnapshot.check(at: path)
     }
 
-    /// The copy must not take the space that keeps the catalogue writable. Blocks.
+    /// Refuses a snapshot that would use the space reserved for catalogue writes. Blocks.
     private func checkFreeSpace(for bytes: Int, in directory: String) throws {
         guard let reserved = context.consensus.room?.reservedBytes else { return }
         let attributes = try FileManager.default.attributesOfFileSystem(forPath: directory)
@@ -138,6 +143,8 @@ final class BackupSnapshots: Sendable {
         throw WireFailure(.unavailable, "\(shortage)")
     }
 
+    /// Whether the local replica has applied the backup's garbage pin or, for the system range, its
+    /// record with the requested lease renewal.
     private func isCurrent(for request: ProtoSnapshotRequest) async throws -> Bool {
         let range = RangeID(rawValue: request.range)
         guard range == .system else {
@@ -163,7 +170,7 @@ final class BackupSnapshots: Sendable {
     }
 }
 
-/// From what this node has applied, which may be old.
+/// These read the local replica, which may lag.
 extension Consensus {
     func localPins(of range: RangeID) async throws -> [ProtoGarbagePin] {
         let query = ProtoRangeQuery.with { $0.listPins = ProtoListPins() }

@@ -3,10 +3,11 @@ import Core
 import Messages
 import NIOCore
 
-/// Keeps the garbage pins of the data ranges in line with the backup records of the system range.
+/// Keeps the garbage pins of the data ranges consistent with the backup records of the system
+/// range. A pin stops garbage collection from deleting chunks that a backup still references.
 ///
-/// The system leader changes the records by ``PinPlan``. The leader of each data range removes the
-/// pins that no record holds, so a writer that dies at any point leaves nothing behind.
+/// The system range's leader updates the records as ``PinPlan`` decides. Each data range's leader
+/// removes the pins that no record holds, so a backup writer can die at any point and leak no pin.
 struct PinController {
     static let pause = Duration.seconds(2)
 
@@ -32,6 +33,8 @@ struct PinController {
         }
     }
 
+    /// Fails a backup whose lease has expired, and releases pins that have expired or that keep a
+    /// nearly full cluster from freeing space.
     private mutating func reviewRecords() async throws {
         let records = try await consensus.localBackups()
         let now = context.clocks.monotonic
@@ -99,8 +102,8 @@ struct PinController {
         return result?.failure == ProtoCatalogueFailure.none
     }
 
-    /// A record is committed before its pins. So a pin that is read first, and has no record in a
-    /// linearizable read afterwards, never will have one.
+    /// Removes the pins that no backup record holds. A record is committed before its pins, so if a
+    /// pin is read first and a later linearizable read finds no record for it, none will appear.
     private func removeUnheldPins() async throws {
         var pins: [(range: RangeID, backup: String)] = []
         for range in consensus.ranges where range != .system && consensus.isLeader(range) {
@@ -111,13 +114,14 @@ struct PinController {
         guard pins.contains(where: { !known.contains($0.backup) }) else { return }
         let held = Self.held(in: try await confirmedRecords())
         for (range, backup) in pins where !held.contains(backup) {
-            // Repeated in the next round if it does not get through.
+            // A failed proposal is repeated in the next round.
             _ = await SystemProposal.propose(range, consensus, context.clocks, context.logger) {
                 $0.unpinGarbage.backup = backup
             }
         }
     }
 
+    /// Reads the records from the system range's leader, confirmed by a second replica.
     private func confirmedRecords() async throws -> [ProtoBackupRecord] {
         let answer = try await context.confirmedAnswer(to: .with { $0.listBackups = .init() })
         guard case .backups(let list) = answer.kind else {

@@ -2,14 +2,17 @@ import Core
 import Messages
 import Placement
 
-/// Decides when the system leader ends the lease or the pin of a backup. Pure.
+/// Decides for `PinController` when a backup's lease or garbage pin ends. Pure.
+///
+/// The lease shows that the gateway writing the backup is alive. The pin stops garbage collection
+/// from deleting chunks that the backup references, and so costs disk space.
 struct PinPlan {
-    /// A lease that is not renewed for this long ends. Writers renew every 10 s.
+    /// A lease expires if it is not renewed for this long. Writers renew it every 10 s.
     static let leaseMilliseconds: UInt64 = 60_000
-    /// After a release for space: time for garbage collection before the next one.
+    /// The pause between two releases for lack of space, in which garbage collection can free some.
     static let releasePauseMilliseconds: UInt64 = 60_000
     private static let freePercentMin: UInt64 = 5
-    /// Two nodes measure one file system at different moments.
+    /// Two nodes measure a shared file system at different moments, so their results may differ.
     private static let sameDiskToleranceBytes: UInt64 = 16 << 20
 
     struct Disk {
@@ -17,10 +20,12 @@ struct PinPlan {
         var freeBytes: UInt64
     }
 
+    /// The running backup's renewal count, and when this node first saw that count.
     private var lease: (id: String, renewals: UInt64, since: MonotonicTime)?
     private var lastRelease: MonotonicTime?
 
-    /// Measures by this node's monotonic clock, so that no wrong wall clock blocks or ends backups.
+    /// Uses this node's monotonic clock, so that a wrong wall clock can neither block nor end
+    /// backups.
     ///
     /// - Returns: The running backup, if its lease has expired.
     mutating func abandoned(in records: [ProtoBackupRecord], at now: MonotonicTime) -> String? {
@@ -39,15 +44,15 @@ struct PinPlan {
         }.map(\.id)
     }
 
-    /// Whether too few storage nodes have space for all copies of new chunks, or all together have
-    /// little. One full node among many is for rebalancing to solve.
+    /// Whether too few storage nodes have free space for all copies of a new chunk, or the total
+    /// free space is low. A single full node among many is left to rebalancing.
     static func isNearlyFull(_ disks: [Disk], replicationFactor: Int) -> Bool {
         func isShort(_ used: UInt64, _ free: UInt64) -> Bool {
             free
                 < max(
                     (used + free) / 100 * freePercentMin, 2 * UInt64(PlacementLimits.refusalBytes))
         }
-        // A node that has not reported yet has neither.
+        // Both values are 0 for a node that has not reported yet.
         let disks = disks.filter { $0.usedBytes > 0 || $0.freeBytes > 0 }
         guard !disks.isEmpty else { return false }
         let roomy = disks.count { !isShort($0.usedBytes, $0.freeBytes) }
@@ -58,8 +63,8 @@ struct PinPlan {
     /// Whether the coordinators refuse writes for lack of space, and deleting chunks would end
     /// that. Releasing a pin gains nothing for a coordinator with a disk of its own.
     ///
-    /// Nodes that report the same free space are taken to share a disk. Unlike a device number,
-    /// that also holds for containers and for the datasets of one pool.
+    /// Nodes that report the same free space are assumed to share a disk. Unlike a comparison of
+    /// device numbers, this also works for containers and for the datasets of one storage pool.
     ///
     /// - Parameters:
     ///   - shortVoters: The free bytes of each voter that is below its reserve.
@@ -74,8 +79,11 @@ struct PinPlan {
         return withSpace * 2 <= voterCount && (withSpace + sharing) * 2 > voterCount
     }
 
-    /// - Parameter heldBytes: By backup. An older pin holds all that a newer one does.
-    /// - Returns: The oldest pins, as few as free any space.
+    /// Chooses pins to release because the cluster is nearly full.
+    ///
+    /// - Parameter heldBytes: The garbage that each backup's pin retains, by backup id. An older
+    ///   pin retains everything that a newer one does.
+    /// - Returns: The fewest oldest pins whose release frees any space.
     mutating func releasedForSpace(
         in records: [ProtoBackupRecord], heldBytes: [String: UInt64], at now: MonotonicTime
     ) -> [String] {

@@ -5,11 +5,13 @@ import Foundation
 import Messages
 import Placement
 
-/// One census of one range, by its leader.
+/// One census of one range, run by its leader. It walks all objects, probes the storage nodes for
+/// their chunks, and commits *findings*, which queue repairs or record an object as damaged.
 ///
-/// A first probe only raises suspicion. A copy counts as missing if, in this order, no recent write
-/// has queued it, its node lacks it by the newest map, that map still holds afterwards, and the
-/// object still references the chunk when the finding is applied.
+/// Writes, deletions and moves continue meanwhile, so a first probe only makes a chunk a suspect. A
+/// copy counts as missing if, checked in this order, no recent write has queued it for repair, a
+/// replica node in the current map lacks it, that map is unchanged afterwards, and the object still
+/// references the chunk when the finding is applied.
 struct CensusRun {
     struct Interrupted: Error, CustomStringConvertible {
         let description = "the range has a new leader, or is overloaded"
@@ -17,9 +19,9 @@ struct CensusRun {
 
     private struct Item {
         let chunk: ChunkID
-        /// Its position in the page.
+        /// The index in `entries` of the entry that references the chunk.
         let entry: Int
-        /// Whether it was readable from its replica nodes when last asked.
+        /// Whether the chunk was readable from its replica nodes at the last probe.
         var hasCopy = false
     }
 
@@ -29,14 +31,18 @@ struct CensusRun {
     private var map: ClusterState
     private var record = ProtoCensusRecord()
     private var nodes: [NodeID: ProtoNodeFindings] = [:]
+    /// The entries of the current page of the walk.
     private var entries: [ProtoWalkEntry] = []
+    /// The current page's findings, which are counted once they have been committed.
     private var findings: [(finding: ProtoFinding, verdict: ChunkVerdict?)] = []
-    /// Kept until the walk has left the object: a later chunk may be damaged too.
+    /// Findings that clear an earlier record of damage. They wait until the walk has passed the
+    /// whole object, because a later chunk of it may be damaged too.
     private var clearances: [ProtoFinding] = []
 
     private var cursor = ProtoWalkCursor()
 
-    /// - Parameter status: Its checkpoint is used unless a newer request asks about every object.
+    /// - Parameter status: The census resumes at its checkpoint, unless a newer request requires
+    ///   every object to be checked again.
     init(_ context: CoordinatorContext, range: RangeID, request: UInt64, status: ProtoCensusStatus)
     {
         self.context = context
@@ -51,9 +57,9 @@ struct CensusRun {
         }
     }
 
-    /// Stores the totals at the end.
+    /// Walks the range, saving checkpoints on the way and the totals at the end.
     ///
-    /// - Parameter progress: Told the number of objects so far.
+    /// - Parameter progress: Receives the number of objects checked so far.
     mutating func run(progress: (UInt64) -> Void) async throws {
         var savedAt = context.clocks.monotonic
         func updateTotals() {
@@ -123,13 +129,15 @@ struct CensusRun {
         try await commit(before: page.hasNext ? page.next.address : nil)
     }
 
-    /// - Parameter asksAll: Whether all storage nodes are asked about the items without a copy.
+    /// - Parameter asksAll: Whether chunks that were unreadable from their replica nodes are
+    ///   searched for on all storage nodes.
     private mutating func verdicts(of items: [Item], asksAll: Bool) async throws -> [ChunkVerdict] {
         let (map, chunks) = (map, items.map(\.chunk))
         let storage = map.nodes.filter { $1.role == .storage }.mapValues(\.membership)
         let reachable = storage.filter { $1 != .left }
         let replicas = chunks.map { map.place(of: $0).nodes }
-        // The replica nodes come last: another node drops its copy once they have theirs.
+        // Probe the replica nodes last. Another node drops its copy once they have theirs, so the
+        // opposite order could miss a chunk that is moving.
         let others = await prober.probe(asksAll ? chunks : []) { position in
             items[position].hasCopy
                 ? [] : reachable.keys.filter { !replicas[position].contains($0) }
@@ -140,7 +148,10 @@ struct CensusRun {
         return zip(responses, replicas).map { ChunkVerdict($0, replicas: $1, storage: storage) }
     }
 
-    /// - Returns: The items that must be checked again.
+    /// Probes suspects again, between two reads of the current map.
+    ///
+    /// - Returns: The items that must be checked again, because their partition changed or they
+    ///   became unreadable since the last probe.
     private mutating func confirm(_ items: [Item]) async throws -> [Item] {
         let query = ProtoFindQueued.with { $0.chunks = items.map(\.chunk.data) }
         let queued = Set(try await Self.ask(.findQueued(query), of: range, context).queued.chunks)
@@ -174,6 +185,8 @@ struct CensusRun {
         return again
     }
 
+    /// Turns a final verdict into a finding, or counts it at once if the chunk is healthy. A
+    /// finding's `witness` is the chunk: it takes effect only if the object still references that.
     private mutating func accept(_ verdict: ChunkVerdict, of item: Item) {
         let entry = entries[item.entry]
         func finding() -> ProtoFinding {
@@ -203,6 +216,8 @@ struct CensusRun {
         }
     }
 
+    /// Proposes the page's findings, and counts those that were still valid when applied.
+    ///
     /// - Parameter next: Where the walk continues; `nil` at its end.
     private mutating func commit(before next: ProtoBodyAddress?) async throws {
         func isUnfinished(_ finding: ProtoFinding) -> Bool {
@@ -239,7 +254,7 @@ struct CensusRun {
         throw Interrupted()
     }
 
-    /// Repeating any of the commands is harmless.
+    /// Retries on failure, which is safe because repeating any census command is harmless.
     private func propose(_ kind: ProtoRangeCommand.OneOf_Kind) async throws -> ProtoRangeResult {
         for _ in 0..<CensusLimits.confirmationsMax where context.consensus.isLeader(range) {
             let result = await SystemProposal.propose(

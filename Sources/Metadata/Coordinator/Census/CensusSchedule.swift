@@ -1,10 +1,14 @@
 import Core
 import Messages
 
-/// Decides when a range's leader starts a census. Pure. Requests and the interval are judged by
-/// the replicated record, so only the backoff starts again with a new leader.
+/// Decides when a range's leader starts a census, the check that every referenced chunk is on its
+/// replica nodes. Pure.
+///
+/// A census is due on request, at a fixed interval, and with backoff after one that found problems.
+/// Requests and the interval are compared with the replicated record of the last census, so a
+/// change of leader resets only the backoff.
 struct CensusSchedule {
-    /// What a repeated census depends on. When it changes, the result may be different.
+    /// The state that a census's result depends on. A change brings a pending repeat forward.
     struct Conditions: Equatable {
         var up: Set<NodeID> = []
         var memberships: [NodeID: ProtoMembership] = [:]
@@ -13,7 +17,7 @@ struct CensusSchedule {
         var damaged: UInt64 = 0
     }
 
-    /// FSCK_INTERVAL; `nil`: off.
+    /// The time between scheduled runs (`FSCK_INTERVAL`); `nil` if there are none.
     private let intervalMilliseconds: Int64?
     private var lastEnd: MonotonicTime
     private var conditions: Conditions?
@@ -26,6 +30,7 @@ struct CensusSchedule {
         lastEnd = now
     }
 
+    /// - Parameter request: The number of the newest request for a census.
     func isDue(
         _ status: ProtoCensusStatus, request: UInt64, wall: WallTime, now: MonotonicTime,
         conditions current: @autoclosure () -> Conditions
@@ -37,7 +42,7 @@ struct CensusSchedule {
             return false
         }
         if request > status.last.request || status.hasCheckpoint { return true }
-        // A time far ahead is of a wrong clock, and must not postpone the next census.
+        // A finish time far in the future comes from a wrong clock, and must not delay the census.
         if let intervalMilliseconds,
             !status.hasLast
                 || abs(wall.milliseconds - status.last.finishedMs) >= intervalMilliseconds
@@ -45,6 +50,8 @@ struct CensusSchedule {
             return true
         }
         guard Self.needsRepeat(status) else { return false }
+        // Between repeats, wait at least four times as long as the last census took. If the
+        // conditions have changed, wait only as long as it took, or a sixteenth of the backoff.
         let backoff = CensusLimits.repeatBackoff.delay(afterRetries: repeats).wholeMilliseconds
         let duration = min(status.last.durationMs, 1 << 40)
         if waited >= max(backoff, 4 * duration) { return true }

@@ -4,12 +4,13 @@ import Logging
 import Messages
 import Synchronization
 
-/// Runs the census of the ranges that this node leads, one range at a time, and reports the state
-/// of every range's census.
+/// Runs the census, the check that every referenced chunk is on its replica nodes, for the ranges
+/// that this node leads, one range at a time. It also reports every range's census status to
+/// metrics and `cluster.status`.
 final class CensusService: Sendable {
     private let context: CoordinatorContext
     private let intervalMilliseconds: Int64?
-    /// By this node's replicas, a moment ago.
+    /// Each range's status, refreshed periodically from the local replicas.
     private let statuses = Mutex<[RangeID: ProtoCensusStatus]>([:])
     private let running = Mutex<(range: RangeID, progress: ProtoCensusProgress)?>(nil)
 
@@ -30,7 +31,7 @@ final class CensusService: Sendable {
         return all.count == context.consensus.ranges.count - 1 ? all : []
     }
 
-    /// Adds to this coordinator's answer to `cluster.status`.
+    /// Adds the census status to this coordinator's response to `cluster.status`.
     func describe(in reply: inout ProtoStatusReply) async {
         let ranges = Set(ranges)
         for index in reply.groups.indices {

@@ -5,7 +5,8 @@ import Messages
 import NIOCore
 import Wire
 
-/// Asks storage nodes which chunks they have, all nodes at once.
+/// Sends `chunk.probe` to storage nodes in parallel, to learn for a census which chunks they have.
+/// A node that does not respond is skipped for a while, so that it does not delay every page.
 struct ChunkProber {
     private let context: CoordinatorContext
     /// When each node last failed to respond.
@@ -13,7 +14,7 @@ struct ChunkProber {
 
     init(_ context: CoordinatorContext) { self.context = context }
 
-    /// - Parameter nodes: The nodes to ask about the chunk at a position.
+    /// - Parameter nodes: Returns the nodes to probe for the chunk at an index of `chunks`.
     /// - Returns: For each chunk, the responses of those nodes that responded.
     mutating func probe(
         _ chunks: [ChunkID], on nodes: (Int) -> [NodeID]

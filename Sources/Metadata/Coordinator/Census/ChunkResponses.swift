@@ -1,16 +1,18 @@
 import Core
 import Messages
 
-/// What the storage nodes that responded to `chunk.probe` have of one chunk. Pure.
+/// Collects the storage nodes' responses to `chunk.probe` for one chunk, for census and repair.
+/// Nodes that did not respond have no entry. Pure.
 struct ChunkResponses {
     let chunk: ChunkID
     private(set) var presence: [NodeID: ProtoChunkPresence] = [:]
-    /// Of the fragments that are present, by their own headers.
+    /// For an erasure-coded chunk: the slot (position in the code) of each node's fragment,
+    /// according to the fragment's own header.
     private var slots: [NodeID: Int] = [:]
 
     init(of chunk: ChunkID) { self.chunk = chunk }
 
-    /// - Parameter reply: One that ``ProtoProbeChunksReply/covers(_:)`` the request.
+    /// - Parameter reply: A reply for which ``ProtoProbeChunksReply/covers(_:)`` is true.
     mutating func add(_ reply: ProtoProbeChunksReply, at position: Int, from node: NodeID) {
         presence[node] = reply.presence[position]
         guard presence[node] == .present, let profile = chunk.profile else { return }
@@ -24,13 +26,16 @@ struct ChunkResponses {
         slots.merge(other.slots) { $1 }
     }
 
-    /// Copies, or distinct fragments, on any node.
+    /// The number of copies, or of distinct fragments, on all nodes that responded.
     var availableCount: Int {
         chunk.profile == nil ? presence.count { $1 == .present } : Set(slots.values).count
     }
 
     /// The replica nodes that need a repair: those without the chunk, and those whose fragment
-    /// another of them has too. Of two with the same fragment, the one that the map names keeps it.
+    /// duplicates another replica node's. Of two duplicates, the one on the node that the map
+    /// assigns to that slot is kept.
+    ///
+    /// - Parameter replicas: The replica nodes in slot order.
     func lacking(among replicas: [NodeID]) -> [NodeID] {
         var held = Set(replicas.indices.filter { slots[replicas[$0]] == $0 })
         return replicas.enumerated().filter { expected, node in
@@ -41,7 +46,7 @@ struct ChunkResponses {
 }
 
 extension ProtoProbeChunksReply {
-    /// Whether it reports on every chunk, with slots if any is erasure-coded.
+    /// Whether the reply reports on every chunk, with slots if any chunk is erasure-coded.
     func covers(_ chunks: [ChunkID]) -> Bool {
         status == .done && presence.count == chunks.count
             && (slots.count == chunks.count || chunks.allSatisfy { $0.profile == nil })

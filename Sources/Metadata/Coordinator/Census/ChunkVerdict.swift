@@ -2,26 +2,27 @@ import Core
 import Messages
 import Placement
 
-/// What the storage nodes' responses mean for one chunk. Pure. Of an erasure-coded chunk, each
-/// distinct fragment counts as a copy.
+/// A census's conclusion about one chunk from the storage nodes' probe responses: which copies are
+/// missing, and whether the object is damaged. Each distinct fragment of an erasure-coded chunk
+/// counts as a copy. Pure.
 struct ChunkVerdict: Equatable {
-    /// Copies on replica nodes.
+    /// The number of copies on replica nodes.
     var present = 0
-    /// Replica nodes that have no copy, those that were removed included.
+    /// Replica nodes that have no copy, including nodes that have left the cluster.
     var missing: [NodeID] = []
-    /// Those of them that a repair can give one.
+    /// The nodes in `missing` on which a repair can create a copy.
     var repairable: [NodeID] = []
     /// Replica nodes that did not respond.
     var unknown: [NodeID] = []
     var isReadableFromReplicas = false
-    /// Readable from what any nodes have.
+    /// Whether the chunk is readable from the copies on any nodes, not only its replica nodes.
     var hasCopy = false
     var damage = ProtoDamage.none
 
     /// - Parameters:
-    ///   - responses: Unless the chunk is readable from its replica nodes, all storage nodes must
-    ///     have been asked for ``damage`` to be right.
-    ///   - storage: All storage nodes.
+    ///   - responses: If the chunk is unreadable from its replica nodes, ``damage`` is correct only
+    ///     if all storage nodes were probed.
+    ///   - storage: The membership of every storage node.
     init(_ responses: ChunkResponses, replicas: [NodeID], storage: [NodeID: ProtoMembership]) {
         func isReadable(with count: Int) -> Bool {
             Redundancy(of: responses.chunk, available: count).isReadable
@@ -49,8 +50,8 @@ struct ChunkVerdict: Equatable {
         if hasCopy {
             if hasTombstone { damage = .tombstone }
         } else {
-            // A member is expected back. A node that is marked lost or drained may never return,
-            // so waiting for it would leave the object unreported for ever.
+            // A member is expected to return, as is a draining replica node. Other nodes may never
+            // return, and waiting for them could leave the damage unreported indefinitely.
             let unresponsive = storage.filter { $1 != .left && responses.presence[$0] == nil }
             let expected = unresponsive.count { node, membership in
                 membership == .member || membership == .draining && replicas.contains(node)
@@ -62,7 +63,7 @@ struct ChunkVerdict: Equatable {
         if damage != .none { repairable = [] }
     }
 
-    /// Whether a record of damage to this chunk no longer holds.
+    /// Whether this verdict disproves damage that was recorded for the chunk earlier.
     func clears(_ recorded: ProtoDamage) -> Bool {
         guard hasCopy, damage == .none, !recorded.needsReading else { return false }
         return recorded != .tombstone || unknown.isEmpty

@@ -3,8 +3,11 @@ import Foundation
 import Messages
 import Wire
 
-/// Compares the replicas of each range in the background, and rebuilds one that differs. See
-/// <doc:Consensus>.
+/// Compares the coordinators' replicas of each range in the background, and rebuilds a replica that
+/// differs from the majority. Raft alone does not detect a replica that is silently corrupted.
+///
+/// This type runs the parts (`ComparisonLeader`, `ReplicaRebuilder`, the integrity checks and
+/// `ChecksumController`) and reports their state. See <doc:Consensus>.
 struct CatalogueComparison: Sendable {
     private static let undecidedRemedy =
         "Start any coordinator that is down. If this remains, stop all coordinators, run "
@@ -39,7 +42,7 @@ struct CatalogueComparison: Sendable {
         }
     }
 
-    /// Adds to this coordinator's answer to `cluster.status`.
+    /// Adds the comparison status to this coordinator's response to `cluster.status`.
     func describe(in reply: inout ProtoStatusReply) async {
         reply.comparedRows = records.comparedRows.load(ordering: .relaxed)
         for slot in reply.groups.indices {
@@ -58,7 +61,7 @@ struct CatalogueComparison: Sendable {
         }
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         defer { records.stop() }
         try await records.load()
@@ -97,7 +100,7 @@ struct CatalogueComparison: Sendable {
         }
     }
 
-    /// Reported by the range's leader, until a later comparison finds none.
+    /// The range's leader reports a difference until a later comparison finds none.
     private func difference(in range: RangeID) -> String? {
         guard context.consensus.isLeader(range), let status = records[range],
             !status.differing.isEmpty,

@@ -2,13 +2,18 @@ import Core
 import Logging
 import Messages
 
-/// The part of a range's leader: exchanges the last comparison with the members, and runs the next
-/// when it is due. One range at a time.
+/// Drives the comparison of catalogue replicas for the ranges that this node leads, one at a time.
+///
+/// Each round exchanges the status of the last comparison with the Raft group's members. If a new
+/// comparison is due, the members check their own replicas, a `ComparisonPass` compares their
+/// digests, and the result is sent to all of them.
 struct ComparisonLeader: Sendable {
     private static let tick = Duration.milliseconds(250)
-    /// Between two exchanges: while all members are verified, and otherwise.
+    /// The pause between rounds while all members are verified and no comparison is due.
     private static let calmMilliseconds: UInt64 = 5_000
+    /// The pause between rounds at other times.
     private static let alertMilliseconds: UInt64 = 1_000
+    /// The leader stops waiting for integrity checks that make no progress for this long.
     private static let checkStallMilliseconds: UInt64 = 600_000
 
     private let peers: ComparisonPeers
@@ -22,7 +27,7 @@ struct ComparisonLeader: Sendable {
         self.intervalMilliseconds = intervalMilliseconds
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     mutating func run() async throws {
         while true {
             try await context.clocks.tick(every: Self.tick)
@@ -72,7 +77,7 @@ struct ComparisonLeader: Sendable {
             reason != .followUp && tally(among: Set(nodes: $0.participants)).canReachMajority
                 ? $0 : nil
         }
-        // The check has read every row of an only replica, and there is nothing to compare it with.
+        // A sole replica has nothing to be compared with, and its integrity check reads every row.
         let isAlone: Bool =
             members == [context.me] && reason != .followUp
             && replies[context.me]?.hasChecksums_p == true
@@ -97,7 +102,7 @@ struct ComparisonLeader: Sendable {
                 ?? .with {
                     ($0.censusRequest, $0.startedMs) = (schedule.request, schedule.now.milliseconds)
                 })
-        // Nodes may have read the system state from the replica that differed.
+        // Watching nodes may have read the system range from the replica that differed.
         let last = schedule.last
         let restartsWatches = range == .system && !last.isUndecided && !last.differing.isEmpty
         let verdict = try await pass.run(
@@ -119,7 +124,7 @@ struct ComparisonLeader: Sendable {
         _ = await exchange(range, with: members)
     }
 
-    /// Waits while the members check their own replicas, for as long as they advance.
+    /// Has the members run integrity checks of their replicas, and waits while those make progress.
     private func check(_ range: RangeID, on members: Set<NodeID>) async throws {
         var now: UInt64 { context.clocks.monotonic.milliseconds }
         let begun = now
@@ -135,6 +140,7 @@ struct ComparisonLeader: Sendable {
         }
     }
 
+    /// Sends the members the last comparison's status, and adopts a newer one from their replies.
     private func exchange(
         _ range: RangeID, with members: Set<NodeID>
     ) async -> [NodeID: ProtoDigestReply] {

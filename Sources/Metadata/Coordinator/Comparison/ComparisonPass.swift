@@ -2,12 +2,14 @@ import Core
 import Logging
 import Messages
 
-/// One walk over all tables of a range, by its leader.
+/// One comparison of a range's replicas, run by its leader. It walks all tables in *spans* of rows.
+/// For each span it commits a command that makes every replica compute a digest at the same log
+/// index, and then collects the digests.
 ///
-/// The majority's digest names the tables and the start of the next span, so every row of a
-/// verified replica is covered, whatever the leader's own replica holds.
+/// The list of tables and the start of the next span come from the majority's digest. So every row
+/// of a verified replica is covered, even if the leader's own replica is damaged.
 struct ComparisonPass: Sendable {
-    /// A member without the digest after this long is unknown for the rest of the pass.
+    /// A member that has no digest after this long counts as unknown for the rest of the pass.
     private static let digestWaitMilliseconds: UInt64 = 10_000
     private static let pollBackoff = Backoff(
         from: .milliseconds(1), to: .milliseconds(128), factor: 1.3)
@@ -20,9 +22,9 @@ struct ComparisonPass: Sendable {
     private(set) var tally: ComparisonTally
     private(set) var position: ProtoComparisonCheckpoint
     private var savedAt: UInt64
-    /// Whether anything else was applied here during the last span.
+    /// Whether this node applied any other entry during the last span.
     private var isBusy: Bool = true
-    /// Where a digest first differed; empty for the schema and the registers.
+    /// The table in which a digest first differed; empty for the schema and the registers.
     private(set) var differingTable: String?
 
     private var context: CoordinatorContext { peers.context }
@@ -50,7 +52,7 @@ struct ComparisonPass: Sendable {
             var span = table == resumed.table ? resumed : .with { $0.table = table }
             repeat {
                 await save(before: span)
-                // A long span keeps the writes of its range waiting for longer.
+                // A long span delays the range's writes more, so only an idle node uses them.
                 span.isLong = !isBusy && reason != .scheduled
                 guard let digest = try await compare(span) else { return tally.verdict }
                 position.rows += UInt64(digest.rows)
@@ -61,7 +63,7 @@ struct ComparisonPass: Sendable {
         return tally.verdict
     }
 
-    /// Tells the members now and then where the pass is, so that the next leader continues it.
+    /// Periodically sends the members a checkpoint, from which the next leader can resume the pass.
     private mutating func save(before span: ProtoDigestSpan) async {
         peers.records.running.withLock { [position] in $0?.progress.comparedRows = position.rows }
         let now: UInt64 = context.clocks.monotonic.milliseconds
@@ -76,7 +78,7 @@ struct ComparisonPass: Sendable {
         _ = await peers.ask(tally.participants.union([context.me]), about: range, .status(status))
     }
 
-    /// - Returns: The majority's digest.
+    /// - Returns: The majority's digest of the span; `nil` if no majority agrees.
     private mutating func compare(_ span: ProtoDigestSpan) async throws -> ProtoSpanDigest? {
         let begun = context.clocks.monotonic.milliseconds
         let applied: UInt64 = context.appliedTotal
@@ -94,7 +96,8 @@ struct ComparisonPass: Sendable {
                     "range": "\(range)", "node": "\(context.name(of: node))", "error": "\(error)",
                 ])
         }
-        // Only full spans are paced. A replica that differs may serve clients until the pass ends.
+        // Throttle only after full spans, and not once a replica differs: that replica may serve
+        // clients until the pass ends.
         guard tally.differing.isEmpty, agreed?.next.isEmpty == false, isBusy || reason == .scheduled
         else { return agreed }
         let elapsed = max(1, context.clocks.monotonic.milliseconds - begun)
@@ -103,7 +106,8 @@ struct ComparisonPass: Sendable {
         return agreed
     }
 
-    /// - Returns: The token of the digest; `nil` if the command was not applied.
+    /// - Returns: The token by which the replicas identify the span's digest; `nil` if the command
+    ///   was not applied.
     private func propose(_ span: ProtoDigestSpan) async throws -> UInt64? {
         let (consensus, clocks, logger) = (context.consensus, context.clocks, context.logger)
         for _ in 0..<Self.proposalAttemptsMax where consensus.isLeader(range) {

@@ -3,7 +3,9 @@ import Messages
 import NIOCore
 import Wire
 
-/// Both ends of `catalogue.digest`.
+/// The client and the server of `catalogue.digest`, the call by which coordinators compare and
+/// rebuild their catalogue replicas. It carries span digests, comparison results, and requests for
+/// snapshots, integrity checks and the confirmation of deletions.
 struct ComparisonPeers: Sendable {
     private static let callTimeout = TimeAmount.seconds(3)
 
@@ -11,7 +13,8 @@ struct ComparisonPeers: Sendable {
     let records: ComparisonRecords
     let witnesses: Witnesses
 
-    /// Asks members at the same time, this node included. Those that do not respond are left out.
+    /// Sends a request to the nodes in parallel; they may include this one. Nodes that do not
+    /// respond are missing from the result.
     func ask(
         _ nodes: Set<NodeID>, about range: RangeID, _ kind: ProtoDigestRequest.OneOf_Kind
     ) async -> [NodeID: ProtoDigestReply] {
@@ -54,7 +57,8 @@ struct ComparisonPeers: Sendable {
             reply.status = records[range] ?? known
         case .snapshotFrom(let index):
             do {
-                // Without a majority all count as differing, and checksums show which is intact.
+                // A replica that differs must not be copied. Without a majority, however, all count
+                // as differing, and page checksums show which one is intact.
                 if known.differing.contains(context.me.data),
                     !known.isUndecided || consensus.store(of: range)?.hasChecksums != true
                 {

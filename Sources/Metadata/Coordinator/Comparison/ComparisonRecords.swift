@@ -4,17 +4,18 @@ import Logging
 import Messages
 import Synchronization
 
-/// The newest comparison of each range that this coordinator knows, kept in `comparison/` so that
-/// restarts neither postpone the next one nor hide a difference.
+/// The result of the newest replica comparison of each range that this coordinator knows. It is
+/// stored in `comparison/`, so that restarts neither postpone the next comparison nor hide a
+/// difference.
 final class ComparisonRecords: Sendable {
     private let context: CoordinatorContext
     private let checks: ReplicaChecks
     private let isScheduled: Bool
     private let statuses = Mutex<[RangeID: ProtoComparisonStatus]>([:])
     private let thread = DiskThread(name: "comparison", jobCountMax: 256)
-    /// By the comparisons that this process has led: `fsck` waits while it rises.
+    /// The progress of the comparisons that this process has led. `fsck` waits while it rises.
     let comparedRows = Atomic<UInt64>(0)
-    /// The comparison that this process leads now.
+    /// The comparison that this process is leading, if any.
     let running = Mutex<(range: RangeID, progress: ProtoComparisonProgress)?>(nil)
 
     init(_ context: CoordinatorContext, _ checks: ReplicaChecks, isScheduled: Bool) {
@@ -39,7 +40,8 @@ final class ComparisonRecords: Sendable {
         }
     }
 
-    /// Keeps a status that is newer than the one known, and quarantines this replica if it says so.
+    /// Stores a status that is newer than the known one. If it says that the local replica differs
+    /// from the majority, that replica is quarantined: suspended until it is rebuilt.
     func accept(_ status: ProtoComparisonStatus, of range: RangeID) async {
         let known = statuses.withLock { statuses -> ProtoComparisonStatus? in
             guard let known = statuses[range], status.supersedes(known) || status.continues(known)
@@ -71,7 +73,7 @@ final class ComparisonRecords: Sendable {
         QuarantineFiles.folder(in: context.directory) + "/\(range).status"
     }
 
-    /// Blocks. Without the file, the other coordinators supply the status.
+    /// `nil` without a usable file, in which case the other coordinators supply the status. Blocks.
     private func read(_ range: RangeID) -> ProtoComparisonStatus? {
         guard FileManager.default.fileExists(atPath: path(of: range)) else { return nil }
         do {

@@ -2,30 +2,36 @@ import Core
 import Foundation
 import Messages
 
-/// Decides when the leader of a range compares its replicas. Pure.
+/// Decides when a range's leader compares the coordinators' replicas of that range. Pure.
 struct ComparisonSchedule: Sendable {
     enum Reason: Sendable {
+        /// A census was requested, as by `dstnode fsck`. A census request includes a comparison.
         case requested
         case scheduled
-        /// A member reports damage or asks for it, or was not verified last time and can be now.
+        /// A member reports damage or requests a comparison, or one that the last comparison did
+        /// not verify is available again.
         case followUp
     }
 
     /// The pause before a follow-up doubles with each one that leaves a member unverified.
     static let followUp = Backoff(from: .seconds(1), to: .seconds(600))
+    /// The least pause before a follow-up that only a member's read error calls for.
     static let readErrorMilliseconds: Int64 = 60_000
     static let checkpointAgeMillisecondsMax: Int64 = 3_600_000
 
     let last: ProtoComparisonStatus
-    /// The newest request for a census; 0 if none is known.
+    /// The number of the newest census request; 0 if none is known.
     let request: UInt64
     let intervalMilliseconds: Int64?
     let now: WallTime
 
-    /// Not only a higher number: a replica that differs may have recorded a wrong one.
+    /// Any other number counts, not only a higher one: a damaged replica may have recorded a wrong
+    /// number.
     var isRequested: Bool { request != 0 && request != last.censusRequest }
 
-    /// - Parameter replies: Of the members that respond.
+    /// Why a comparison is due; `nil` if none is.
+    ///
+    /// - Parameter replies: The replies of the members that responded.
     func reason(members: Set<NodeID>, replies: [NodeID: ProtoDigestReply]) -> Reason? {
         if isRequested { return .requested }
         if needsFollowUp(members: members, replies: replies) { return .followUp }
@@ -34,7 +40,7 @@ struct ComparisonSchedule: Sendable {
         return .scheduled
     }
 
-    /// Where an interrupted comparison for the same request continues.
+    /// The checkpoint of an interrupted comparison, if it is recent and for the same request.
     var checkpoint: ProtoComparisonCheckpoint? {
         let saved: ProtoComparisonCheckpoint = last.checkpoint
         return last.hasCheckpoint && saved.censusRequest == request
@@ -65,14 +71,14 @@ struct ComparisonSchedule: Sendable {
 }
 
 extension ProtoComparisonStatus {
-    /// Before the first comparison the oldest start wins, so that new coordinators do not
-    /// postpone it.
+    /// Whether this status replaces `other`. Before the first comparison the earliest start time
+    /// wins, so that new coordinators do not postpone that comparison.
     func supersedes(_ other: Self) -> Bool {
         if sequence != other.sequence { return sequence > other.sequence }
         return sequence == 0 ? startedMs < other.startedMs : startedMs > other.startedMs
     }
 
-    /// Whether both are the same comparison, and this one knows more of the next.
+    /// Whether both describe the same comparison, and this one has a later checkpoint of the next.
     func continues(_ other: Self) -> Bool {
         sequence == other.sequence && !other.supersedes(self)
             && checkpoint.savedMs > other.checkpoint.savedMs
@@ -103,6 +109,6 @@ extension ProtoComparisonStatus {
 }
 
 extension Set<NodeID> {
-    /// Skips what is not a node id.
+    /// Skips elements that are not valid node ids.
     init(nodes: [Data]) { self.init(nodes.compactMap { NodeID(bytes: $0) }) }
 }

@@ -1,16 +1,17 @@
 import Core
 import Messages
 
-/// Counts the digests of one pass over a range, span by span, and gives the verdict. Pure.
+/// Tallies the digests that a range's replicas compute for each span of rows during a
+/// `ComparisonPass`, and decides by majority which replicas differ. Pure.
 ///
 /// Nothing is rebuilt before the pass ends: a replica that agrees in one span may differ in
 /// another, and a copy of it would then outvote the correct one.
 struct ComparisonTally: Sendable {
     struct Verdict: Equatable, Sendable {
-        /// Agreed with the majority in every span.
+        /// Members that agreed with the majority in every span.
         var verified: Set<NodeID> = []
         var differing: Set<NodeID> = []
-        /// Missed a span, and differed in none.
+        /// Members that missed a span, and differed in none.
         var unknown: Set<NodeID> = []
         /// Replicas differ, and none is known to be correct.
         var isUndecided = false
@@ -22,6 +23,7 @@ struct ComparisonTally: Sendable {
     private(set) var participants: Set<NodeID>
     private(set) var differing: Set<NodeID>
     private var lacksMajority = false
+    /// The pass ended because the participants disagree, not merely because too few responded.
     private var isSplit = false
 
     /// - Parameter damaged: Members that report corruption themselves.
@@ -58,7 +60,7 @@ struct ComparisonTally: Sendable {
         return nil
     }
 
-    /// `nil`: too few voters responded, and the pass must be repeated.
+    /// `nil` if too few voters responded, so that the pass must be repeated.
     var verdict: Verdict? {
         if lacksMajority && !isSplit { return nil }
         let verified = participants.subtracting(differing)

@@ -4,14 +4,18 @@ import Logging
 import Messages
 import NIOCore
 
-/// Rebuilds this coordinator's quarantined replicas, one at a time, from replicas that the last
-/// comparison verified. A replica that knows of its own damage needs no verdict: where too few are
-/// healthy for one, or it takes long, the source is any healthy replica with page checksums.
+/// Replaces this coordinator's bad catalogue replicas, one at a time, with snapshots from other
+/// coordinators.
+///
+/// A replica that a comparison has quarantined (suspended until it is rebuilt) is copied from one
+/// that the comparison verified. A replica that detected its own damage needs no verdict. If too
+/// few voters are healthy to reach one, or it is overdue, the source is any healthy replica with
+/// page checksums.
 struct ReplicaRebuilder: Sendable {
     private static let tick = Duration.milliseconds(500)
-    /// The pause doubles with each failed round: each attempt may copy a whole range.
+    /// The pause doubles with each failed round, because each attempt may copy a whole range.
     private static let pauseMax = Duration.seconds(30)
-    /// The source ends each attempt sooner, and the next one resumes the transfer.
+    /// The source times out sooner, and the next attempt resumes the transfer.
     private static let transferTimeout = TimeAmount.hours(7 * 24)
 
     private static let verdictWaitMilliseconds: UInt64 = 60_000
@@ -22,7 +26,7 @@ struct ReplicaRebuilder: Sendable {
 
     init(_ peers: ComparisonPeers) { self.peers = peers }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         var backoff = Backoff(from: Self.tick, to: Self.pauseMax)
         var damagedAt: [RangeID: UInt64] = [:]
@@ -51,14 +55,16 @@ struct ReplicaRebuilder: Sendable {
         }
     }
 
-    /// - Returns: The leader last: it has the clients' work to do.
+    /// - Returns: The nodes to copy from, with the leader last because it serves clients. Empty if
+    ///   the rebuild must wait.
     private func sources(
         of range: RangeID, _ health: ReplicaHealth, isOverdue: Bool
     ) async -> [NodeID] {
         guard let group = await context.consensus.state(of: range) else { return [] }
         var sources = Set(nodes: records[range]?.verified ?? [])
         if !health.isQuarantined || records[range]?.ordersRebuild(of: context.me) != true {
-            // A replica answers this once it has all that is applied here.
+            // This empty query finds the healthy replicas: each responds only once it has applied
+            // as much as this one.
             let healthy = await peers.ask(
                 Set(group.voters).union(group.learners.keys).subtracting([context.me]),
                 about: range, .witness(.with { $0.index = group.appliedIndex }))

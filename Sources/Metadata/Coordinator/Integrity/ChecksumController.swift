@@ -4,12 +4,14 @@ import Logging
 import SQLite
 import Synchronization
 
-/// Gives this coordinator's replicas page checksums, one range at a time, once no older release can
-/// open them. A comparison comes first, or damage would get a valid checksum.
+/// Rewrites this coordinator's catalogue replicas with page checksums, one range at a time, once
+/// the feature version rules out that an older release opens them. A replica is first compared with
+/// the other replicas, because existing damage would otherwise get a valid checksum.
 final class ChecksumController: Sendable {
     private static let tick: Duration = .milliseconds(250)
     private static let retryPause: Duration = .seconds(30)
-    /// For so long a comparison counts, and a new file needs none.
+    /// How long a new file needs no comparison after the start, and how long failed conversions are
+    /// retried before another comparison is required.
     private static let trustMilliseconds: UInt64 = 3_600_000
 
     private let context: CoordinatorContext
@@ -29,9 +31,11 @@ final class ChecksumController: Sendable {
         }
     }
 
-    /// Goes on until cancelled: a snapshot may bring a file without checksums at any time.
+    /// Runs until cancelled, since a Raft snapshot may install a file without checksums at any
+    /// time.
     func run() async throws {
-        // The last comparison at the time that the range was first found without checksums.
+        // The sequence number of the last comparison when each range was first found without
+        // checksums. Only a later comparison counts.
         var waiting: [RangeID: UInt64] = [:]
         var now: UInt64 { context.clocks.monotonic.milliseconds }
         let started: UInt64 = now
@@ -69,6 +73,7 @@ final class ChecksumController: Sendable {
         }
     }
 
+    /// - Returns: Whether the replica has checksums afterwards.
     private func convert(_ store: SQLiteStore, of range: RangeID) async throws -> Bool {
         let conversion: ChecksumConversion = store.beginConversion()
         if !store.isNew { obstacles.withLock { $0[range] = "it is being rewritten" } }

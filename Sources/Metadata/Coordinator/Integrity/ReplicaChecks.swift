@@ -4,26 +4,29 @@ import Foundation
 import SQLite
 import Synchronization
 
-/// Runs the integrity checks of this coordinator's replicas, one at a time, and keeps their
-/// results. Damage is reported to the replica's group.
+/// Runs the integrity checks of this coordinator's catalogue replicas on demand, one at a time, and
+/// caches their results. Damage is reported to the replica's Raft group. It also records which
+/// replicas need a comparison with those of the other coordinators.
 final class ReplicaChecks: Sendable {
     /// Times are monotonic milliseconds.
     private struct Record {
-        /// A check must begin at or after this time.
+        /// Set while a check is requested: the earliest start time that satisfies the request.
         var wantedSince: Int64?
         var last: (begun: Int64, duration: Int64, hasPassed: Bool)?
         var wantsComparison: Bool = false
-        /// Of the check in progress.
+        /// The progress of the running check; `nil` if none is running.
         var steps: UInt64?
     }
 
-    /// Checks for deletions take at most about one part in so many of the time.
+    /// The checks that deletions request start at least this many check durations apart, so they
+    /// take at most about a tenth of the time.
     private static let restFactor: Int64 = 10
     private static let attemptsMax: Int = 3
     private static let pollPause: Duration = .milliseconds(20)
     private static let pollsMax: Int = 100
 
     let thread: DiskThread = DiskThread(name: "catalogue-check", jobCountMax: 4)
+    /// Rises while any check advances, so that a leader can tell a slow check from a stalled one.
     let progress: Atomic<UInt64> = Atomic(0)
     private let context: CoordinatorContext
     private let records: Mutex<[RangeID: Record]> = Mutex([:])
@@ -35,10 +38,11 @@ final class ReplicaChecks: Sendable {
 
     private var now: Int64 { Int64(context.clocks.monotonic.milliseconds) }
 
-    /// The result of a check that began at most `age` milliseconds ago.
+    /// The result of a check that began at most `age` milliseconds ago. If there is none, this
+    /// requests a check.
     ///
-    /// - Parameter isUrgent: Whether it starts without a rest after the last one.
-    /// - Returns: `nil` until there is one. Asking starts it.
+    /// - Parameter isUrgent: Whether to skip the pause after the previous check.
+    /// - Returns: `nil` until there is a result.
     @discardableResult
     func hasPassed(_ range: RangeID, within age: UInt64, isUrgent: Bool) -> Bool? {
         guard context.consensus.store(of: range) != nil else { return false }
@@ -54,7 +58,8 @@ final class ReplicaChecks: Sendable {
         }
     }
 
-    /// Returns if the newest check that the rest between checks allows has passed.
+    /// Throws unless the replica has passed a check as recently as the pause between checks allows.
+    /// Waits about 2 s for a new check if one is due.
     func requireRecentPass(of range: RangeID) async throws {
         let since: Int64 = now - update(range) { $0.last?.duration ?? 0 } * Self.restFactor
         for _ in 0..<Self.pollsMax {
@@ -69,7 +74,7 @@ final class ReplicaChecks: Sendable {
         throw Unconfirmed.unchecked
     }
 
-    /// About how many rows the running check of the range has read; `nil` if there is none.
+    /// About how many rows the range's check has read; `nil` if none is running or requested.
     func checkedRows(of range: RangeID) -> UInt64? {
         update(range) { $0.steps ?? $0.wantedSince.map { _ in 0 } }.map {
             $0 * UInt64(SQLiteStore.rowsPerCheckStep)
@@ -82,7 +87,7 @@ final class ReplicaChecks: Sendable {
 
     func wantsComparison(of range: RangeID) -> Bool { update(range) { $0.wantsComparison } }
 
-    /// Goes on until cancelled. Small files are checked at each start.
+    /// Runs until cancelled. Small files are checked at every start.
     func run() async throws {
         for range in context.consensus.ranges {
             guard let store = context.consensus.store(of: range) as? SQLiteStore, !store.isNew,
@@ -103,7 +108,7 @@ final class ReplicaChecks: Sendable {
         try Task.checkCancellation()
     }
 
-    /// A check is interrupted when its file is replaced.
+    /// Retries, because replacing a replica's file interrupts its check.
     private func check(_ range: RangeID) async throws -> Bool {
         for attempt in 1...Self.attemptsMax {
             guard let store = context.consensus.store(of: range) as? SQLiteStore else { break }
@@ -119,7 +124,7 @@ final class ReplicaChecks: Sendable {
         return false
     }
 
-    /// While this node's replicas take writes, it pauses for as long as it works.
+    /// While this node's replicas apply writes, the check sleeps for as long as it works.
     private func check(_ store: SQLiteStore, of range: RangeID, until interruption: Interruption)
         throws
     {

@@ -5,20 +5,24 @@ import Messages
 import NIOCore
 import Wire
 
-/// Has a second replica confirm an answer on which something is to be deleted (decision 61).
+/// Has a *witness*, a second catalogue replica, confirm a query result before a background job
+/// deletes anything because of it. Undetected damage in the leader's replica could otherwise cause
+/// the deletion of live data (decision 61).
 protocol Witnessing: Sendable {
-    /// To be called by the range's leader, after it has read its own answer.
+    /// The range's leader calls this after it has run the query on its own replica.
     ///
-    /// - Parameter agrees: Judges another replica's answer, which may be of a later state.
-    /// - Returns: The answer that agreed; `nil` if the only replica has passed its own checks.
-    /// - Throws: If nothing may be deleted now.
+    /// - Parameter agrees: Whether a witness's response, which may reflect a later state, supports
+    ///   the deletion.
+    /// - Returns: The response that agreed. `nil` if there is no witness and this node is the only
+    ///   voter, whose replica has page checksums or has passed a recent integrity check.
+    /// - Throws: If nothing may be deleted at present.
     @discardableResult
     func confirm(
         _ query: ProtoRangeQuery, of range: RangeID, agrees: (ProtoRangeAnswer) -> Bool
     ) async throws -> ProtoRangeAnswer?
 }
 
-/// Why nothing is deleted now.
+/// Why a deletion could not be confirmed.
 enum Unconfirmed: String, Error, CustomStringConvertible {
     case damaged = "the local catalogue replica is damaged"
     case unchecked = "the only catalogue replica has yet to pass an integrity check"
@@ -29,6 +33,7 @@ enum Unconfirmed: String, Error, CustomStringConvertible {
     var description: String { rawValue }
 }
 
+/// Implements both sides of a confirmation: the leader's request and the witness's response.
 struct Witnesses: Witnessing {
     private static let timeout: TimeAmount = .seconds(3)
 
@@ -50,7 +55,7 @@ struct Witnesses: Witnessing {
         consensus.confirmRefusals { await isUnreferenced($1, in: $0) }
     }
 
-    /// The witness's part.
+    /// Runs the query as a witness, once this replica has applied as much as the leader's had.
     func answer(_ request: ProtoWitnessRequest, of range: RangeID) async throws -> Data {
         let deadline: NIODeadline = consensus.commitDeadline(Self.timeout)
         var backoff = Backoff(from: .milliseconds(1), to: .milliseconds(128))
@@ -63,6 +68,7 @@ struct Witnesses: Witnessing {
         throw WireFailure(.unavailable, "its replica of \(range) is damaged or behind")
     }
 
+    /// Serves another node's request for a query result that a witness has confirmed.
     private func answerQuery(_ call: ServerCall) async throws -> ProtoQueryReply {
         let request: ProtoQueryRequest = try call.decode()
         try CatalogueAccess.check(request, from: call.peer.role)
@@ -74,7 +80,7 @@ struct Witnesses: Witnessing {
             await consensus.query(range, Array(request.query), deadline: call.deadline))
         guard reply.status == .done else { return reply }
         do {
-            // A coordinator has its own copy of the hold.
+            // Only gateways need the witness to check the hold. A coordinator has its own copy.
             _ = try await confirm(request.query, of: range, heedsHold: call.peer.role == .gateway) {
                 $0 == reply.answer
             }
@@ -84,7 +90,8 @@ struct Witnesses: Witnessing {
         return reply
     }
 
-    /// Beside older coordinators a refusal stands, as it does in their release.
+    /// Whether the chunk of a refused write is confirmed as unreferenced (`RefusedWrite`). If the
+    /// other coordinators are too old to be witnesses, the refusal stands, as in their release.
     private func isUnreferenced(_ chunk: Data, in range: RangeID) async -> Bool {
         do {
             let query: Data = try ProtoRangeQuery.with {
@@ -103,6 +110,10 @@ struct Witnesses: Witnessing {
         }
     }
 
+    /// Tries up-to-date voters first, then learners, then lagging voters, until one agrees.
+    ///
+    /// - Parameter heedsHold: Whether to ignore a witness that reports the cluster as on hold,
+    ///   which pauses all background deletion.
     private func confirm(
         _ query: Data, of range: RangeID, heedsHold: Bool, agrees: (Data) throws -> Bool
     ) async throws -> Data? {
@@ -123,7 +134,8 @@ struct Witnesses: Witnessing {
             if heedsHold, reply.isOnHold { continue }
             if try agrees(reply.answer) { return reply.answer }
             failure = .disputed
-            // Unless a write has changed the answer, one of the two is damaged.
+            // If the local result is unchanged, no write explains the difference, so one of the two
+            // replicas is damaged.
             if try agrees(Data(await consensus.localAnswer(range, Array(query)))) {
                 checks.requestComparison(of: range)
             }
@@ -133,6 +145,7 @@ struct Witnesses: Witnessing {
         return nil
     }
 
+    /// - Parameter failure: Set to `outdated` if the node's release does not know the request.
     private func ask(
         _ node: NodeID, _ request: ProtoDigestRequest, _ failure: inout Unconfirmed
     ) async -> ProtoDigestReply? {
