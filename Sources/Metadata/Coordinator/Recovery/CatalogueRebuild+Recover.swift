@@ -5,9 +5,10 @@ import Raft
 import RaftLog
 import SQLite
 
-/// Staging a surviving coordinator's own catalogue.
+/// The steps of `dstnode recover`: copies a surviving coordinator's catalogue to the staging
+/// directory, and applies its Raft log to the copy.
 extension CatalogueRebuild {
-    /// A stopped coordinator, as an operator compares it with other survivors.
+    /// A stopped coordinator's identity and log positions, by which an operator compares survivors.
     package struct Survivor: Sendable {
         /// The end of one range's log.
         package struct Position: Equatable, Sendable {
@@ -29,8 +30,8 @@ extension CatalogueRebuild {
     /// Reads the directory's identity and Raft log. Changes nothing.
     ///
     /// - Parameters:
-    ///   - logDisk: Instead of `raft-log/`; for simulations.
-    ///   - discardsLog: Go on from the catalogue files alone.
+    ///   - logDisk: Replaces `raft-log/` in simulations.
+    ///   - discardsLog: Whether to continue from the catalogue files alone.
     package func survivor(
         logDisk: (any LogDisk)? = nil, discardsLog: Bool = false
     ) throws -> Survivor {
@@ -63,7 +64,7 @@ extension CatalogueRebuild {
         for range in try stagedRanges() { try stage(range, of: survivor) }
     }
 
-    /// Prepares for ``stage(_:of:)``.
+    /// Creates the staging directory. Call it before ``stage(_:of:)``.
     package func beginRecovery() throws {
         let sizes = try DataDirectory.files(in: originals).map {
             FileSync.size(originals + "/" + $0)
@@ -76,6 +77,7 @@ extension CatalogueRebuild {
         Array(Self.ranges(of: try stagedState()).dropFirst())
     }
 
+    /// Copies one range's file, checks the copy's integrity, and applies the rest of the log to it.
     package func stage(_ range: RangeID, of survivor: Survivor) throws {
         try place(original(of: range), as: range)
         try directory.afterStep("copy \(range)")
@@ -85,7 +87,7 @@ extension CatalogueRebuild {
         try directory.afterStep("apply the log of \(range)")
     }
 
-    /// Replaces the staged file with a copy of `source`, if there is one.
+    /// Replaces the staged file with a copy of `source`, or just removes it if `source` is missing.
     func place(_ source: String, as range: RangeID) throws {
         try SQLiteStore.remove(path: stagedPath(of: range))
         for suffix in ["", "-wal", "-journal"] where FileSync.size(source + suffix) != nil {

@@ -6,13 +6,14 @@ import Raft
 import RaftLog
 import SQLite
 
-/// Staging a range whose file is damaged.
+/// The steps of `dstnode recover` for a range whose file is damaged. The caller tries the lossless
+/// `repairExactly` first, and `repairWithLoss` only if that fails. See <doc:CatalogueRebuilding>.
 extension CatalogueRebuild {
     /// Describes the objects that own these chunks.
     package typealias OwnerSearch = ([ChunkID]) throws -> [RepairCandidate]
 
-    /// Whether ``stage(_:of:)`` has failed for the range's file, and not for the disk or the
-    /// binary.
+    /// Whether ``stage(_:of:)`` failed because of the range's file, rather than because of the disk
+    /// or the binary.
     package static func isRepairable(_ error: any Error) -> Bool {
         switch error {
         case CatalogueError.damaged, RebuildError.catalogueUnusable,
@@ -22,7 +23,7 @@ extension CatalogueRebuild {
         }
     }
 
-    /// For a backup's file, which the caller removes.
+    /// A temporary path for a file from a backup. The caller removes the file.
     package var scratchPath: String { directory.stagingPath + "/backup.sqlite" }
 
     /// The folder of the data directory that keeps the damaged files and the old log.
@@ -33,10 +34,10 @@ extension CatalogueRebuild {
         try staged.backups().last { $0.finishedMs > 0 && $0.failure.isEmpty }?.target
     }
 
-    /// Tries what loses nothing: an older state with the whole log since, or the file itself with
-    /// flipped bits corrected.
+    /// Tries the repairs that lose nothing: replaying the whole Raft log onto an empty file or onto
+    /// the range's spare copy, or correcting flipped bits in the file itself.
     ///
-    /// - Returns: What it was rebuilt from; `nil` if none of that works.
+    /// - Returns: A description of the source that worked; `nil` if none did.
     package func repairExactly(_ range: RangeID, of survivor: Survivor) throws -> String? {
         try keepOriginals(of: range)
         if survivor.log?.group(range)?.mark.position.index == .zero {
@@ -51,6 +52,9 @@ extension CatalogueRebuild {
         return try completes(range, of: survivor) ? "its own pages" : nil
     }
 
+    /// Replays the Raft log onto an older copy of the range.
+    ///
+    /// - Returns: Whether the copy is intact, and the log continues it without a gap.
     package func repairExactly(_ range: RangeID, of survivor: Survivor, from older: String) throws
         -> Bool
     {
@@ -59,7 +63,11 @@ extension CatalogueRebuild {
         return try completes(range, of: survivor, indexMax: last.rawValue)
     }
 
+    /// Salvages the readable rows of a data range. The system range, and a data range whose file is
+    /// empty or missing, fall back to an older copy instead.
+    ///
     /// - Parameter backup: The range's file from the newest backup.
+    /// - Returns: A report of what was lost or reconstructed.
     package func repairWithLoss(
         _ range: RangeID, of survivor: Survivor, backup: String?, owners: OwnerSearch
     ) throws -> [RepairFinding] {
@@ -70,7 +78,8 @@ extension CatalogueRebuild {
         if range != .system, FileSync.size(original(of: range)) ?? 0 > 0 || backup == nil {
             findings = try rescueRows(of: range, survivor.log, backup: backup, owners: owners)
         } else {
-            // A lost row of the system range could be a policy's denial, so it is taken as a whole.
+            // A lost row of the system range could be a policy's denial, so that range is only ever
+            // replaced as a whole.
             let applied: UInt64? = try [original(of: range) + ".spare", backup].reduce(nil) {
                 found, older in
                 guard found == nil, let older else { return found }
@@ -83,7 +92,8 @@ extension CatalogueRebuild {
                 throw RebuildError.catalogueUnusable(
                     "\(range) is damaged, and needs a usable backup, named with --from")
             }
-            // If the log continued it, the repair would have been exact.
+            // Entries were lost even without a gap: otherwise the lossless repair would have
+            // worked.
             let gaps: [RepairFinding] = try staged.applyRest(of: range, from: survivor.log)
             return gaps.isEmpty ? [.lostEntries(after: applied, through: nil)] : gaps
         }
@@ -91,6 +101,8 @@ extension CatalogueRebuild {
         return findings + (try staged.applyRest(of: range, from: survivor.log))
     }
 
+    /// Copies the readable rows to a new file, and looks for the lost ones in the backup, the Raft
+    /// log and the owner records stored with the chunks.
     private func rescueRows(
         of range: RangeID, _ log: RaftLog?, backup: String?, owners: OwnerSearch
     ) throws -> [RepairFinding] {
@@ -112,7 +124,7 @@ extension CatalogueRebuild {
         try FileSync.remove(damaged)
         let (group, applied) = (log?.group(range), repair.appliedIndex)
         if repair.needsSources {
-            // The backup first: it knows version ids.
+            // Try the backup first, because it has the version ids.
             if let backup { try repair.offer(backupAt: backup) }
             if let log, let group {
                 let entries = try log.entries(
@@ -124,7 +136,7 @@ extension CatalogueRebuild {
             }
             for candidate in try owners(repair.chunksToIdentify()) { try repair.offer(candidate) }
         }
-        // Without its position, the file must not get any entry a second time.
+        // If the applied index is lost, assume the log's end, so that no entry is applied twice.
         let last = group?.last ?? LogPosition(index: LogIndex(rawValue: 1), term: Term(rawValue: 1))
         let term: Term? = applied == 0 ? nil : log?.term(range, at: LogIndex(rawValue: applied))
         return try repair.finish(
@@ -133,6 +145,10 @@ extension CatalogueRebuild {
             + (applied == 0 ? [.lostRows(table: "registers")] : [])
     }
 
+    /// Checks the staged file and applies the rest of the log to it.
+    ///
+    /// - Returns: `false` if the file is damaged or beyond `indexMax`, or the log does not continue
+    ///   it.
     private func completes(_ range: RangeID, of survivor: Survivor, indexMax: UInt64 = .max) throws
         -> Bool
     {
@@ -145,7 +161,8 @@ extension CatalogueRebuild {
         }
     }
 
-    /// Leaves one file. A write-ahead log that cannot be used has nothing that the Raft log lacks.
+    /// Stages the original with flipped bits corrected, as a single file. An unusable SQLite
+    /// write-ahead log is dropped, since it has nothing that the Raft log lacks.
     private func placeCorrected(_ range: RangeID) throws {
         let path: String = stagedPath(of: range)
         try place(original(of: range), as: range)
@@ -163,6 +180,7 @@ extension CatalogueRebuild {
         for suffix in ["-wal", "-shm"] { try FileSync.remove(path + suffix) }
     }
 
+    /// Hard-links or copies the damaged file and the Raft log into `keptFolder`.
     private func keepOriginals(of range: RangeID) throws {
         let (kept, log) = (directory.stagingPath + "/" + keptFolder, directory.path + "/raft-log")
         try directory.makeDirectory(kept)

@@ -3,11 +3,12 @@ import Foundation
 import Raft
 import RaftLog
 
-/// Staging a backup.
+/// The steps of `dstnode restore` that precede copying a backup's files to the staging directory.
 extension CatalogueRebuild {
     /// Refuses a directory that holds anything that a restore would destroy. Changes nothing.
     ///
-    /// It accepts a coordinator without a catalogue, and the result of a restore that never ran.
+    /// It accepts an empty directory, a coordinator without a catalogue, and the result of an
+    /// earlier restore that was never started.
     ///
     /// - Returns: The cluster that its `node.json` names, if any.
     package func checkRestorable() throws -> ClusterID? {
@@ -35,8 +36,9 @@ extension CatalogueRebuild {
         try beginStaging(bytes: bytes)
     }
 
-    /// The only voter votes for itself before it serves, so without a vote it has served nothing.
-    /// Files that can't be read do not show that.
+    /// Whether an earlier restore wrote the directory, and the node has served nothing since. A
+    /// sole voter votes for itself before it serves, so a log without a vote proves that. If a file
+    /// cannot be read, the result is `false`.
     private func isUnusedRestore(of node: NodeID) -> Bool {
         let disk = ReadOnlyLogDisk(real: FileDisk(directory: directory.path + "/raft-log"))
         guard

@@ -5,21 +5,23 @@ import Messages
 import Raft
 import RaftLog
 
-/// Turns one file per range into the data directory of a new coordinator that is its cluster's
-/// only voter: the core of `dstnode restore` and `dstnode recover`. See <doc:CatalogueRebuilding>.
+/// Turns one file per range into the data directory of a new coordinator that is its cluster's only
+/// voter: the core of `dstnode restore` and `dstnode recover`. See <doc:CatalogueRebuilding>.
+///
+/// The files are prepared in a staging directory, and replace the old ones at the commit. Call:
 ///
 /// 1. ``finishInterrupted()``
 /// 2. ``stageSurvivor(_:)``; or ``beginRestore(bytes:)``, then a file at each ``stagedPath(of:)``
 /// 3. ``commit(_:as:)``; after any error, ``abandon()``
 ///
-/// Blocks. No node may run on the directory.
+/// All methods block. No node may be running on the directory.
 package struct CatalogueRebuild: Sendable {
     /// Where the staged catalogue comes from.
     package struct Origin: Equatable, Sendable, Codable {
         package enum Kind: String, Sendable, Codable { case restore, recover }
 
         package var kind: Kind
-        /// The reason of the hold: names the backup and its time, or the survivor.
+        /// The reason shown for the hold. It names the backup and its time, or the survivor.
         package var reason: String
 
         package init(_ kind: Kind, reason: String) { (self.kind, self.reason) = (kind, reason) }
@@ -30,7 +32,7 @@ package struct CatalogueRebuild: Sendable {
         package var label: String
         package var address: String
         package var zone: String
-        /// Of the binary.
+        /// The version of the binary.
         package var version: String
 
         package init(label: String, address: String, zone: String, version: String) {
@@ -41,7 +43,8 @@ package struct CatalogueRebuild: Sendable {
     package struct Outcome: Equatable, Sendable {
         package var node: NodeID
         package var cluster: ClusterID
-        /// Also the new timeline.
+        /// The number by which nodes refuse the old, lower-numbered coordinators. It is also the
+        /// new timeline.
         package var incarnation: UInt64
         /// The active feature version was older, and has been raised.
         package var finalizedUpgrade: Bool
@@ -53,11 +56,11 @@ package struct CatalogueRebuild: Sendable {
 
     package var directory: StagedDirectory
     package var rules = CatalogueRules.current
-    /// Overrides a lower choice, for a clock that is behind an earlier restore's.
+    /// A lower bound for the new incarnation, in case this clock is behind an earlier restore's.
     package var incarnationMin: UInt64 = 0
     /// An empty disk for the new Raft log, instead of `raft-log/`; for simulations.
     package var newLogDisk: (any LogDisk)?
-    /// Bytes that the disk has left; `nil` where it does not say.
+    /// The disk's free space; `nil` if it is unknown.
     package var freeBytes: @Sendable () -> Int?
     let now: WallTime
     private let random: Randomness
@@ -91,7 +94,9 @@ package struct CatalogueRebuild: Sendable {
     /// The staged system range: cluster id and name, nodes, access keys.
     package func stagedState() throws -> ProtoChanges { try staged.systemState() }
 
-    /// Replaces the directory's content with the staged catalogue, on hold and on a new timeline.
+    /// Replaces the directory's content with the staged catalogue. The cluster continues on a new
+    /// timeline, and on hold: background deletion is paused, since chunks may exist that this older
+    /// catalogue does not reference.
     package func commit(_ origin: Origin, as node: Node) throws -> Outcome {
         let state = try stagedState()
         let cluster = try check(state, for: node)
@@ -147,7 +152,7 @@ package struct CatalogueRebuild: Sendable {
 
     /// Creates the staging directory, if the disk can take a catalogue of this size.
     func beginStaging(bytes: Int) throws {
-        // First, because an interrupted run's files take up space.
+        // This comes first because it frees the space of an interrupted run's files.
         try directory.begin()
         // The node needs a log segment to start.
         let logBytes = CatalogueBudget(directory: directory.path).segmentBytes
@@ -159,8 +164,8 @@ package struct CatalogueRebuild: Sendable {
         try directory.makeDirectory(staged.directory)
     }
 
-    /// The incarnation in `formation.json`. A damaged file is no obstacle: the catalogue's timeline
-    /// is at least as high.
+    /// The incarnation in `formation.json`, or 0 if that is unreadable. That is harmless, because
+    /// the catalogue's timeline is at least as high.
     var formerIncarnation: UInt64 {
         (try? FormationStore(directory: directory.path).load())?.proposal?.incarnation ?? 0
     }
@@ -180,10 +185,12 @@ package struct CatalogueRebuild: Sendable {
         return cluster
     }
 
+    /// The current time in milliseconds, so that two restores of one backup differ, or a higher
+    /// number if needed to exceed all earlier ones.
     private func nextIncarnation(after timeline: UInt64) throws(RebuildError) -> UInt64 {
         let highest = min(max(timeline, formerIncarnation), CatalogueLimits.timelineMax)
         let next = max(UInt64(clamping: now.milliseconds), highest + 1, incarnationMin)
-        // Half of the range stays free for later timelines.
+        // Keep the upper half of the numbers free for later timelines.
         guard next <= max(CatalogueLimits.timelineMax / 2, highest + 1),
             next < CatalogueLimits.timelineMax
         else { throw .incarnationOutOfRange(next) }

@@ -4,7 +4,9 @@ import Messages
 import NIOCore
 import Wire
 
-/// Answers `catalogue.compare`: whether this coordinator's logs have the entries of a mark.
+/// Serves `catalogue.compare`: reports whether this coordinator's Raft logs have the entries of a
+/// *mark*, the newest committed positions that a storage node or gateway has seen.
+/// `RollbackDetector` uses it to tell a rolled-back catalogue from a lagging replica.
 struct CompareService: Sendable {
     let consensus: any Consensus
     let history: any LogHistory
@@ -27,7 +29,8 @@ struct CompareService: Sendable {
         for position in request.positions {
             let range = RangeID(rawValue: position.range)
             guard survey.lacking.contains(range), consensus.isLeader(range) else { continue }
-            // A read proves that no newer leader exists; then the log has all that was committed.
+            // A linearizable read proves that no newer leader exists, so the log has every
+            // committed entry (Raft thesis §6.4).
             guard case .done = await consensus.query(range, [], deadline: deadline),
                 await history.survey([position])?.lacking.contains(range) == true
             else { continue }
@@ -36,7 +39,7 @@ struct CompareService: Sendable {
         return reply
     }
 
-    /// From the replica itself: the mirror is empty for a moment after a start.
+    /// Reads the replica itself, because the mirror is briefly empty after a start.
     private func timeline() async throws -> UInt64 {
         let query = ProtoSystemQuery.with { $0.getChanges.since = mirror.own.revision }
         let answer = try await consensus.localAnswer(.system, try query.serializedBytes())

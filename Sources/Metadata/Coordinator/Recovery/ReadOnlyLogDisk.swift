@@ -1,11 +1,11 @@
 import RaftLog
 
-/// Lets a `RaftLog` be opened for reading: opening starts a segment and removes others, and all
-/// such changes are discarded.
+/// A `LogDisk` that discards all changes, so that recovery tools can read a Raft log without
+/// modifying it. Opening a `RaftLog` would otherwise create a segment and remove others.
 struct ReadOnlyLogDisk: LogDisk {
     private struct File: LogFile {
         let name: String
-        /// `nil` for a file that was only created here.
+        /// `nil` for a file whose creation was discarded.
         let real: (any LogFile)?
 
         func size() throws(DiskError) -> Int { try real?.size() ?? 0 }

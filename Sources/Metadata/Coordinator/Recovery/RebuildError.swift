@@ -1,11 +1,11 @@
 import Core
 
-/// Why `dstnode restore` or `dstnode recover` refuses to go on.
+/// Why `dstnode restore` or `dstnode recover` refuses to continue.
 package enum RebuildError: Error, Equatable, CustomStringConvertible {
     case notEmpty(path: String, found: String)
     case holdsCatalogue(path: String, cluster: ClusterID?)
     case noCatalogue(path: String)
-    /// A coordinator that joined and never received this range.
+    /// The coordinator joined the cluster, but never received this range.
     case noReplica(RangeID)
     case logUnusable(String)
     case catalogueUnusable(String)

@@ -4,10 +4,11 @@ import Messages
 import NIOCore
 import Wire
 
-/// Turns a coordinator's directory into that of a new member of its cluster. A coordinator whose
-/// Raft log is damaged may have forgotten votes, so it must not keep its identity.
+/// Resets a coordinator's data directory so that the node joins its cluster as a new member. A
+/// coordinator whose Raft log is damaged or lost may have forgotten votes, so it must not keep its
+/// identity (Raft thesis §3.8).
 package struct Rejoin: Sendable {
-    /// Holds the files of the last identity.
+    /// The folder that keeps the files of the previous identity.
     package static let folder: String = "damaged"
     private static let replaced: [String] = [
         "raft-log", "catalogue", "comparison", "catalogue-mark",
@@ -18,7 +19,8 @@ package struct Rejoin: Sendable {
 
     package init(_ directory: DataDirectory) { self.directory = directory }
 
-    /// Whether a new identity, filled from the other coordinators, ends this error.
+    /// Whether rejoining under a new identity, with data from the other coordinators, fixes
+    /// `error`.
     package static func cures(_ error: any Error) -> Bool {
         switch error as? RaftHostError {
         case .logLost, .forgotten, .damaged, .log(.corrupt): true
@@ -26,18 +28,21 @@ package struct Rejoin: Sendable {
         }
     }
 
-    /// The incarnation that a directory belongs to; `nil` if it has no readable record. Blocks.
+    /// The directory's incarnation, a number that each restore or recovery raises; `nil` if it has
+    /// no readable formation record. Blocks.
     package static func incarnation(at path: String) -> UInt64? {
         (try? FormationStore(directory: path).load())?.proposal.map { $0.incarnation ?? 0 }
     }
 
-    /// The cluster's record, from another coordinator whose ranges all have a leader.
+    /// Looks for another coordinator of this cluster whose ranges all have a leader.
+    ///
+    /// - Returns: The cluster's formation record from that coordinator; `nil` if there is none.
     package func findQuorum(at addresses: [String], by pool: WirePool) async -> FormationProposal? {
         let (me, deadline): (NodeIdentity, NIODeadline) = (
             directory.identity, pool.now + Self.timeout
         )
         let incarnation: UInt64 = Self.incarnation(at: directory.path) ?? 0
-        // A coordinator that does not respond is no evidence.
+        // Errors are ignored: a coordinator that does not respond is no evidence of a quorum.
         return await withTaskGroup(of: ProtoProbeReply?.self) { group in
             for node in pool.localCoordinators {
                 group.addTask {
@@ -65,8 +70,8 @@ package struct Rejoin: Sendable {
         }
     }
 
-    /// Sets the old files aside. Until its last step the directory counts as one whose log was
-    /// lost, so after a crash it is repeated. Blocks.
+    /// Sets the old files aside and creates a new node id. Until the last step, the directory
+    /// counts as one whose log was lost, so the reset is repeated after a crash. Blocks.
     package func reset(for proposal: FormationProposal) throws {
         let (files, beginning) = (FileManager.default, BeginningRecord(directory: directory.path))
         let aside: String = directory.path(of: Self.folder)
@@ -83,7 +88,8 @@ package struct Rejoin: Sendable {
         try beginning.remove()
     }
 
-    /// Makes a directory without a log that of a coordinator which waits to be added. Blocks.
+    /// Records the cluster in a directory without a Raft log, so that the coordinator waits to be
+    /// added to it. Blocks.
     package func adopt(_ proposal: FormationProposal) throws {
         var record = FormationRecord()
         record.phase = .formed(proposal)

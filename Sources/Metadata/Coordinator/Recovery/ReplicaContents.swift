@@ -4,23 +4,26 @@ import Messages
 import Raft
 import RaftLog
 
-/// What the directory of a stopped coordinator holds, for a choice among replicas. Changes no data.
+/// The catalogue history in a stopped coordinator's directory, read without changing any data. It
+/// is used to choose among replicas, by whether one contains every change of another.
 ///
-/// Terms say nothing here: outdated replicas that have held elections have the higher ones.
+/// Comparing Raft terms would not do: outdated replicas that have held elections have higher ones.
 package struct ReplicaContents: Sendable {
     /// The end of one range's history.
     struct History: Equatable, Sendable {
         struct Entry: Equatable, Sendable {
             var term: UInt64
-            /// A checksum; `nil` for an entry that changes no data, such as a leader's first.
+            /// The command's checksum; `nil` for an entry that changes no data, such as the no-op
+            /// of a new leader.
             var command: UInt32?
         }
 
-        /// The last entry that only the catalogue's file has.
+        /// The position just before `entries`. Entries up to it exist only in the catalogue's file.
         var baseIndex: UInt64
         var baseTerm: UInt64
         var entries: [Entry] = []
-        /// The catalogue's; `nil` if its file cannot be read.
+        /// The catalogue's timeline, which changes with each rollback or restore; `nil` if its file
+        /// cannot be read.
         var timeline: UInt64?
 
         var lastIndex: UInt64 { baseIndex + UInt64(entries.count) }
@@ -32,9 +35,10 @@ package struct ReplicaContents: Sendable {
         /// Whether this history certainly has every change of the other.
         func contains(_ other: History) -> Bool {
             if other.baseIndex == 0, other.entries.allSatisfy({ $0.command == nil }) { return true }
-            // After a rollback, both sides go on from the same term, so equal terms prove nothing.
+            // After a rollback, both sides continue from the same term, so equal terms prove
+            // nothing.
             if let timeline, let others = other.timeline, timeline != others { return false }
-            // The logs must meet, or nothing shows that they have the same past.
+            // The logs must overlap and agree there, or nothing proves that they share a past.
             var shared: UInt64 = max(baseIndex, other.baseIndex)
             guard shared <= min(lastIndex, other.lastIndex),
                 entry(at: shared)?.term ?? baseTerm == other.entry(at: shared)?.term
@@ -73,7 +77,7 @@ package struct ReplicaContents: Sendable {
         }
     }
 
-    /// Whether anything of it can be read.
+    /// Whether the history of any range can be read.
     package var isReadable: Bool { !histories.isEmpty }
 
     package func contains(_ other: ReplicaContents) -> Bool {
@@ -82,7 +86,8 @@ package struct ReplicaContents: Sendable {
         }
     }
 
-    /// Its buckets and objects, without the last changes that only its log has. Blocks.
+    /// A description of its buckets and objects for the operator. It omits the latest changes,
+    /// which only the log has. Blocks.
     package var summary: String {
         let entries: String = "\(histories.values.reduce(0) { $0 + $1.lastIndex }) log entries"
         guard let system = Self.system(at: path) else { return entries + "; its files are damaged" }
@@ -122,8 +127,8 @@ package struct ReplicaContents: Sendable {
         "\(path)/catalogue/\(range).sqlite"
     }
 
-    /// Any leader, even an outdated one that refuses all requests, records what the nodes report
-    /// and what it has counted. The next leader derives that again, so it is no loss.
+    /// Whether losing the command would lose data. Any leader, even an outdated one that refuses
+    /// all requests, records node reports and its own counts. The next leader derives those again.
     private static func isChange(_ command: [UInt8], in range: RangeID) -> Bool {
         guard !command.isEmpty else { return false }
         guard range == .system else {

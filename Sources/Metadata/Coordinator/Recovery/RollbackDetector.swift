@@ -6,11 +6,14 @@ import Messages
 import NIOCore
 import Wire
 
-/// Notices that the catalogue is older than storage nodes and gateways have seen, as after the
-/// coordinators' directories were replaced with copies. Acts on the system leader only.
+/// Detects that the catalogue is older than storage nodes and gateways have seen, as after the
+/// coordinators' directories were replaced with older copies. Acts only on the system range's
+/// leader. Each node sends its *mark*, the newest committed log positions that it has seen, with
+/// every watch request. A range whose leader lacks a marked entry was rolled back.
 ///
 /// While another coordinator has the newer catalogue, or may have it, watches are refused, so the
-/// cluster serves nothing. Otherwise a new timeline begins, on hold. See decision 34.
+/// cluster serves nothing. Otherwise a new *timeline* (history of the catalogue) begins, and the
+/// cluster is put on hold, which pauses all background deletion. See decision 34.
 actor RollbackDetector {
     private let me: NodeID
     private let consensus: any Consensus
@@ -22,13 +25,13 @@ actor RollbackDetector {
     private let clocks: any Clocks
     private let logger: Logger
 
-    /// The marks that this replica lacks, merged. Most often the replica merely lags.
+    /// The marks that this replica lacks, merged. Usually the replica is only lagging.
     private var suspect: ProtoCatalogueMark?
-    /// By range: an index that this replica lacked and another one had.
+    /// For each range, a log index that this replica lacked and another replica had.
     private var heldElsewhere: [UInt32: UInt64] = [:]
-    /// Not `nil`: the rollback is certain, and unresolved.
+    /// Set while a rollback is certain and unresolved.
     private var finding: RollbackPlan.Finding?
-    /// Why no timeline could begin although no coordinator stands in the way.
+    /// Why no new timeline could begin, although no other coordinator can have the newer catalogue.
     private var obstacle: String?
 
     static let pause = Duration.milliseconds(250)
@@ -106,7 +109,7 @@ actor RollbackDetector {
         return RollbackPlan.advanced(seen, by: survey, featureVersion: changes.featureVersion)
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         while !Task.isCancelled {
             try await clocks.tick(every: Self.pause)
@@ -114,9 +117,10 @@ actor RollbackDetector {
         }
     }
 
-    /// The operator gives up the newer catalogue. The coordinators that may have it are removed.
+    /// Abandons the newer catalogue at the operator's request (`--accept-rollback`), and removes
+    /// the coordinators that may have it.
     ///
-    /// - Returns: Why that was not done.
+    /// - Returns: The reason for a failure; `nil` on success.
     func accept() async -> String? {
         guard let finding, let suspect else {
             return "the cluster is not waiting for a decision about an older catalogue"
@@ -125,6 +129,8 @@ actor RollbackDetector {
             after: suspect, removing: finding.holders.union(finding.absent), isForced: true)
     }
 
+    /// Asks the coordinators which of them have the mark's entries. Begins a new timeline if none
+    /// can have them, and stops those that do, before the leader overwrites their logs.
     private func investigate(_ mark: ProtoCatalogueMark) async {
         guard consensus.isLeader(.system), mirror.state.cluster != nil,
             let survey = await history.survey([])
@@ -136,7 +142,7 @@ actor RollbackDetector {
             let found = RollbackPlan.finding(
                 for: mark, timeline: timeline, replies: replies, earlier: finding)
         else {
-            // A mark that came meanwhile comes again with the next watch.
+            // This may drop a mark that arrived meanwhile, but the next watch sends it again.
             return forget()
         }
         let before = unresolved
@@ -154,8 +160,8 @@ actor RollbackDetector {
         _ = await compare(stop, on: found.holders.intersection(replies.keys))
     }
 
-    /// Whether other replicas have the entries of the mark that this one lacks. It does not wait
-    /// for the ranges' leaders, so a failover takes no longer for it.
+    /// Whether other replicas have the marked entries that this one lacks. It does not wait for the
+    /// ranges' leaders, so that it does not prolong a failover.
     private func isMerelyLagging(behind mark: ProtoCatalogueMark, _ survey: LogSurvey) async -> Bool
     {
         let positions = mark.positions.filter {
@@ -175,7 +181,7 @@ actor RollbackDetector {
 
     private func forget() { (suspect, finding, obstacle) = (nil, nil, nil) }
 
-    /// - Returns: The replies of those that answered.
+    /// - Returns: The replies of the nodes that responded.
     private func compare(
         _ request: ProtoCompareRequest, on nodes: Set<NodeID>,
         until isEnough: @Sendable ([NodeID: ProtoCompareReply]) -> Bool = { _ in false }
@@ -202,7 +208,7 @@ actor RollbackDetector {
     }
 
     /// - Parameter isForced: Finalize a pending upgrade even if that shuts out old nodes.
-    /// - Returns: Why it is not known to be done.
+    /// - Returns: Why the timeline did not begin, or may not have; `nil` on success.
     private func beginTimeline(
         after mark: ProtoCatalogueMark, removing removed: Set<NodeID>, isForced: Bool
     ) async -> String? {

@@ -2,19 +2,23 @@ import ClusterView
 import Core
 import Messages
 
-/// Compares what storage nodes and gateways have seen with what the coordinators have. Pure.
+/// The pure logic of `RollbackDetector`. It compares *marks*, the newest committed log positions
+/// that storage nodes and gateways have seen, with the coordinators' logs.
+///
+/// Positions are comparable only within one history of the catalogue. A restore or recovery raises
+/// the *incarnation*, and any continuation from an older catalogue raises the *timeline*.
 enum RollbackPlan {
-    /// What the catalogue lacks of a mark.
+    /// Evidence of a rollback: where a mark's entries are missing, and which nodes may have them.
     struct Finding: Equatable {
         /// Ranges whose leader lacks the mark's entry.
         var ranges: Set<UInt32> = []
-        /// Coordinators that have what is missing.
+        /// Coordinators that have the missing entries.
         var holders: Set<NodeID> = []
-        /// Voters of the mark that did not answer: they may have it.
+        /// Voters listed in the mark that did not respond, and so may have the missing entries.
         var absent: Set<NodeID> = []
     }
 
-    /// The part of a node's mark that says something about this history of the cluster.
+    /// A node's mark, or an empty one if it belongs to an earlier incarnation or timeline.
     static func relevant(
         _ seen: ProtoCatalogueMark, incarnation: UInt64, timeline: UInt64
     ) -> ProtoCatalogueMark {
@@ -37,7 +41,8 @@ enum RollbackPlan {
         return mark
     }
 
-    /// A node's next mark. It keeps its own position wherever this replica lacks it.
+    /// The mark to return to a node. It keeps the node's position in each range where this replica
+    /// lacks that entry.
     static func advanced(
         _ seen: ProtoCatalogueMark, by survey: LogSurvey, featureVersion: UInt32
     ) -> ProtoCatalogueMark {
@@ -51,8 +56,8 @@ enum RollbackPlan {
     }
 
     /// - Parameters:
-    ///   - timeline: The system leader's.
-    ///   - earlier: What was found before. It stands, although new entries may hide the gap.
+    ///   - timeline: The timeline of the system range's leader.
+    ///   - earlier: The previous finding. It stays valid, although new entries may hide the gap.
     /// - Returns: `nil` if there is no evidence of a rollback.
     static func finding(
         for mark: ProtoCatalogueMark, timeline: UInt64, replies: [NodeID: ProtoCompareReply],
@@ -67,7 +72,7 @@ enum RollbackPlan {
         let complete = replies.filter { _, reply in
             reply.timeline >= mark.timeline && finding.ranges.isSubset(of: reply.present)
         }
-        // If all have them by now, new entries have taken the places of the lost ones.
+        // If all coordinators have the positions by now, new entries have replaced the lost ones.
         if complete.count < replies.count {
             finding.holders.subtract(replies.keys)
             finding.holders.formUnion(complete.keys)

@@ -7,15 +7,16 @@ import Raft
 import RaftLog
 import SwiftProtobuf
 
-/// The copies of the ranges that a ``CatalogueRebuild`` changes. One store is open at a time, so
-/// memory does not grow with the number of ranges. Blocks.
+/// The staged copies of the ranges' SQLite files, on which a ``CatalogueRebuild`` works before it
+/// commits. One store is open at a time, so memory does not grow with the number of ranges. All
+/// methods block.
 struct StagedCatalogue {
     let directory: String
     let rules: CatalogueRules
     let now: WallTime
     let random: Randomness
 
-    /// Entries of a survivor's log that are applied in one transaction.
+    /// How many entries of a survivor's log are applied in one transaction.
     private static let batchCount = 1_024
 
     func path(of range: RangeID) -> String { directory + "/\(range).sqlite" }
@@ -36,8 +37,8 @@ struct StagedCatalogue {
         }
     }
 
-    /// Applies every entry that the log has and the store lacks. Some were never committed, but
-    /// others were acknowledged, and the log does not tell them apart.
+    /// Applies every entry that the log has and the store lacks. Some may never have been
+    /// committed, but others were acknowledged to clients, and the log does not distinguish them.
     func applyTail(of range: RangeID, from log: RaftLog) throws {
         try withStore(range) { store in
             let found: GroupRecovery
@@ -49,7 +50,10 @@ struct StagedCatalogue {
         }
     }
 
-    /// The same for a store that the log may not continue.
+    /// Like `applyTail`, for a store that the log may not continue. Entries after a gap are still
+    /// applied, but none if the log contradicts the store.
+    ///
+    /// - Returns: The entries that were lost.
     func applyRest(of range: RangeID, from log: RaftLog?) throws -> [RepairFinding] {
         try withStore(range) { store in
             let applied = store.appliedIndex
@@ -68,7 +72,9 @@ struct StagedCatalogue {
         }
     }
 
-    /// - Returns: The last entry in the store.
+    /// Runs an integrity check.
+    ///
+    /// - Returns: The store's applied index.
     @discardableResult
     func check(_ range: RangeID) throws -> UInt64 {
         try withStore(range) { store in
@@ -127,7 +133,7 @@ struct StagedCatalogue {
         command.id = random.identifier(CommandID.self).data
         command.timeMs = now.milliseconds
         var result = try run(command)
-        // This machine's clock is behind those that wrote the catalogue.
+        // Retry with a later timestamp if this clock is behind those that wrote the catalogue.
         if let renewed = command.renewed(after: result) { result = try run(renewed) }
         guard result.failure == .none else {
             throw RebuildError.catalogueUnusable(result.failure.summary(result.detail))
@@ -157,6 +163,7 @@ private protocol SyntheticResult: CatalogueResult {
     var detail: String { get }
 }
 
+/// A command that the rebuild creates itself and applies directly, without Raft.
 private protocol SyntheticCommand: CatalogueCommand {
     associatedtype Result: SyntheticResult
     var id: Data { get set }

@@ -4,11 +4,12 @@ import Messages
 import NIOCore
 import Wire
 
-/// Stops a coordinator that a restore or recovery has replaced, or that is a clone.
+/// Stops a coordinator that a restore or recovery has replaced, or that is a clone of a running
+/// one. It probes the seed addresses for as long as no storage node reports to this node's leader.
 ///
-/// Nodes that know the new incarnation refuse it anyway. But old coordinators can still form a
-/// quorum, which a gateway with a blank disk would follow. So can the clone of a sole coordinator,
-/// which leads itself and is refused by no leader.
+/// A restore or recovery raises the cluster's *incarnation*, and nodes that know the new one refuse
+/// old coordinators anyway. But those can still form a quorum, which a gateway with a blank disk
+/// would follow. So can the clone of a sole coordinator, which has no other leader to refuse it.
 struct SupersessionCheck: Sendable {
     let proposal: FormationProposal
     let follower: ClusterFollower
@@ -17,11 +18,11 @@ struct SupersessionCheck: Sendable {
     let clocks: any Clocks
 
     static let pause = Duration.seconds(2)
-    /// Consecutive rounds that find this identity in service elsewhere.
+    /// The node stops after this many consecutive rounds that find its identity in use elsewhere.
     static let duplicatesMax = 2
     static let deadline = TimeAmount.seconds(1)
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     ///
     /// - Throws: ``CoordinatorSuperseded``, `DuplicateNode`.
     func run() async throws {
@@ -29,7 +30,7 @@ struct SupersessionCheck: Sendable {
         while !Task.isCancelled {
             if !follower.hasStorageInService, let reason = await reasonToStop() {
                 if reason is CoordinatorSuperseded { throw reason }
-                // This process may have come into service and answered its own probe.
+                // This process may have come into service and responded to its own probe.
                 duplicates = follower.hasStorageInService ? 0 : duplicates + 1
                 if duplicates == Self.duplicatesMax { throw reason }
             } else {
@@ -78,14 +79,14 @@ extension ClusterFollower {
         guard isFresh else { return false }
         let state = state
         return state.liveness.contains { node, liveness in
-            // Only a heartbeat brings figures: a new leader expects every node to be up.
+            // A new leader assumes that every node is up. Only disk usage proves a real heartbeat.
             liveness.state == .up && liveness.usedBytes + liveness.freeBytes > 0
                 && state.nodes[node]?.role == .storage
         }
     }
 }
 
-/// The cluster goes on from a restore or recovery that this coordinator was not part of.
+/// The cluster continues from a restore or recovery that this coordinator was not part of.
 package struct CoordinatorSuperseded: Error, CustomStringConvertible {
     let successor: String
 
