@@ -30,11 +30,6 @@ struct FenceWorker: Sendable {
                 $0.timeMs = clocks.wall.milliseconds
                 $0.deleteBucket.id = bucket
             }
-            if Mutation.isOn(.fenceConfirmedFirst) {
-                _ = await SystemProposal.propose(range, consensus, clocks, logger) {
-                    $0.confirmFence.bucket = bucket
-                }
-            }
             let result: ProtoSystemResult = try await client.propose(
                 command, to: .system, deadline: consensus.now + GarbageWorker.callDeadline)
             guard result.failure == .none || result.failure == .noSuchBucket else { continue }

@@ -76,15 +76,14 @@ struct GarbageWorker: Sendable {
     private func knownRow(
         of range: RangeID, _ place: inout GarbagePlace
     ) async throws -> UInt64 {
-        let grace = Mutation.isOn(.graceInSeconds) ? graceMilliseconds / 1000 : graceMilliseconds
-        if place.isLookDue(at: clocks.monotonic, grace: grace) {
+        if place.isLookDue(at: clocks.monotonic, grace: graceMilliseconds) {
             let query = ProtoRangeQuery.with { $0.listGarbage.limit = 1 }
             let answer = try ProtoRangeAnswer(
                 serializedBytes: try await consensus.localAnswer(
                     range, try query.serializedBytes()))
             place.saw(answer.garbage.newestRow, at: clocks.monotonic)
         }
-        return place.known(at: clocks.monotonic, grace: grace)
+        return place.known(at: clocks.monotonic, grace: graceMilliseconds)
     }
 
     /// Deletes the rows' chunks on the storage nodes, then dequeues the rows that are complete.
@@ -108,8 +107,7 @@ struct GarbageWorker: Sendable {
         let done = rows.filter { row in
             row.chunks.compactMap { ChunkID(bytes: $0) }.allSatisfy { chunk in
                 let now = holders(of: chunk, in: after)
-                return now == holders(of: chunk, in: before)
-                    && (now.isDisjoint(with: failed) || Mutation.isOn(.garbageForgetsAbsent))
+                return now == holders(of: chunk, in: before) && now.isDisjoint(with: failed)
             }
         }
         // A multipart upload's parts are listed in batches. Its row stays until the last one.
@@ -161,11 +159,9 @@ struct GarbageWorker: Sendable {
     /// are lost or have left.
     private func holders(of chunk: ChunkID, in state: ClusterState) -> Set<NodeID> {
         let place = state.place(of: chunk)
-        let arriving = Mutation.isOn(.garbagePassesArriving) ? [] : place.next
-        return Set(place.nodes + arriving).filter {
+        return Set(place.nodes + place.next).filter {
             let membership = state.nodes[$0]?.membership
             return membership == .member || membership == .draining
-                || membership == .lost && Mutation.isOn(.garbageWaitsForLost)
         }
     }
 }

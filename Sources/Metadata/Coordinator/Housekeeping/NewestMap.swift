@@ -19,7 +19,6 @@ struct NewestMap: Sendable {
     /// - Parameter state: A known state, to which the changes since its revision are applied.
     /// - Throws: If the leader does not respond.
     func state(since state: ClusterState) async throws -> ClusterState {
-        if Mutation.isOn(.newestMapNotAsked) { return mirror.state }
         let answer = try await answer(to: .with { $0.getChanges.since = state.revision })
         var newest = state
         guard newest.apply(answer.changes) else {

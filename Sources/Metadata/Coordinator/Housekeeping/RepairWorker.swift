@@ -119,7 +119,7 @@ struct RepairWorker: Sendable {
                 return RepairJob(row: row.row, chunk: chunk, node: node, isUnnamed: row.isUnnamed)
             }
         }
-        place.nextAfter = isAtEnd && !Mutation.isOn(.repairPassesOnce) ? 0 : last
+        place.nextAfter = isAtEnd ? 0 : last
         place.pass.load(jobs, map: mirror.state, down: down())
         place.loadedAt = now
         place.unable = []
@@ -133,18 +133,13 @@ struct RepairWorker: Sendable {
     ) async throws -> Int {
         let jobs = place.pass.next(CoordinatorLimits.repairRowsPerPage)
         let before = mirror.state
-        var good: [RepairJob] = []
         let wanted = jobs.filter { job in
             guard !job.isUnnamed else { return false }
             let partition = before.place(of: job.chunk)
             // `PartitionMover` copies what a moving partition has. The row is retried afterwards.
-            guard partition.next.isEmpty, !partition.nodes.isEmpty else {
-                if Mutation.isOn(.moveCountsAsRepair) { good.append(job) }
-                return false
-            }
-            return true
+            return partition.next.isEmpty && !partition.nodes.isEmpty
         }
-        good += await repair(RepairPass.batches(of: wanted, map: before), before, &place, end)
+        let good = await repair(RepairPass.batches(of: wanted, map: before), before, &place, end)
         // Rows of unreferenced chunks need no confirmation. A node that joined the partition after
         // a chunk's deletion has no tombstone for it, and could never report it as deleted.
         let done = try await (jobs.filter(\.isUnnamed) + stillHeld(good, by: before)).map(\.row)
@@ -213,7 +208,6 @@ struct RepairWorker: Sendable {
         // A gateway with an outdated map queues the repair for a former replica node, and does not
         // know of the node that replaced it.
         let isHolder = holders.contains(node)
-        if !isHolder, Mutation.isOn(.repairForgetsMoved) { return Outcome(good: jobs) }
         if isHolder, unable.contains(node) { return outcome }
         do {
             var good = jobs

@@ -99,7 +99,7 @@ struct SweepService: Sendable {
 enum SweepFence {
     /// The earlier of the two clocks, so that a single clock that is ahead cannot move the fence.
     static func time(leader: Int64, storageNode: Int64) -> Int64 {
-        Mutation.isOn(.loneClockFence) ? leader : min(leader, storageNode)
+        min(leader, storageNode)
     }
 
     /// - Parameters:
