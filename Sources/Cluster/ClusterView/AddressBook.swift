@@ -28,10 +28,7 @@ package final class AddressBook: Sendable {
         let coordinators = nodes.filter { $0.role == .coordinator && $0.isMember }
             .map(\.address).sorted()
         state.withLock { state in
-            for node in nodes
-            where !Mutation.isOn(.addressOfFirstSight) || state.addresses[node.id] == nil {
-                state.addresses[node.id] = node.address
-            }
+            for node in nodes { state.addresses[node.id] = node.address }
             state.coordinators = coordinators
         }
         known?.record(coordinators)

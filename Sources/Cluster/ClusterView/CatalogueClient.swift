@@ -184,9 +184,7 @@ package final class CatalogueClient: Sendable {
             } catch {
                 hints.drop(node, of: range)
                 search.failed(node)
-                mayHaveRun =
-                    mayHaveRun && !Mutation.isOn(.lastTryDecides)
-                    || error.mayHaveRun && !isIdempotent
+                mayHaveRun = mayHaveRun || error.mayHaveRun && !isIdempotent
                 reason = "\(error)"
                 if case .remote(let failure) = error, failure.code == .overloaded, !mayHaveRun {
                     if isFull { throw CatalogueClientError.full }

@@ -74,8 +74,7 @@ package struct ClusterFinder: Sendable {
                 return (nil, "\(address) is a \(answer.peer.role.rawValue), not a coordinator")
             }
             addresses.set(address, of: answer.peer.node)
-            let phase = answer.reply.phase
-            guard phase == .formed || phase != .blank && Mutation.isOn(.joinsAProposal),
+            guard answer.reply.phase == .formed,
                 let cluster = ClusterID(bytes: answer.reply.proposal.cluster)
             else { return (nil, "coordinator \(address) is not in a cluster yet") }
             return (cluster, "")

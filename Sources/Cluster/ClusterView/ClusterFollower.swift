@@ -320,9 +320,7 @@ package final class ClusterFollower: Sendable {
             let due = shared.waiters.filter { $0.value.predicate(shared.state) }
             for id in due.keys { shared.waiters[id] = nil }
             let observers = isChanged ? shared.observers : []
-            let isConfirmed = isChanged || !Mutation.isOn(.onlyNewsConfirms)
-            let confirmations = isConfirmed ? shared.confirmations : []
-            return (shared.state, observers, confirmations, due)
+            return (shared.state, observers, shared.confirmations, due)
         }
         if !observers.isEmpty { addresses.set(state.nodes.values) }
         for observer in observers { observer(state) }
@@ -373,10 +371,7 @@ package final class ClusterFollower: Sendable {
                     shared.withLock { $0.troubles.add(text) }
                     continue
                 }
-                let isKnown = addresses.address(of: answer.peer.node) != nil
-                if !isKnown || !Mutation.isOn(.knownAddressWins) {
-                    addresses.set(address, of: answer.peer.node)
-                }
+                addresses.set(address, of: answer.peer.node)
                 nodes.append(answer.peer.node)
             } catch {
                 shared.withLock { $0.troubles.add("\(address): \(error)") }

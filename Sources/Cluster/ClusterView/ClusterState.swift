@@ -181,9 +181,7 @@ package struct ClusterState: PartitionMap, Sendable {
     /// - Returns: `false` if something in it can't be understood; the state is then to be fetched
     ///   anew from revision 0.
     package mutating func apply(_ changes: ProtoChanges) -> Bool {
-        if changes.isFull, !Mutation.isOn(.fullStateIsAdded) {
-            self = Self().keepingLiveness(liveness)
-        }
+        if changes.isFull { self = Self().keepingLiveness(liveness) }
         for node in changes.nodes {
             guard let node = Node(node) else { return false }
             nodes[node.id] = node
@@ -261,7 +259,7 @@ package struct ClusterState: PartitionMap, Sendable {
 
     private func keepingLiveness(_ liveness: [NodeID: Liveness]) -> Self {
         var copy = self
-        copy.liveness = Mutation.isOn(.fullStateForgetsHealth) ? [:] : liveness
+        copy.liveness = liveness
         return copy
     }
 

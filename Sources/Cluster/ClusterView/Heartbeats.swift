@@ -195,7 +195,7 @@ package final class Heartbeats: Sendable {
                     standing.withLock {
                         $0 = Standing(
                             membership: reply.membership, partitions: Int(reply.partitions),
-                            isOfLeaving: request.wantsDrain || Mutation.isOn(.leavesUnasked),
+                            isOfLeaving: request.wantsDrain,
                             drainRefusal: reply.drainRefusal)
                     }
                     return next

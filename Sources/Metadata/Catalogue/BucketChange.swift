@@ -158,8 +158,7 @@ struct BucketChange {
         insert.bind(3, Int64(head.size)).bind(4, head.modifiedMs).bind(5, head.etag)
             .bind(6, checksum).bind(7, kind.rawValue).bind(9, stored)
         if isShort {
-            if !Mutation.isOn(.staleBodyRow) { insert.bindNothing(8) }
-            insert.bind(10, bytes)
+            insert.bindNothing(8).bind(10, bytes)
         } else {
             insert.bind(8, writer.registers.next(.lastBody)).bindNothing(10)
         }
@@ -284,7 +283,7 @@ struct BucketChange {
                 ? .current(old.key, size: old.size, count: -1)
                 : .noncurrent(size: old.size, count: -1))
         writer.registers[.objectCount] -= 1
-        writer.registers[.objectBytes] -= Mutation.isOn(.usageKeepsRemoved) ? 0 : old.size
+        writer.registers[.objectBytes] -= old.size
         try range.forgetDamage(
             of: .with { ($0.bucket, $0.key, $0.version) = (old.bucket, old.key, old.id) })
         if old.state.tagCount > 0 { try setTags(ProtoTagSet(), key: old.key, id: old.id) }
@@ -297,7 +296,7 @@ struct BucketChange {
             case .inline, nil: break
             }
         }
-        if let row = old.bodyRow, old.kind != .inline || !Mutation.isOn(.inlineBodyStays) {
+        if let row = old.bodyRow {
             try connection.statement("DELETE FROM bodies WHERE row = ?1").bind(1, row).run()
         }
     }

@@ -32,9 +32,7 @@ enum CommandLedger {
     static func find(
         time: Int64, id: Data, in writer: StoreWriter
     ) throws(SQLiteError) -> Entry {
-        if time < writer.registers[.forgottenBefore], !Mutation.isOn(.forgottenIsNew) {
-            return .forgotten
-        }
+        if time < writer.registers[.forgottenBefore] { return .forgotten }
         let row = try writer.connection.statement(
             "SELECT result FROM commands WHERE time = ?1 AND id = ?2")
         row.bind(1, time).bind(2, id)

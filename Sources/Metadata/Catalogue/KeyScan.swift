@@ -64,11 +64,9 @@ struct KeyScan {
     /// The first key that may be listed after `after`: an entry of the page before, a key or a
     /// common prefix; `nil` where nothing can follow.
     func start(after: [UInt8]) -> [UInt8]? {
-        guard !after.isEmpty, !ByteOrder.isLess(after, prefix) else {
-            return Mutation.isOn(.listSkipsPrefixItself) ? prefix + [0] : prefix
-        }
+        guard !after.isEmpty, !ByteOrder.isLess(after, prefix) else { return prefix }
         // A common prefix that is not greater than the marker is left out, with all its keys.
-        if let end = commonPrefixEnd(of: after), !Mutation.isOn(.commonPrefixRepeats) {
+        if let end = commonPrefixEnd(of: after) {
             return ByteOrder.end(ofPrefix: Array(after[..<end]))
         }
         if Mutation.isOn(.listSkipsAtBorder) {

@@ -9,7 +9,7 @@ extension RangeChange {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
         var change = try BucketChange(self, bucket: command.bucket)
         if let refusal = change.clockRefusal { return refusal }
-        if command.hasPrecondition, !Mutation.isOn(.deleteIgnoresCondition) {
+        if command.hasPrecondition {
             for key in command.keys {
                 let old = try change.table.head(command.bucket, key)
                 let refusal = BucketChange.refusal(
@@ -68,7 +68,7 @@ extension BucketChange {
             return ProtoDeleteOutcome(.versionChanged)
         }
         let hasCondition = !target.ifMatch.isEmpty || target.hasIfSize || target.hasIfModifiedS
-        if hasCondition, !Mutation.isOn(.deleteIgnoresCondition) {
+        if hasCondition {
             if let found {
                 guard Self.meets(found, target) else { return .init(.preconditionFailed) }
             } else if !target.hasVersion {

@@ -14,10 +14,9 @@ extension RangeChange {
         guard let old = try change.find(command.key) else { return RangeResult(.noSuchKey) }
         var head = try decode(ProtoObjectHead.self, old.head)
         let isSame = head.etag == command.ifEtag && head.modifiedMs == command.ifModifiedMs
-        let isChecked = !Mutation.isOn(.metadataForAnyVersion)
-        guard isSame || !isChecked else { return RangeResult(.preconditionFailed) }
+        guard isSame else { return RangeResult(.preconditionFailed) }
         if change.table.hasVersions {
-            if isChecked, command.hasExpected, try !change.table.matches(old, command.expected) {
+            if command.hasExpected, try !change.table.matches(old, command.expected) {
                 return RangeResult(.versionChanged)
             }
             if command.hasAccess { head.access = command.access } else { head.clearAccess() }
@@ -29,9 +28,7 @@ extension RangeChange {
         head.headers = command.headers
         head.userMetadata = command.userMetadata
         head.modifiedMs = command.modifiedMs == 0 ? time : command.modifiedMs
-        try change.update(
-            old, as: .copy, head: head,
-            modified: Mutation.isOn(.listKeepsOldTime) ? command.ifModifiedMs : head.modifiedMs)
+        try change.update(old, as: .copy, head: head, modified: head.modifiedMs)
         return .done
     }
 

@@ -40,7 +40,6 @@ extension RangeChange {
             defer { version.reset() }
             if try version.step() { return true }
         }
-        if Mutation.isOn(.fenceIgnoresUploads) { return false }
         let upload = try connection.statement("SELECT 1 FROM uploads WHERE bucket = ?1 LIMIT 1")
         upload.bind(1, RangeSchema.column(bucket))
         defer { upload.reset() }
@@ -112,7 +111,7 @@ extension RangeChange {
     /// Refuses a body with a chunk that may have been swept: see decision 7.
     func tooOld(_ body: ProtoBody) -> RangeResult? {
         let fence = writer.registers[.sweepFence]
-        guard fence > 0, !Mutation.isOn(.sweptChunksNamed) else { return nil }
+        guard fence > 0 else { return nil }
         for chunk in body.chunked.chunks {
             if let id = ChunkID(bytes: chunk.id), Int64(id.born) < fence {
                 let seconds = fence - Int64(id.born)

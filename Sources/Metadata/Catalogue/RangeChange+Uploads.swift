@@ -6,9 +6,7 @@ import SQLite
 /// Uploads in parts.
 extension RangeChange {
     func createUpload(_ command: ProtoCreateUpload) throws(SQLiteError) -> RangeResult {
-        if try isFenced(command.bucket), !Mutation.isOn(.uploadIgnoresFence) {
-            return RangeResult(.noSuchBucket)
-        }
+        if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
         let upload = command.upload
         if try hasUpload(command.bucket, upload.key, upload.id) {
             return RangeResult(.invalidCommand, "the upload's id is taken")
@@ -31,8 +29,7 @@ extension RangeChange {
 
     func putPart(_ command: ProtoPutPart) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
-        let isUnderWay = try hasUpload(command.bucket, command.key, command.upload)
-        guard isUnderWay || Mutation.isOn(.latePartReplaces) else {
+        guard try hasUpload(command.bucket, command.key, command.upload) else {
             return RangeResult(.noSuchUpload)
         }
         if let failure = tooOld(command.part.body) { return failure }
@@ -42,7 +39,7 @@ extension RangeChange {
                 key: command.key)
         }
         if let overQuota { return overQuota }
-        if !Mutation.isOn(.partsNotNamed) { try named.add(command.part.body) }
+        try named.add(command.part.body)
         var garbage: [UInt8] = []
         try collectChunks(of: command.upload, number: Int64(command.part.number), into: &garbage)
         try queueGarbage(chunks: garbage)
@@ -76,7 +73,6 @@ extension RangeChange {
         case .refused(let result): return result
         case .sizes(let found): sizes = found
         }
-        if Mutation.isOn(.refusalDropsParts) { try dropUnusedParts(command) }
         var change = try BucketChange(self, bucket: command.bucket)
         let partBytes = try usageTable?.parts(of: command.upload).bytes ?? 0
         let write: BucketChange.Write
@@ -132,9 +128,7 @@ extension RangeChange {
         part.bind(1, command.upload)
         let hasParts = try part.step()
         part.reset()
-        if hasParts, !Mutation.isOn(.abortedPartsStay) {
-            try queueGarbage(upload: command.upload)
-        }
+        if hasParts { try queueGarbage(upload: command.upload) }
         return .done
     }
 
@@ -164,8 +158,7 @@ extension RangeChange {
                 "SELECT size, etag, value FROM parts WHERE upload = ?1 AND number = ?2")
             row.bind(1, command.upload).bind(2, Int64(part.number))
             defer { row.reset() }
-            guard try row.step(),
-                row.text(1) == part.etag || Mutation.isOn(.completeTrustsGateway),
+            guard try row.step(), row.text(1) == part.etag,
                 part.checksum.isEmpty || part.checksum == storedChecksum(row)
             else { return .refused(RangeResult(.invalidPart, "part \(part.number)")) }
             sizes.append(row.integer(0))
@@ -189,8 +182,7 @@ extension RangeChange {
     }
 
     private func dropUnusedParts(_ command: ProtoCompleteUpload) throws(SQLiteError) {
-        var used = Set(command.parts.map { Int64($0.number) })
-        if Mutation.isOn(.sparsePartsDropped) { used = Set(1...Int64(command.parts.count)) }
+        let used = Set(command.parts.map { Int64($0.number) })
         var unused: [Int64] = []
         let rows = try connection.statement("SELECT number FROM parts WHERE upload = ?1")
         rows.bind(1, command.upload)

@@ -186,12 +186,7 @@ struct RangeResult {
     static func repeated(
         _ remembered: [UInt8], of command: ProtoRangeCommand, rules: Int
     ) throws(SQLiteError) -> RangeResult {
-        var message = try decode(ProtoRangeResult.self, remembered)
-        if Mutation.isOn(.repeatForgetsVersion) {
-            message.version = Data()
-            for index in message.outcomes.indices { message.outcomes[index].version = Data() }
-        }
-        if Mutation.isOn(.repeatedRefusalIsDone) { message.failure = .none }
+        let message = try decode(ProtoRangeResult.self, remembered)
         guard message.failure == .none else { return RangeResult(message) }
         var head: ProtoObjectHead
         let tags: ProtoTagSet

@@ -32,7 +32,7 @@ extension RangeReader {
         // Within a key: the first search begins behind the upload named, not behind the key.
         var afterUpload = Array(query.afterUpload)
         if !afterUpload.isEmpty, !ByteOrder.isLess(afterKey, scan.prefix),
-            scan.commonPrefixEnd(of: afterKey) == nil, !Mutation.isOn(.uploadPageSkipsKey)
+            scan.commonPrefixEnd(of: afterKey) == nil
         {
             start = afterKey
         }
@@ -105,8 +105,7 @@ extension RangeReader {
         if query.withBodies { limit = min(limit, CatalogueLimits.partsWithBodiesPerAnswerMax) }
         let rows = try connection.statement(
             upload == nil ? Self.completedParts : Self.pendingParts)
-        let ahead = Mutation.isOn(.partsPageIsLast) ? 0 : 1
-        rows.bind(1, query.upload).bind(2, Int64(query.afterNumber)).bind(3, limit + ahead)
+        rows.bind(1, query.upload).bind(2, Int64(query.afterNumber)).bind(3, limit + 1)
         var list = try collect(rows, limit: limit, withBodies: query.withBodies)
         if let upload { list.upload = upload }
         return Self.bytes { $0.parts = list }
@@ -124,8 +123,7 @@ extension RangeReader {
             ) ORDER BY layouts.offset LIMIT ?3
             """)
         let offset = Int64(clamping: query.offset)
-        let ahead: Int64 = Mutation.isOn(.lastByteIsNextPart) ? 1 : 0
-        rows.bind(1, query.upload).bind(2, offset + ahead).bind(3, limit + 1)
+        rows.bind(1, query.upload).bind(2, offset).bind(3, limit + 1)
         let list = try collect(rows, limit: limit, withBodies: true)
         if list.parts.isEmpty { return try missing(.noSuchUpload, in: query.bucket) }
         return Self.bytes { $0.parts = list }
@@ -207,7 +205,7 @@ extension RangeReader {
         while try parts.step() {
             // Parts without chunks of their own (inline) do not fill the batch, so count them too.
             if count >= CatalogueLimits.chunksPerGarbageRowMax {
-                row.isLastBatch = Mutation.isOn(.firstBatchIsLast)
+                row.isLastBatch = false
                 break
             }
             let before = chunks.count

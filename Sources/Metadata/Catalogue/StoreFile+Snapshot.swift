@@ -82,9 +82,7 @@ extension StoreFile {
         // One file, without a log beside it.
         try copy.execute("PRAGMA journal_mode = DELETE")
         // With checksums, copying has verified every page.
-        if isChecked, !source.hasChecksums, !Mutation.isOn(.damageIsSent) {
-            try CatalogueSnapshot.check(at: target)
-        }
+        if isChecked, !source.hasChecksums { try CatalogueSnapshot.check(at: target) }
         if Mutation.isOn(.snapshotOmitsBodies) { try? copy.execute("DELETE FROM bodies") }
         if isChecked {
             _ = try FileSync.syncFile(target)
@@ -145,9 +143,6 @@ extension StoreFile {
             // Opened later, it would recreate a deleted file, and so hide the deletion.
             checkpointer = try openCheckpointer()
             durable.store(appliedIndex, ordering: .releasing)
-            if Mutation.isOn(.installForgetsLedger) {
-                try? writer?.connection.execute("DELETE FROM commands")
-            }
         }
     }
 

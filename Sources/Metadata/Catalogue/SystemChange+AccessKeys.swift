@@ -13,8 +13,7 @@ extension SystemChange {
     }
 
     private func write(_ key: ProtoAccessKey) throws(SQLiteError) {
-        let isUnseen = !key.isEnabled && Mutation.isOn(.disabledKeyUnseen)
-        try write(key, revision: isUnseen ? writer.registers[.revision] : nextRevision())
+        try write(key, revision: nextRevision())
     }
 
     func write(_ key: ProtoAccessKey, revision: Int64) throws(SQLiteError) {

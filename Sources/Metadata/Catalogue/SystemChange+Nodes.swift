@@ -79,9 +79,9 @@ extension SystemChange {
     private func isLabelTaken(_ node: ProtoNode) throws(SQLiteError) -> Bool {
         guard isLiving(node.membership), !node.label.isEmpty else { return false }
         let rows = try connection.statement(
-            "SELECT 1 FROM nodes WHERE label = ?1 AND id <> ?2 AND membership IN (1, 2, ?3) LIMIT 1"
+            "SELECT 1 FROM nodes WHERE label = ?1 AND id <> ?2 AND membership IN (1, 2) LIMIT 1"
         )
-        rows.bind(1, node.label).bind(2, node.id).bind(3, Mutation.isOn(.lostKeepsLabel) ? 3 : 2)
+        rows.bind(1, node.label).bind(2, node.id)
         defer { rows.reset() }
         return try rows.step()
     }

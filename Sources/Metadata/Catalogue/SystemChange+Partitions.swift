@@ -20,10 +20,7 @@ extension SystemChange {
     /// All of the changes, or none: in the order assign, begin, commit, cancel, so that one command
     /// may begin and commit a partition whose nodes only change their order.
     func changePartitions(_ command: ProtoChangePartitions) throws(SQLiteError) -> [UInt8] {
-        let isNow = command.epoch == UInt64(writer.registers[.epoch])
-        guard isNow || Mutation.isOn(.mapChangeAnyEpoch) else {
-            return result(.staleEpoch)
-        }
+        guard command.epoch == UInt64(writer.registers[.epoch]) else { return result(.staleEpoch) }
         var places: [UInt32: Place] = [:]
         func place(_ partition: UInt32) throws(SQLiteError) -> Place {
             if let place = places[partition] { return place }
@@ -73,9 +70,7 @@ extension SystemChange {
             ).bind(1, Int64(partition)).bind(2, place.nodes).bind(3, place.next)
                 .bind(4, revision).run()
         }
-        if command.commit.isEmpty || !Mutation.isOn(.movesKeepEpoch) {
-            writer.registers[.epoch] += 1
-        }
+        writer.registers[.epoch] += 1
         return result(.none)
     }
 

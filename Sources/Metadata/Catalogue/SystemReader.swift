@@ -198,8 +198,7 @@ struct SystemReader {
         let forgotten = try Registers.read(.deletionsFrom, on: connection)
         let asked = Int64(clamping: since)
         // Ahead of us: what the asker has is of another history.
-        let isBehind = asked < forgotten && !Mutation.isOn(.forgottenDeletions)
-        let isFull = since == 0 || isBehind || asked > revision
+        let isFull = since == 0 || asked < forgotten || asked > revision
         let from = isFull ? 0 : asked
         var changes = ProtoChanges()
         let cluster = try connection.statement("SELECT value FROM cluster WHERE revision > ?1")

@@ -56,11 +56,7 @@ package final class ClusterByWatch: CatalogueLoadDoor {
     package func update(_ cluster: ClusterState) {
         let old = state.withLock { $0 }
         var new = old
-        let isNews =
-            Mutation.isOn(.gatewayKeepsMap)
-            ? cluster.bucketsByName.count != old.buckets.count
-            : cluster.revision != old.partitionsRevision
-        if isNews || old.snapshot.partitions.isEmpty {
+        if cluster.revision != old.partitionsRevision || old.snapshot.partitions.isEmpty {
             let hasMap = cluster.partitions.contains { !$0.nodes.isEmpty }
             new.snapshot.partitions = hasMap ? cluster.partitions : []
             new.snapshot.codedPartitions = cluster.codedPartitions

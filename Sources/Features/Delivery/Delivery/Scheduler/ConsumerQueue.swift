@@ -133,7 +133,7 @@ struct ConsumerQueue {
     }
 
     private mutating func delay(_ key: Data, at now: UInt64) {
-        window.keepFirst(of: key)
+        // The record stays first in the window, so the key's later ones wait for it.
         let until = now + DeliveryLimits.backoff(after: failures.attempts(of: key))
         let index = delayed.lastIndex { $0.until <= until }.map { $0 + 1 } ?? 0
         delayed.insert((key, until), at: index)

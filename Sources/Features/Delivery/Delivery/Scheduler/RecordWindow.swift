@@ -56,9 +56,4 @@ struct RecordWindow {
         count -= 1
         if records[key]?.isEmpty == true { records[key] = nil }
     }
-
-    /// The record stays first, so the key's later ones wait for it.
-    mutating func keepFirst(of key: Data) {
-        if Mutation.isOn(.failedChangeOvertaken) { records[key]?.reverse() }
-    }
 }
