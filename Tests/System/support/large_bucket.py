@@ -21,7 +21,7 @@ from slow_nodes import wait_for_health
 from sqlite_files import PAGE, connect, node_library, wait_for_checksums
 
 PREFIX = "bench/64/"
-# Slots of Sources/Metadata/Catalogue/Registers.swift.
+# Slots of Sources/Metadata/Catalogue/Store/Registers.swift.
 APPLIED, OBJECT_COUNT, OBJECT_BYTES, LAST_BODY = 1, 11, 12, 16
 # More than a log keeps for followers, and enough for a checkpoint beyond that.
 LOG_ENTRIES = 24_000
