@@ -286,7 +286,7 @@ def main(binary: str) -> None:
         sys.exit(f"{name}.tar.xz exists; the fixtures of a release are written once")
     # Nodes and commands of the test helpers run this binary.
     cluster_module.DSTNODE = binary
-    settings = {"DST_TEST_CODED_BYTES_MIN": 1, **features_v3.SETTINGS}
+    settings = {"DST_TEST_CODED_BYTES_MIN": 1, "DST_TESTS": 1, **features_v3.SETTINGS}
     # Each range adds a file to the backup, which does not compress.
     with closing(AllInOneCluster("fixture", **settings, METADATA_RANGES=1)) as node:
         files = pack(f"{name}-all", node, Writer(binary, node).write_single_node())

@@ -16,10 +16,12 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
     /// ``StripeLayout/smallChunkBytes``.
     package static var codedBytesMin: Int { ProcessDoors.limit(usualBytesMin, tight: 1) }
 
-    /// Tests lower it to convert the release fixtures, which hold only small chunks.
+    /// The variable by which tests lower that size, since the release fixtures hold only small
+    /// chunks. It also changes the stripe layout, so a node refuses it outside tests.
+    package static let testVariable: String = "DST_TEST_CODED_BYTES_MIN"
+
     static let usualBytesMin: Int =
-        ProcessInfo.processInfo.environment["DST_TEST_CODED_BYTES_MIN"].flatMap { Int($0) }
-        ?? 1 << 20
+        ProcessInfo.processInfo.environment[testVariable].flatMap { Int($0) } ?? 1 << 20
 
     /// 1...15. Ids and messages use 0 for copies.
     package let code: UInt8

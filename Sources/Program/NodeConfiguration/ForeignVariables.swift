@@ -20,7 +20,7 @@ enum ForeignVariables {
         "DST_AWS_S3_ENDPOINT", "DST_GCP_STORAGE_ENDPOINT", "DST_AZURE_BLOB_ENDPOINT",
         "DST_AWS_STS_ENDPOINT",
         "DST_TEST_COMPOSE", "DST_TEST_DIR", "DST_TEST_IMAGE", "DST_TEST_LOGS", "DST_TEST_LOG_LEVEL",
-        "DST_CONSOLE_ASSETS", "DST_TEST_CODED_BYTES_MIN",
+        "DST_CONSOLE_ASSETS", ErasureProfile.testVariable,
     ]
 
     #if DST_MUTATIONS
@@ -40,6 +40,16 @@ enum ForeignVariables {
                 place: "environment \($0)", name: "", text: "there is no such setting",
                 advice: advice(for: $0))
         } + discoveryProblems(in: environment)
+    }
+
+    /// A node with this test variable misreads the erasure-coded chunks of other nodes. Callers
+    /// refuse it, or warn of it where `DST_TESTS` confirms that the node belongs to a test.
+    static func changedStripeLayout(in environment: [String: String]) -> ConfigurationProblem? {
+        guard environment[ErasureProfile.testVariable] != nil else { return nil }
+        return ConfigurationProblem(
+            place: "environment \(ErasureProfile.testVariable)", name: "",
+            text: "this test variable changes how erasure-coded data is stored and read",
+            advice: "remove it, unless the data is a test's and DST_TESTS is set")
     }
 
     /// What is far from every setting may be somebody else's: a platform names variables after its

@@ -34,6 +34,13 @@ struct SettingReader {
         warnings = MisspelledVariables.warnings(in: environment).filter {
             !refused.contains($0.place)
         }
+        if let layout = ForeignVariables.changedStripeLayout(in: environment) {
+            if environment["DST_TESTS"] == nil {
+                problems.append(layout)
+            } else {
+                warnings.append(layout)
+            }
+        }
         let yamlPath = sources.yamlPath?.trimmed ?? environment["DST_CONFIG"]
         document = yamlPath.flatMap { YAMLDocument.read(path: $0, problems: &problems) }
         isFileUnreadable = yamlPath != nil && document == nil

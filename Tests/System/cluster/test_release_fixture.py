@@ -301,7 +301,7 @@ class Release020(FixtureCase):
         for name in ("s4", "s5"):
             cluster.add_storage(name)
         # The fixture's chunks are below the usual minimum. The largest has a block for each data fragment.
-        self.restart(DST_TEST_CODED_BYTES_MIN="1")
+        self.restart(DST_TEST_CODED_BYTES_MIN="1", DST_TESTS="1")
         self.assertIn("finish the upgrade", cluster.dstnode("erasure", "set", "3+2").stderr.lower())
         self.assertIn("feature version 4", cluster.dstnode("erasure", "pause").stderr)
         self.assertIn("cluster: off", cluster.dstnode("erasure").stdout)
@@ -351,7 +351,7 @@ class Version4Tests:
     def unpack(self, archive):
         cluster = super().unpack(archive)
         for node in cluster.nodes:
-            node.environment["DST_TEST_CODED_BYTES_MIN"] = "1"
+            node.environment.update(DST_TEST_CODED_BYTES_MIN="1", DST_TESTS="1")
         return cluster
 
     def start_source(self):

@@ -112,7 +112,7 @@ class Site(Store):
 
     def __init__(self, title, names, disks, ranges, provisioned=True):
         self.cluster = AllInOneCluster(
-            f"model-{title}", METADATA_RANGES=ranges, DST_TEST_CODED_BYTES_MIN=CODED_BYTES_MIN,
+            f"model-{title}", METADATA_RANGES=ranges, DST_TEST_CODED_BYTES_MIN=CODED_BYTES_MIN, DST_TESTS=1,
             ENCRYPTION_KEY=hashlib.sha256(title.encode()).hexdigest(),
         )
         self.node, self.disks, self.profile, self._clients = self.cluster.nodes[0], disks, "off", {}

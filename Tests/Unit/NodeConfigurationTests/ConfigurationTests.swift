@@ -206,6 +206,14 @@ private enum JoinTokenText {
         #expect(found == ["environment \(name): there is no such setting; \(advice)"])
     }
 
+    @Test func `the test variable for the stripe layout is refused, or else reported`() throws {
+        var environment = coordinator.merging(["DST_TEST_CODED_BYTES_MIN": "1"]) { $1 }
+        let refused = try problems(environment: environment)
+        #expect(refused.count == 1 && refused[0].contains("changes how erasure-coded data"))
+        environment["DST_TESTS"] = "1"
+        #expect(try load(environment: environment).warnings.map(\.description) == refused)
+    }
+
     @Test func `variables of the scripts and of others are none of our business`() throws {
         let environment = [
             "DST_HOME": "/x", "DST_CAPACITY": "1GB", "DST_TESTS": "1", "NODE_OPTIONS": "x",
