@@ -68,7 +68,8 @@ final class BackupSnapshots: Sendable {
     private func send(
         _ store: any CatalogueStore, withChunks: Bool, by call: ServerCall
     ) async throws {
-        let (directory, name) = (context.directory + "/snapshots", "backup")
+        let directory = context.directory + "/snapshots"
+        let name = "backup"
         let path = directory + "/" + name
         let sent: Result<Void, any Error>
         do {

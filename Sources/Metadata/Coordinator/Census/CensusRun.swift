@@ -51,7 +51,8 @@ struct CensusRun {
         map = context.mirror.state
         record.request = request
         guard status.hasCheckpoint, status.checkpoint.totals.request == request else { return }
-        (record, cursor) = (status.checkpoint.totals, status.checkpoint.next)
+        record = status.checkpoint.totals
+        cursor = status.checkpoint.next
         for findings in record.nodes {
             if let node = NodeID(bytes: findings.node) { nodes[node] = findings }
         }
@@ -82,7 +83,12 @@ struct CensusRun {
                 context.consensus.rules(of: range) >= FeatureVersion.integrity
             else { continue }
             updateTotals()
-            _ = try await propose(.saveCensus(.with { ($0.totals, $0.next) = (record, page.next) }))
+            _ = try await propose(
+                .saveCensus(
+                    .with {
+                        $0.totals = record
+                        $0.next = page.next
+                    }))
         }
         updateTotals()
         _ = try await propose(.finishCensus(record))
@@ -93,9 +99,9 @@ struct CensusRun {
     ) async throws -> ProtoWalkPage? {
         guard let cursor else { return nil }
         var walk = ProtoWalkObjects()
-        (walk.from, walk.limit, walk.skipsInline) = (
-            cursor, UInt32(CensusLimits.chunksPerPage), true
-        )
+        walk.from = cursor
+        walk.limit = UInt32(CensusLimits.chunksPerPage)
+        walk.skipsInline = true
         return try await ask(.walk(walk), of: range, context).page
     }
 
@@ -132,7 +138,8 @@ struct CensusRun {
     /// - Parameter asksAll: Whether chunks that were unreadable from their replica nodes are
     ///   searched for on all storage nodes.
     private mutating func verdicts(of items: [Item], asksAll: Bool) async throws -> [ChunkVerdict] {
-        let (map, chunks) = (map, items.map(\.chunk))
+        let map = map
+        let chunks = items.map(\.chunk)
         let storage = map.nodes.filter { $1.role == .storage }.mapValues(\.membership)
         let reachable = storage.filter { $1 != .left }
         let replicas = chunks.map { map.place(of: $0).nodes }
@@ -178,7 +185,8 @@ struct CensusRun {
                 queued.contains(item.chunk.data)
             {
                 record.inFlight += UInt64(verdict.missing.count)
-                (verdict.missing, verdict.repairable) = ([], [])
+                verdict.missing = []
+                verdict.repairable = []
             }
             accept(verdict, of: item)
         }
@@ -190,7 +198,10 @@ struct CensusRun {
     private mutating func accept(_ verdict: ChunkVerdict, of item: Item) {
         let entry = entries[item.entry]
         func finding() -> ProtoFinding {
-            .with { ($0.address, $0.witness) = (entry.address, item.chunk.data) }
+            .with {
+                $0.address = entry.address
+                $0.witness = item.chunk.data
+            }
         }
         if entry.hasDamage, entry.damage.witness == item.chunk.data,
             verdict.clears(entry.damage.damage)
@@ -201,7 +212,8 @@ struct CensusRun {
         }
         if verdict.hasCopy, verdict.missing.isEmpty { return count(verdict) }
         var found = finding()
-        (found.damage, found.lacking) = (verdict.damage, verdict.repairable.map(\.data))
+        found.damage = verdict.damage
+        found.lacking = verdict.repairable.map(\.data)
         findings.append((found, verdict))
     }
 
@@ -225,7 +237,8 @@ struct CensusRun {
                 && finding.address.version == next?.version && finding.address.upload.isEmpty
         }
         let all = findings + clearances.filter { !isUnfinished($0) }.map { ($0, nil) }
-        (findings, clearances) = ([], clearances.filter(isUnfinished))
+        findings = []
+        clearances = clearances.filter(isUnfinished)
         let size = CatalogueLimits.findingsPerCommandMax
         for start in stride(from: 0, to: all.count, by: size) {
             let batch = all[start...].prefix(size)

@@ -63,11 +63,16 @@ struct CensusSchedule {
     ) {
         let isRepeat = Self.needsRepeat(status) && status.last.request == lastRequest
         repeats = isRepeat ? min(repeats + 1, 16) : 0
-        (lastEnd, lastRequest, failures) = (now, status.last.request, 0)
+        lastEnd = now
+        lastRequest = status.last.request
+        failures = 0
         self.conditions = conditions
     }
 
-    mutating func failed(now: MonotonicTime) { (lastEnd, failures) = (now, min(failures + 1, 16)) }
+    mutating func failed(now: MonotonicTime) {
+        lastEnd = now
+        failures = min(failures + 1, 16)
+    }
 
     private static func needsRepeat(_ status: ProtoCensusStatus) -> Bool {
         let last = status.last

@@ -120,7 +120,13 @@ final class CensusService: Sendable {
         var conditions = conditions(ProtoCensusStatus())
         func show(_ objects: UInt64) {
             running.withLock {
-                $0 = (range, .with { ($0.request, $0.objects) = (request, objects) })
+                $0 = (
+                    range,
+                    .with {
+                        $0.request = request
+                        $0.objects = objects
+                    }
+                )
             }
         }
         defer { running.withLock { $0 = nil } }
@@ -128,7 +134,8 @@ final class CensusService: Sendable {
             var census = CensusRun(context, range: range, request: request, status: before)
             try await census.run(progress: show)
             guard let status = await refresh(range) else { throw CensusRun.Interrupted() }
-            (conditions.hasRepairs, conditions.damaged) = (status.repairsLeft > 0, status.damaged)
+            conditions.hasRepairs = status.repairsLeft > 0
+            conditions.damaged = status.damaged
             schedule.completed(status, conditions, now: context.clocks.monotonic)
             log(status, of: range)
         } catch {

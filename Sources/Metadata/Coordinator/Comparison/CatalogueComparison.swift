@@ -22,7 +22,8 @@ struct CatalogueComparison: Sendable {
     let checksums: ChecksumController
 
     init(_ witnesses: Witnesses, intervalMilliseconds: Int64?) {
-        let (context, checks) = (witnesses.context, witnesses.checks)
+        let context = witnesses.context
+        let checks = witnesses.checks
         self.context = context
         self.intervalMilliseconds = intervalMilliseconds
         records = ComparisonRecords(context, checks, isScheduled: intervalMilliseconds != nil)

@@ -100,7 +100,8 @@ struct ComparisonLeader: Sendable {
             of: range, by: peers, reason: reason, tally: start,
             from: checkpoint
                 ?? .with {
-                    ($0.censusRequest, $0.startedMs) = (schedule.request, schedule.now.milliseconds)
+                    $0.censusRequest = schedule.request
+                    $0.startedMs = schedule.now.milliseconds
                 })
         // Watching nodes may have read the system range from the replica that differed.
         let last = schedule.last
@@ -128,13 +129,18 @@ struct ComparisonLeader: Sendable {
     private func check(_ range: RangeID, on members: Set<NodeID>) async throws {
         var now: UInt64 { context.clocks.monotonic.milliseconds }
         let begun = now
-        var (waiting, progress, advancedAt) = (members, UInt64(0), begun)
+        var waiting = members
+        var progress = UInt64(0)
+        var advancedAt = begun
         while context.consensus.isLeader(range), now < advancedAt + Self.checkStallMilliseconds {
             let replies = await peers.ask(waiting, about: range, .checkWithinMs(now - begun))
             waiting = Set(replies.filter(\.value.isChecking).keys)
             if waiting.isEmpty { return }
             let sum = replies.values.reduce(0) { $0 &+ $1.checkProgress }
-            if sum != progress { (progress, advancedAt) = (sum, now) }
+            if sum != progress {
+                progress = sum
+                advancedAt = now
+            }
             peers.records.comparedRows.wrappingAdd(1, ordering: .relaxed)
             try await context.clocks.sleep(for: .milliseconds(min(10 + (now - begun) / 4, 1_000)))
         }

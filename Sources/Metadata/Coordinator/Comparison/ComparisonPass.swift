@@ -72,7 +72,9 @@ struct ComparisonPass: Sendable {
             context.consensus.store(of: range)?.hasChecksums == true,
             var status = peers.records[range]
         else { return }
-        (savedAt, position.savedMs, position.next) = (now, context.clocks.wall.milliseconds, span)
+        savedAt = now
+        position.savedMs = context.clocks.wall.milliseconds
+        position.next = span
         position.participants = tally.participants.sorted().map(\.data)
         status.checkpoint = position
         _ = await peers.ask(tally.participants.union([context.me]), about: range, .status(status))
@@ -109,9 +111,12 @@ struct ComparisonPass: Sendable {
     /// - Returns: The token by which the replicas identify the span's digest; `nil` if the command
     ///   was not applied.
     private func propose(_ span: ProtoDigestSpan) async throws -> UInt64? {
-        let (consensus, clocks, logger) = (context.consensus, context.clocks, context.logger)
+        let consensus = context.consensus
+        let clocks = context.clocks
+        let logger = context.logger
         for _ in 0..<Self.proposalAttemptsMax where consensus.isLeader(range) {
-            var (next, random) = (span, Randomness.system)
+            var next = span
+            var random = Randomness.system
             next.token = UInt64.random(in: 1...UInt64.max, using: &random)
             let command = next
             let failure =

@@ -44,7 +44,8 @@ struct ComparisonPeers: Sendable {
     }
 
     func answer(_ request: ProtoDigestRequest, from node: NodeID) async throws -> ProtoDigestReply {
-        let (range, consensus) = (RangeID(rawValue: request.range), context.consensus)
+        let range = RangeID(rawValue: request.range)
+        let consensus = context.consensus
         guard let known = records[range] else {
             throw WireFailure(.unavailable, "\(range) is not open on this coordinator")
         }

@@ -204,7 +204,8 @@ struct RepairWorker: Sendable {
         without unable: Set<NodeID>
     ) async -> Outcome {
         var outcome = Outcome()
-        let (node, holders) = (jobs[0].node, map.place(of: jobs[0].chunk).nodes)
+        let node = jobs[0].node
+        let holders = map.place(of: jobs[0].chunk).nodes
         // A gateway with an outdated map queues the repair for a former replica node, and does not
         // know of the node that replaced it.
         let isHolder = holders.contains(node)

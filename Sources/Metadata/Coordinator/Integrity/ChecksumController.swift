@@ -21,7 +21,9 @@ final class ChecksumController: Sendable {
     private let obstacles: Mutex<[RangeID: String]> = Mutex([:])
 
     init(_ context: CoordinatorContext, checks: ReplicaChecks, records: ComparisonRecords) {
-        (self.context, self.checks, self.records) = (context, checks, records)
+        self.context = context
+        self.checks = checks
+        self.records = records
     }
 
     /// For `dstnode status`.
@@ -62,7 +64,8 @@ final class ChecksumController: Sendable {
                     let since: UInt64 = failingSince[range] ?? now
                     failingSince[range] = since
                     if now >= since + Self.trustMilliseconds {
-                        (waiting[range], failingSince[range]) = (nil, nil)
+                        waiting[range] = nil
+                        failingSince[range] = nil
                     }
                 } else {
                     obstacles.withLock { $0[range] = "the replicas are compared first" }

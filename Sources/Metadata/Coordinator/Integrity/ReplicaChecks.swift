@@ -128,7 +128,8 @@ final class ReplicaChecks: Sendable {
     private func check(_ store: SQLiteStore, of range: RangeID, until interruption: Interruption)
         throws
     {
-        var (resumed, applied): (Int64, UInt64) = (now, context.appliedTotal)
+        var resumed: Int64 = now
+        var applied: UInt64 = context.appliedTotal
         update(range) { $0.steps = 0 }
         defer { update(range) { $0.steps = nil } }
         try store.check(until: interruption) {

@@ -95,7 +95,8 @@ struct Witnesses: Witnessing {
     private func isUnreferenced(_ chunk: Data, in range: RangeID) async -> Bool {
         do {
             let query: Data = try ProtoRangeQuery.with {
-                ($0.findUnnamed.chunks, $0.findUnnamed.ignoresFence) = ([chunk], true)
+                $0.findUnnamed.chunks = [chunk]
+                $0.findUnnamed.ignoresFence = true
             }.serializedData()
             func agrees(_ answer: Data) throws -> Bool {
                 try ProtoRangeAnswer(serializedBytes: answer).unnamed.chunks == [chunk]
@@ -120,7 +121,8 @@ struct Witnesses: Witnessing {
         guard let store = consensus.store(of: range), let group = await consensus.state(of: range)
         else { throw Unconfirmed.damaged }
         let request = ProtoDigestRequest.with {
-            ($0.range, $0.witness.query) = (range.rawValue, query)
+            $0.range = range.rawValue
+            $0.witness.query = query
             $0.witness.index = store.appliedIndex
         }
         let voters: [NodeID] = group.voters.filter { $0 != context.me }

@@ -57,7 +57,10 @@ struct LifecycleCatalogue: Sendable {
         try await confirm(revision)
         let result = await propose {
             $0.timeMs = now.milliseconds
-            $0.expireVersions = .with { ($0.bucket, $0.expiries) = (bucket.id, expiries) }
+            $0.expireVersions = .with {
+                $0.bucket = bucket.id
+                $0.expiries = expiries
+            }
         }
         guard let result else { throw LifecycleError.unanswered }
         try Self.check(result.failure, result.detail)
@@ -76,7 +79,9 @@ struct LifecycleCatalogue: Sendable {
         let results = await withTaskGroup(of: ProtoRangeResult?.self) { group in
             for upload in uploads {
                 let command = ProtoAbortUpload.with {
-                    ($0.bucket, $0.key, $0.upload) = (bucket.id, upload.key, upload.upload)
+                    $0.bucket = bucket.id
+                    $0.key = upload.key
+                    $0.upload = upload.upload
                 }
                 group.addTask { await propose { $0.abortUpload = command } }
             }

@@ -24,7 +24,8 @@ struct LifecyclePass {
     mutating func read(rules: [UInt8], revision: UInt64, now: Int64) {
         let hash = rules.hashValue
         if hash != rulesHash { self = Self(dueAt: min(dueAt, now)) }
-        (rulesHash, self.revision) = (hash, revision)
+        rulesHash = hash
+        self.revision = revision
     }
 
     mutating func begin(nextDueAt: Int64) { self.nextDueAt = self.nextDueAt ?? nextDueAt }
@@ -36,6 +37,9 @@ struct LifecyclePass {
 
     mutating func finish(now: Int64) {
         dueAt = max(nextDueAt ?? now, now)
-        (nextDueAt, prefix, cursor, counts) = (nil, 0, nil, LifecycleCounts())
+        nextDueAt = nil
+        prefix = 0
+        cursor = nil
+        counts = LifecycleCounts()
     }
 }

@@ -47,7 +47,8 @@ struct LifecyclePlan {
         of rules: LifecycleEvaluator, under prefix: [UInt8], in bucket: UInt64
     ) -> ProtoWalkScope {
         .with { scope in
-            (scope.bucket, scope.prefix) = (bucket, Data(prefix))
+            scope.bucket = bucket
+            scope.prefix = Data(prefix)
             scope.withTags = rules.rules.contains { !$0.filter.tags.isEmpty }
             scope.skipsUploads = rules.rules.allSatisfy { $0.abortDays == nil }
             scope.skipsVersions = rules.rules.allSatisfy {
@@ -108,10 +109,16 @@ extension ProtoExpiry {
         self.init()
         key = found.key
         expected = .with {
-            ($0.version, $0.etag) = (found.version, found.head.etag)
+            $0.version = found.version
+            $0.etag = found.head.etag
             $0.modifiedMs = found.head.modifiedMs
         }
-        tags = rule.filter.tags.map { tag in .with { ($0.key, $0.value) = (tag.key, tag.value) } }
+        tags = rule.filter.tags.map { tag in
+            .with {
+                $0.key = tag.key
+                $0.value = tag.value
+            }
+        }
         if found.isLatest {
             action = found.isDeleteMarker ? .marker : .current
         } else {

@@ -21,7 +21,8 @@ struct LifecycleWorker {
     private var passes: [UInt64: LifecyclePass] = [:]
 
     init(_ witnesses: Witnesses, settings: LifecycleSettings, progress: LifecycleProgress) {
-        (self.witnesses, context) = (witnesses, witnesses.context)
+        self.witnesses = witnesses
+        context = witnesses.context
         self.settings = settings
         self.progress = progress
         clock = LifecycleClock(context)
@@ -60,7 +61,8 @@ struct LifecycleWorker {
             }
             configured = (state.revision, targets)
         }
-        let (before, now) = (passes, elapsed)
+        let before = passes
+        let now = elapsed
         var due: [LifecycleCatalogue] = []
         var backlog: Int64 = 0
         passes = [:]
@@ -72,7 +74,10 @@ struct LifecycleWorker {
                 due.append(target)
             }
         }
-        progress.update { ($0.buckets, $0.backlogMilliseconds) = (passes.count, backlog) }
+        progress.update {
+            $0.buckets = passes.count
+            $0.backlogMilliseconds = backlog
+        }
         return due
     }
 
@@ -127,7 +132,8 @@ struct LifecycleWorker {
         let start = elapsed
         let scope = LifecyclePlan.scope(of: rules, under: prefix, in: target.bucket.id)
         let query = ProtoRangeQuery.with {
-            ($0.walk.scope, $0.walk.limit) = (scope, UInt32(settings.pageRows))
+            $0.walk.scope = scope
+            $0.walk.limit = UInt32(settings.pageRows)
             if let cursor = pass.cursor { $0.walk.from = cursor }
         }
         let page = try await target.page(query)

@@ -106,7 +106,8 @@ extension CatalogueRebuild {
     private func rescueRows(
         of range: RangeID, _ log: RaftLog?, backup: String?, owners: OwnerSearch
     ) throws -> [RepairFinding] {
-        let (path, damaged) = (stagedPath(of: range), stagedPath(of: range) + ".damaged")
+        let path = stagedPath(of: range)
+        let damaged = stagedPath(of: range) + ".damaged"
         try placeCorrected(range)
         if FileSync.size(path) == nil { try DurableFile.replace(path, with: []) }
         try FileSync.rename(path, to: damaged)
@@ -122,7 +123,8 @@ extension CatalogueRebuild {
             rules: Int(stagedState().featureVersion), now: now
         )
         try FileSync.remove(damaged)
-        let (group, applied) = (log?.group(range), repair.appliedIndex)
+        let group = log?.group(range)
+        let applied = repair.appliedIndex
         if repair.needsSources {
             // Try the backup first, because it has the version ids.
             if let backup { try repair.offer(backupAt: backup) }
@@ -182,7 +184,8 @@ extension CatalogueRebuild {
 
     /// Hard-links or copies the damaged file and the Raft log into `keptFolder`.
     private func keepOriginals(of range: RangeID) throws {
-        let (kept, log) = (directory.stagingPath + "/" + keptFolder, directory.path + "/raft-log")
+        let kept = directory.stagingPath + "/" + keptFolder
+        let log = directory.path + "/raft-log"
         try directory.makeDirectory(kept)
         let segments: [String] = try FileSync.size(log) == nil ? [] : DataDirectory.files(in: log)
         for path in [original(of: range), original(of: range) + "-wal"]

@@ -24,7 +24,10 @@ package struct CatalogueRebuild: Sendable {
         /// The reason shown for the hold. It names the backup and its time, or the survivor.
         package var reason: String
 
-        package init(_ kind: Kind, reason: String) { (self.kind, self.reason) = (kind, reason) }
+        package init(_ kind: Kind, reason: String) {
+            self.kind = kind
+            self.reason = reason
+        }
     }
 
     /// The new coordinator, without its id.
@@ -36,7 +39,10 @@ package struct CatalogueRebuild: Sendable {
         package var version: String
 
         package init(label: String, address: String, zone: String, version: String) {
-            (self.label, self.address, self.zone, self.version) = (label, address, zone, version)
+            self.label = label
+            self.address = address
+            self.zone = zone
+            self.version = version
         }
     }
 

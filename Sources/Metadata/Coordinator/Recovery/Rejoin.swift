@@ -38,9 +38,8 @@ package struct Rejoin: Sendable {
     ///
     /// - Returns: The cluster's formation record from that coordinator; `nil` if there is none.
     package func findQuorum(at addresses: [String], by pool: WirePool) async -> FormationProposal? {
-        let (me, deadline): (NodeIdentity, NIODeadline) = (
-            directory.identity, pool.now + Self.timeout
-        )
+        let me: NodeIdentity = directory.identity
+        let deadline: NIODeadline = pool.now + Self.timeout
         let incarnation: UInt64 = Self.incarnation(at: directory.path) ?? 0
         // Errors are ignored: a coordinator that does not respond is no evidence of a quorum.
         return await withTaskGroup(of: ProtoProbeReply?.self) { group in
@@ -73,7 +72,8 @@ package struct Rejoin: Sendable {
     /// Sets the old files aside and creates a new node id. Until the last step, the directory
     /// counts as one whose log was lost, so the reset is repeated after a crash. Blocks.
     package func reset(for proposal: FormationProposal) throws {
-        let (files, beginning) = (FileManager.default, BeginningRecord(directory: directory.path))
+        let files = FileManager.default
+        let beginning = BeginningRecord(directory: directory.path)
         let aside: String = directory.path(of: Self.folder)
         try beginning.write()
         try files.createDirectory(atPath: aside, withIntermediateDirectories: true)

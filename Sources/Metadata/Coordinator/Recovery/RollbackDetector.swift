@@ -179,7 +179,11 @@ actor RollbackDetector {
         return true
     }
 
-    private func forget() { (suspect, finding, obstacle) = (nil, nil, nil) }
+    private func forget() {
+        suspect = nil
+        finding = nil
+        obstacle = nil
+    }
 
     /// - Returns: The replies of the nodes that responded.
     private func compare(

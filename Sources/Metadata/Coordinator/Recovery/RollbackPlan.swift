@@ -23,7 +23,10 @@ enum RollbackPlan {
         _ seen: ProtoCatalogueMark, incarnation: UInt64, timeline: UInt64
     ) -> ProtoCatalogueMark {
         guard (seen.incarnation, seen.timeline) < (incarnation, timeline) else { return seen }
-        return .with { ($0.incarnation, $0.timeline) = (incarnation, timeline) }
+        return .with {
+            $0.incarnation = incarnation
+            $0.timeline = timeline
+        }
     }
 
     /// The later of two marks of one incarnation, range by range.
