@@ -2,21 +2,23 @@ import DequeModule
 import NIOCore
 import Synchronization
 
-/// Between the loop that receives and one task that reads: what has come is taken without a hop.
-/// Holds at most a window of bytes.
+/// Buffers a stream's incoming events between the event loop and one async reader, so that the
+/// reader takes bytes that have already arrived without a thread hop. ``ClientStream`` and
+/// ``ServerCall`` use it. Flow control bounds it to one window of bytes.
 final class BodyMailbox: Sendable {
     private struct State {
         var isStarted = false
         var reply: ByteBuffer?
         var bytes = Deque<ByteBuffer>()
+        /// `nil` while the stream is open, `.some(nil)` after a normal end, or else the error.
         var end: WireError??
         var waiter: CheckedContinuation<Void, Never>?
-        /// Handed out and not yet given back.
+        /// Bytes returned to the reader and not yet reported to the stream as consumed.
         var taken = 0
         var isCancelled = false
     }
 
-    /// Bytes handed out before the loop is told.
+    /// Consumed bytes are reported to the event loop in batches of this size, or before waiting.
     private static let giveBackBytes = 64 << 10
 
     private let stream: WireStream
@@ -24,7 +26,7 @@ final class BodyMailbox: Sendable {
 
     init(_ stream: WireStream) { self.stream = stream }
 
-    /// Begins to take the stream's events; once.
+    /// Attaches the mailbox to the stream. Only the first call has an effect.
     func start() {
         let isFirst = state.withLock { state in
             defer { state.isStarted = true }
@@ -48,7 +50,7 @@ final class BodyMailbox: Sendable {
         waiter?.resume()
     }
 
-    /// The next bytes; `nil` at the end. What was returned before counts as consumed.
+    /// Returns the next bytes, or `nil` at the end. Bytes returned earlier count as consumed.
     func next() async throws(WireError) -> ByteBuffer? {
         while true {
             let (result, consumed) = state.withLock { state in
@@ -76,7 +78,7 @@ final class BodyMailbox: Sendable {
         }
     }
 
-    /// The reply's message.
+    /// Waits for the reply's message.
     func reply() async throws(WireError) -> ByteBuffer {
         while true {
             let result = state.withLock { state -> Result<ByteBuffer, WireError>? in

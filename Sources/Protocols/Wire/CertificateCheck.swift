@@ -4,10 +4,11 @@ import NIOSSL
 import SwiftASN1
 import X509
 
-/// Looks at one peer's certificate during the TLS handshake, in place of the library's checks:
-/// our certificates are signed by a cluster authority directly, and name a node, not a host.
+/// Verifies one peer's certificate during the TLS handshake, and records the result for
+/// `WireConnection`. It replaces NIOSSL's verification, because node certificates are signed
+/// directly by a cluster CA and name a node, not a host.
 ///
-/// On the connection's loop only.
+/// Use it on the connection's event loop only.
 final class CertificateCheck {
     private let authorities: [TrustedAuthority]
     private let clocks: any Clocks
@@ -20,7 +21,7 @@ final class CertificateCheck {
         clocks = certificates.clocks
     }
 
-    /// For conversations without TLS.
+    /// For an in-process or simulated connection, which has no TLS and whose peer is already known.
     init(identity: PeerIdentity) {
         authorities = []
         clocks = SystemClocks()

@@ -1,8 +1,9 @@
 import NIOCore
 
-/// Looks at the first bytes of a connection without taking them. Pure; any bytes are allowed.
+/// Detects a connection's protocol from its first bytes, for `PortSniffer`. It does not consume the
+/// bytes, does no I/O, and is safe on arbitrary input.
 ///
-/// A TLS ClientHello (RFC 8446 section 4.1.2) may be cut into several records, and those arrive in
+/// A TLS ClientHello (RFC 8446 section 4.1.2) may be split into several records, which arrive in
 /// pieces of any size.
 enum FirstBytes {
     enum Verdict: Equatable {
@@ -29,7 +30,7 @@ enum FirstBytes {
         return first == DirectPreface.mark[0] ? DirectPreface.look(at: buffer) : lookAtHTTP(buffer)
     }
 
-    /// A method in capital letters; whatever follows is for the HTTP parser to judge.
+    /// Matches a method in capital letters and a space. The HTTP parser validates the rest.
     private static func lookAtHTTP(_ buffer: ByteBuffer) -> Verdict {
         for (index, byte) in buffer.readableBytesView.prefix(16).enumerated() {
             if (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) { continue }
@@ -41,9 +42,9 @@ enum FirstBytes {
     private static func lookAtTLS(_ buffer: ByteBuffer) -> Verdict {
         var records = buffer
         var handshake = ByteBuffer()
-        // Nobody cuts a hello finer, except to make us work.
+        // Only a client that tries to waste CPU time splits a ClientHello into more records.
         for _ in 0..<WireLimits.helloRecordsMax {
-            // Judge a header as soon as its bytes come: garbage is not waited for.
+            // Check the version as soon as it arrives, to reject garbage without waiting for more.
             if let major = records.getInteger(at: records.readerIndex + 1, as: UInt8.self),
                 major != 3
             {
@@ -84,7 +85,7 @@ enum FirstBytes {
         return offers(in: body) ?? .garbage
     }
 
-    /// - Returns: `nil` when the hello is malformed.
+    /// Extracts the ALPN protocols and the server name. Returns `nil` for a malformed ClientHello.
     private static func offers(in hello: ByteBuffer) -> Verdict? {
         var hello = hello
         // legacy_version and random; then session id, cipher suites, compression methods.

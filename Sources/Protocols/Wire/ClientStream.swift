@@ -1,18 +1,19 @@
 import NIOCore
 import SwiftProtobuf
 
-/// What happens on a client's stream; ends with exactly one `end` or `failed`.
+/// An event on a client's stream. The last one is always `end` or `failed`.
 package enum StreamEvent: Sendable, Equatable {
     /// The reply's message.
     case reply(ByteBuffer)
-    /// Raw bytes after it. Call ``ClientStream/consumed(_:)`` when done with them.
+    /// Part of the reply's body. Call ``ClientStream/consumed(_:)`` after processing it.
     case bytes(ByteBuffer)
-    /// The answer is complete.
+    /// The response is complete.
     case end
     case failed(WireError)
 }
 
-/// One open call with raw bytes both ways. Any thread; one writer, one reader.
+/// The caller's handle on a streaming call, which ``WirePool`` opens. It writes the request's body
+/// and reads the reply. Thread-safe for one writer and one reader.
 package final class ClientStream: Sendable {
     private let stream: WireStream
     /// `nil` for streams opened with `onEvent`.
@@ -23,7 +24,7 @@ package final class ClientStream: Sendable {
         self.mailbox = mailbox
     }
 
-    /// Nobody can read the answer any more.
+    /// Cancels an unfinished call whose response can no longer be read.
     deinit { if mailbox != nil, !stream.isOver.load(ordering: .acquiring) { cancel() } }
 
     package var eventLoop: any EventLoop { stream.inbox.eventLoop }
@@ -36,25 +37,27 @@ package final class ClientStream: Sendable {
     }
 
     /// Queues raw bytes without waiting.
-    /// - Returns: `false` when the queue is above its mark: stop until ``onWritable(_:)`` calls.
+    /// - Returns: `false` if the queue has reached its high-water mark. The caller should then wait
+    ///   for ``onWritable(_:)``.
     @discardableResult package func enqueue(_ bytes: ByteBuffer, end: Bool = false) -> Bool {
         stream.enqueue(bytes, end: end)
     }
 
-    /// Calls `body` once, on the loop, when the queue is below its mark (or the stream is over).
+    /// Calls `body` once, on the event loop, when the queue is below its high-water mark or the
+    /// call has ended.
     package func onWritable(_ body: @escaping @Sendable () -> Void) { stream.whenWritable(body) }
 
-    /// The request's body is complete.
+    /// Marks the end of the request's body.
     package func finish() { _ = stream.enqueue(ByteBuffer(), end: true) }
 
-    /// Ends the call; the server is told. No effect once it is over.
+    /// Cancels the call and notifies the server. Has no effect once the call has ended.
     package func cancel() {
         stream.inbox.perform { [stream] in stream.cancel() }
     }
 
     // MARK: Reply (not for streams opened with `onEvent`)
 
-    /// The reply's message. For a unary answer to a streamed request, this is all.
+    /// Waits for the reply's message. If the reply has no body, this is the whole response.
     package func reply() async throws(WireError) -> ByteBuffer { try await reader.reply() }
 
     package func reply<Reply: SwiftProtobuf.Message>(
@@ -67,10 +70,11 @@ package final class ClientStream: Sendable {
         return reply
     }
 
-    /// The next raw bytes, `nil` at the end. Opens the window by what it returned before.
+    /// Returns the next bytes of the reply's body, or `nil` at the end. Bytes returned earlier
+    /// count as consumed, which lets the peer send more.
     package func next() async throws(WireError) -> ByteBuffer? { try await reader.next() }
 
-    /// With `onEvent`: these bytes are done with; the peer may send more.
+    /// For streams opened with `onEvent`: reports processed bytes, which lets the peer send more.
     package func consumed(_ bytes: Int) { stream.consumed(bytes) }
 
     private var reader: BodyMailbox {

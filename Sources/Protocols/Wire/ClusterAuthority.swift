@@ -5,26 +5,27 @@ import NIOSSL
 import SwiftASN1
 import X509
 
-/// The cluster's certificate authority. Its key is derived from CLUSTER_SECRET, so every holder of
-/// the secret is the same authority and nobody has to keep a key file.
+/// The cluster's certificate authority (CA). Its key is derived from `CLUSTER_SECRET`, so every
+/// node with the secret acts as the same CA and no key file is needed.
 ///
 /// ```
 /// CLUSTER_SECRET ──HKDF-SHA256──▶ P-256 key ──signs──▶ node certificates (24 h)
 ///                                    └── SHA-256 of its public key: the fingerprint
 /// ```
 package struct ClusterAuthority: Sendable {
-    /// Certificates begin in the past, for nodes whose clock is behind.
+    /// Milliseconds by which a certificate's start is backdated, for peers whose clocks are behind.
     static let backdate = 3600_000 as Int64
+    /// The lifetime of a node certificate, in milliseconds.
     package static let lifetime = 86_400_000 as Int64
 
-    /// A certificate that was issued later than now by more than half of ``backdate`` is not used:
-    /// peers whose clocks are behind by the other half still take what is used.
+    /// The earliest local time at which a certificate issued at `time` may be used. It allows only
+    /// half of ``backdate``, which leaves the other half for peers whose clocks are behind.
     static func useFrom(issuedAt time: WallTime) -> WallTime {
         WallTime(milliseconds: time.milliseconds - backdate / 2)
     }
 
     private let key: Certificate.PrivateKey
-    /// Its public half.
+    /// The CA's name and public key.
     let trusted: TrustedAuthority
 
     /// - Parameter secret: CLUSTER_SECRET, at least ``WireLimits/secretBytesMin`` bytes.
@@ -46,7 +47,8 @@ package struct ClusterAuthority: Sendable {
         }
     }
 
-    /// A number below the curve's order; the first try fails once in 2^32.
+    /// Derives the private key. It must be below the curve's order, which an attempt misses with a
+    /// probability of 2^-32.
     private static func derive(
         from secret: [UInt8]
     ) throws(TrustError) -> P256.Signing.PrivateKey {
@@ -57,9 +59,9 @@ package struct ClusterAuthority: Sendable {
         throw .badSecret("no key can be derived from CLUSTER_SECRET")
     }
 
-    /// A certificate for the holder of `publicKey`, valid from an hour before `now`.
+    /// Issues a node certificate for `publicKey`, valid from an hour before `now`.
     ///
-    /// - Parameter lifetime: Milliseconds from `now`; below 0 in tests of expiry.
+    /// - Parameter lifetime: Milliseconds from `now` until it expires. Negative in tests of expiry.
     func certify(
         _ identity: PeerIdentity, publicKey: Certificate.PublicKey, now: WallTime,
         lifetime: Int64 = lifetime
@@ -86,7 +88,8 @@ package struct ClusterAuthority: Sendable {
         }
     }
 
-    /// The authority's own certificate; its dates are fixed, since trust ends with the secret.
+    /// The CA's self-signed certificate. Its dates are fixed (2024 to 2100), because it is trusted
+    /// for as long as the secret is in use.
     func ownCertificate() throws(TrustError) -> Certificate {
         do {
             return try Certificate(
@@ -118,7 +121,7 @@ enum CertificateName {
         "\(prefix)\(identity.node)/\(identity.role.rawValue)"
     }
 
-    /// - Returns: `nil` where the certificate names no node.
+    /// - Returns: `nil` if the certificate does not name a node.
     static func identity(in certificate: Certificate) -> PeerIdentity? {
         guard let names = try? certificate.extensions.subjectAlternativeNames, names.count == 1,
             case .uniformResourceIdentifier(let uri)? = names.first

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The kinds of frames. The number is on the wire and is never reused.
+/// The frame types of the node protocol. Their numbers are sent on the wire and are never reused.
 enum FrameType: UInt8 {
     case hello = 1
     case request = 2
@@ -33,13 +33,13 @@ struct FrameHeader: Equatable {
     var stream: UInt32
 
     func write(into buffer: inout ByteBuffer) {
-        // Each write to a buffer has a price, whatever its size.
+        // Pack the fields, because each buffer write has a fixed cost whatever its size.
         let flags = isEnd ? Self.endFlag : 0
         let front = UInt64(UInt32(length)) | UInt64(type.rawValue) << 32 | UInt64(flags) << 40
         buffer.writeMultipleIntegers(front, stream, endianness: .little)
     }
 
-    /// Reads the 12 bytes of a header, which must be there.
+    /// Reads a header. `buffer` must hold at least its 12 bytes.
     static func read(
         from buffer: inout ByteBuffer, lengthMax: Int
     ) throws(FrameError) -> FrameHeader {
@@ -55,7 +55,7 @@ struct FrameHeader: Equatable {
     }
 }
 
-/// The peer does not keep to the format: the connection is closed.
+/// A protocol violation by the peer, which closes the connection.
 enum FrameError: Error, Equatable {
     case badPreface
     case unknownPrefaceVersion(UInt16)
@@ -64,7 +64,7 @@ enum FrameError: Error, Equatable {
     case tooLong(Int, max: Int)
     case malformed(FrameType)
     case unexpected(FrameType)
-    /// More was sent than the window let.
+    /// The peer sent more than the flow-control window allowed.
     case windowExceeded
     case badStream(UInt32)
 }

@@ -1,29 +1,30 @@
 import NIOCore
 
-/// Cuts what arrives into frames. The payload of DATA is handed on as it arrives, not put together.
+/// Splits a connection's incoming bytes into frames. A DATA payload is passed on in pieces as it
+/// arrives, without reassembly.
 ///
-/// Payloads are copies unless lent, and no input is kept. The TLS handler reads into one buffer,
-/// which grows to the longest burst, over and over: who kept a slice of a hundred bytes would make
-/// it copy all of that buffer at the next read.
+/// Payloads are copied unless the caller asks for slices, and the decoder retains no input. The TLS
+/// handler reuses one read buffer, which grows to the largest burst. Retaining even a small slice
+/// of it would make the next read copy the whole buffer (copy-on-write).
 struct FrameDecoder {
     enum Event: Equatable {
         case frame(FrameHeader, ByteBuffer)
-        /// A piece of a DATA frame; `isEnd` with the last piece of the stream's last frame.
+        /// A piece of a DATA frame. `isEnd` is set on the last piece of the stream's last frame.
         case data(stream: UInt32, ByteBuffer, isEnd: Bool)
     }
 
-    /// Longest payload taken, except of DATA.
+    /// The largest payload accepted for frames other than DATA.
     var lengthMax = WireLimits.helloBytesMax
-    /// The input's memory is not reused, so no DATA payload is copied.
+    /// Whether the input's memory is never reused, so that DATA payloads need no copy.
     var ownsInput = false
     private var expectsPreface = true
-    /// The unread rest of what was fed.
+    /// The input that has not been decoded yet.
     private var input = ByteBuffer()
-    /// The beginning of a frame that has not wholly arrived.
+    /// The start of a preface, header or payload that has not fully arrived.
     private var partial = ByteBuffer()
     /// The header of the frame in `partial`, once it is complete.
     private var partialHeader: FrameHeader?
-    /// The DATA frame that is being handed on; `length` is what is missing.
+    /// The DATA frame in progress. Its `length` counts the bytes that are still to come.
     private var data: FrameHeader?
 
     mutating func feed(_ bytes: ByteBuffer) {
@@ -36,7 +37,7 @@ struct FrameDecoder {
     }
 
     /// - Parameter lends: Whether DATA of this stream is returned as a slice of the input.
-    /// - Returns: `nil` when more must be fed first.
+    /// - Returns: `nil` if more input is needed.
     mutating func next(lends: (UInt32) -> Bool = { _ in false }) throws(FrameError) -> Event? {
         if let event = try nextEvent(lends) { return event }
         input = ByteBuffer()
@@ -94,7 +95,8 @@ struct FrameDecoder {
         return take(count)
     }
 
-    /// Exactly `count` bytes, or `nil` and what there is kept in `partial`.
+    /// Returns exactly `count` bytes. If fewer are available, saves them in `partial` and returns
+    /// `nil`.
     private mutating func take(_ count: Int) -> ByteBuffer? {
         if partial.readableBytes == 0, input.readableBytes >= count {
             return input.readSlice(length: count)

@@ -1,14 +1,15 @@
 import Core
 import Messages
 
-/// Why a handshake is refused; the text is for the operator of either side.
+/// The reason that a handshake is refused, worded for the operator of either node.
 struct HandshakeRefusal: Error, Equatable, CustomStringConvertible {
     var text: String
 
     var description: String { text }
 }
 
-/// What both sides agree on before the first call. Pure.
+/// Builds and validates the HELLO messages that two nodes exchange before the first call. They
+/// carry protocol versions, identity, cluster and flow-control windows. Does no I/O.
 enum Handshake {
     static let alpn = "dst/1"
     private static let serverNameSuffix: String = ".node.invalid"
@@ -20,7 +21,8 @@ enum Handshake {
         guard serverName.hasSuffix(serverNameSuffix) else { return nil }
         return NodeID(hex: String(serverName.dropLast(serverNameSuffix.count)))
     }
-    /// Versions of the node protocol that this program speaks.
+
+    /// The versions of the node protocol that this binary supports.
     static let versions: ClosedRange<UInt32> = 1...1
 
     static func hello(
@@ -39,11 +41,13 @@ enum Handshake {
         return hello
     }
 
+    /// Validates the peer's HELLO.
+    ///
     /// - Parameters:
-    ///   - certificate: Who the peer is by its certificate.
-    ///   - cluster: Our cluster, if we are in one.
-    ///   - expected: Whom we dialled, if we know.
-    /// - Returns: The peer's cluster; `nil` if it is in none.
+    ///   - certificate: The identity in the peer's certificate.
+    ///   - cluster: This node's cluster, if it is in one.
+    ///   - expected: The node that was dialled, if known.
+    /// - Returns: The peer's cluster, or `nil` if it is not in one.
     static func check(
         _ hello: ProtoHello, certificate: PeerIdentity, cluster: ClusterID?, expected: NodeID?
     ) throws(HandshakeRefusal) -> ClusterID? {

@@ -11,22 +11,23 @@ import Synchronization
     import Darwin
 #endif
 
-/// Where hosts are, for connections to nodes.
+/// Resolves host names for connections to other nodes, without blocking an event loop.
 ///
-/// The system is asked anew for each connection, since nodes move. It may take many seconds to
-/// answer (a name server is down, a name is nobody's), so each name has a thread of its own while
-/// it is looked up, and who waits longer than ``WireLimits/lookupPatience`` gets what the name
-/// meant last.
+/// Each connection triggers a new lookup, because addresses change. A lookup can take many seconds
+/// if a name server is down or the name does not exist, so each name is resolved on its own thread.
+/// A caller that has waited ``WireLimits/lookupPatience`` gets the last known addresses.
 final class HostNames: Sendable {
     /// Finds the addresses of a host, in order of preference. Blocks.
     typealias LookUp = @Sendable (String) throws -> [SocketAddress]
 
+    /// The result of queueing a caller: it must start the lookup, it joins a lookup in progress, or
+    /// a limit has been reached.
     private enum Place { case first, next, full }
 
     private struct State {
-        /// What names meant last.
+        /// The last addresses that each name resolved to.
         var known: [String: [SocketAddress]] = [:]
-        /// Names that are being looked up, and who waits for them.
+        /// The lookups in progress, with the callers that wait for each.
         var waiting: [String: [EventLoopPromise<[SocketAddress]>]] = [:]
 
         mutating func queue(
@@ -42,14 +43,14 @@ final class HostNames: Sendable {
             return .first
         }
 
-        /// Where there are too many names, all are forgotten: they only ever stand in.
+        /// Caches addresses. A full cache is cleared, which is safe because it is only a fallback.
         mutating func keep(_ addresses: [SocketAddress], of host: String) {
             if known[host] == nil, known.count >= WireLimits.hostNamesMax { known = [:] }
             known[host] = addresses
         }
     }
 
-    /// The process's own.
+    /// The process-wide instance, which uses the system resolver.
     static let shared = HostNames { try HostNames.askSystem($0) }
 
     private let lookUp: LookUp
@@ -57,7 +58,7 @@ final class HostNames: Sendable {
 
     init(lookUp: @escaping LookUp) { self.lookUp = lookUp }
 
-    /// - Parameter host: A name, or an address, which is never looked up.
+    /// - Parameter host: A host name, or an IP address, which needs no lookup.
     /// - Returns: Addresses in order of preference, or a ``HostNameError``.
     func find(
         _ host: String, port: Int, on loop: any EventLoop
@@ -88,7 +89,7 @@ final class HostNames: Sendable {
         case .first: begin(host)
         case .next: break
         }
-        // Whichever comes first counts.
+        // The lookup and the timer race to complete the promise, and the first one wins.
         let timer = loop.scheduleTask(in: WireLimits.lookupPatience) {
             promise.completeWith(standIn)
         }
@@ -113,7 +114,7 @@ final class HostNames: Sendable {
 }
 
 extension HostNames {
-    /// `/etc/hosts`, then the name servers.
+    /// Calls `getaddrinfo`, which consults `/etc/hosts` and then the name servers.
     private static func askSystem(_ host: String) throws -> [SocketAddress] {
         var hints = addrinfo()
         hints.ai_protocol = CInt(IPPROTO_TCP)
@@ -140,11 +141,11 @@ extension HostNames {
     }
 }
 
-/// Why a host is not found; the caller tries again later.
+/// The reason that a host name was not resolved. The caller retries later.
 enum HostNameError: Error, Equatable, CustomStringConvertible {
-    /// The system says so.
+    /// The system resolver returned an error.
     case unknown(String, reason: String)
-    /// The system takes long, and the host was not found before.
+    /// The lookup timed out or could not be queued, and no addresses are cached.
     case noAnswer(String)
 
     var description: String {
@@ -156,11 +157,11 @@ enum HostNameError: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// Answers what NIO asks to make one connection.
+/// Adapts `HostNames` to NIO's `Resolver`, for one connection attempt.
 struct NameResolver: Resolver, Sendable {
     let loop: any EventLoop
 
-    /// IPv6 too: the system has put all in order.
+    /// Returns IPv6 addresses too, to preserve the system's order of preference.
     func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
         HostNames.shared.find(host, port: port, on: loop)
     }
@@ -169,6 +170,6 @@ struct NameResolver: Resolver, Sendable {
         loop.makeSucceededFuture([])
     }
 
-    /// A lookup goes on, for the next connection.
+    /// Does nothing: the lookup continues, so that the next connection can use its result.
     func cancelQueries() {}
 }

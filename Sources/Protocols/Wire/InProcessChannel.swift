@@ -83,7 +83,7 @@ extension InProcessChannel: ChannelCore {
         unflushed = []
         promise?.succeed()
         pipeline.fireChannelInactive()
-        // Behind the buffers that were flushed before.
+        // Close the other end only after it has received the buffers that were already flushed.
         eventLoop.execute { [self] in
             peer.close0(error: ChannelError.eof, mode: .all, promise: nil)
             removeHandlers(pipeline: pipeline)

@@ -1,9 +1,10 @@
 import Synchronization
 
-/// The highest incarnation of its cluster that a node knows. Any thread.
+/// The highest incarnation of its cluster that a node knows of. Thread-safe.
 ///
-/// Each restore or recovery begins a new incarnation. Coordinators of an earlier one may still form
-/// a quorum under the same cluster id, so no call but a probe passes to or from them.
+/// Each restore or recovery raises the incarnation number. Coordinators of an earlier incarnation
+/// may still form a quorum under the same cluster id, so all calls to and from them are refused,
+/// except formation probes.
 package final class Incarnation: Sendable {
     fileprivate static let refusal = "was superseded by a restore or recovery"
 
@@ -17,7 +18,8 @@ package final class Incarnation: Sendable {
 }
 
 extension WireConnection {
-    /// Why `method` may not pass between this node and the peer; `nil` if it may.
+    /// Returns the reason to refuse `method` if the peer is a coordinator of an earlier
+    /// incarnation, and `nil` otherwise.
     func supersession(by own: Incarnation, of method: Method) -> String? {
         guard peerIncarnation < own.value, peer?.role == .coordinator, peerCluster != nil,
             method != .formationProbe

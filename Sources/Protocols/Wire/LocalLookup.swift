@@ -2,16 +2,19 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Looks up an object in a coordinator of this process, without the node protocol. It is a short
-/// cut for the usual case only: the caller falls back to `catalogue.query` for any other.
+/// A gateway's fast path for looking up an object in a coordinator of the same process, without the
+/// node protocol. It covers only the common case: on `nil`, the caller falls back to
+/// `catalogue.query`.
 package struct LocalLookup: Sendable {
-    /// Calls `done` once, with the range's answer to a `GetObject` query, or `nil`.
+    /// Calls `done` once, with the range's response to a `GetObject` query, or with `nil` if the
+    /// fast path cannot serve it.
     package typealias Handler =
         @Sendable (
             _ range: RangeID, _ query: [UInt8], _ seenIndex: UInt64, _ deadline: NIODeadline,
             _ loop: any EventLoop, _ done: @escaping @Sendable ([UInt8]?) -> Void
         ) -> Void
 
+    /// Resumes the caller once, on the response or the timeout, whichever comes first.
     private final class Waiter: NIOScheduledCallbackHandler, Sendable {
         let continuation = Mutex<UnsafeContinuation<[UInt8]?, Never>?>(nil)
 
@@ -25,7 +28,7 @@ package struct LocalLookup: Sendable {
     let handler: Handler
     let loop: any EventLoop
 
-    /// - Returns: `nil` without an answer within the timeout.
+    /// - Returns: `nil` if the handler declines the query or does not respond within the timeout.
     package func answer(
         _ query: [UInt8], of range: RangeID, seenIndex: UInt64, timeout: TimeAmount
     ) async -> [UInt8]? {

@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// Lets so many lines a second through, so that strangers at the port can't fill the log.
+/// Limits log lines per second, so that unauthenticated connections cannot flood the log.
 final class LogGate: Sendable {
     private struct State {
         var windowEnd = NIODeadline.uptimeNanoseconds(0)
@@ -16,8 +16,8 @@ final class LogGate: Sendable {
         self.linesPerSecondMax = linesPerSecondMax
     }
 
-    /// - Returns: How many lines were left out since the last that passed; `nil` to leave this one
-    ///   out, too.
+    /// - Returns: `nil` if this line must be suppressed. Otherwise, the number of lines suppressed
+    ///   since the last one that was logged.
     func pass(now: NIODeadline = .now()) -> Int? {
         state.withLock { state in
             if now >= state.windowEnd {

@@ -1,8 +1,9 @@
 import NIOCore
 import Synchronization
 
-/// The way onto an event loop from any thread: what many threads ask in one turn of the loop wakes
-/// it once. From the loop itself it runs at once, after what was asked before.
+/// Runs closures on an event loop, from any thread. Closures that other threads submit before the
+/// loop gets to them share one wake-up. A closure submitted on the loop itself runs immediately,
+/// after those already queued.
 final class LoopInbox: Sendable {
     private struct State {
         var operations: [@Sendable () -> Void] = []

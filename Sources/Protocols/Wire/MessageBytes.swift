@@ -1,8 +1,8 @@
 import NIOCore
 import SwiftProtobuf
 
-/// A byte buffer as protobuf wants it, so that messages are read from and written to the buffer
-/// that travels, without an array in between.
+/// Adapts `ByteBuffer` to SwiftProtobuf, so that messages are encoded into and decoded from network
+/// buffers without an intermediate array.
 private struct MessageBytes: SwiftProtobufContiguousBytes {
     var buffer: ByteBuffer
 
@@ -28,7 +28,7 @@ private struct MessageBytes: SwiftProtobufContiguousBytes {
 }
 
 extension ByteBuffer {
-    /// The message's bytes.
+    /// Creates a buffer that holds the encoded message.
     package init(message: some SwiftProtobuf.Message) {
         do {
             let bytes: MessageBytes = try message.serializedBytes()
@@ -39,7 +39,7 @@ extension ByteBuffer {
         }
     }
 
-    /// - Returns: `nil` if the readable bytes are no such message.
+    /// - Returns: `nil` if the readable bytes are not a valid message of this type.
     package func decoded<M: SwiftProtobuf.Message>(as type: M.Type = M.self) -> M? {
         try? M(serializedBytes: MessageBytes(buffer: self))
     }

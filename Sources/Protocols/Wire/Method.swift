@@ -1,6 +1,6 @@
 import Core
 
-/// What can be asked of a node. The number is on the wire and is never reused.
+/// An RPC method of the node protocol. Its number is sent on the wire and is never reused.
 package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     package let rawValue: UInt16
     package init(rawValue: UInt16) { self.rawValue = rawValue }
@@ -25,7 +25,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let repairStatus = Method(rawValue: 24)
     package static let consumption = Method(rawValue: 25)
     package static let trace = Method(rawValue: 26)
-    // Formation: also before there is a cluster.
+    // Formation. These may be called before a cluster exists.
     package static let formationProbe = Method(rawValue: 30)
     package static let formationPropose = Method(rawValue: 31)
     package static let formationDecide = Method(rawValue: 32)
@@ -47,13 +47,15 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package var description: String { MethodRule.of(self)?.name ?? "method-\(rawValue)" }
 }
 
-/// Which connection of the set a method uses, so that control is never stuck behind bulk.
+/// A traffic class. Each lane has its own connections, so that control messages never queue behind
+/// bulk data.
 package enum Lane: UInt8, Sendable, Hashable {
     case control = 1
     case bulk = 2
 }
 
-/// The lane of a method and who may call it. Checked at the server, before the handler runs.
+/// A method's lane and the roles that may call it. The server checks the caller's role before it
+/// runs the handler.
 ///
 /// A role is listed only if it makes the call, in this release or in the one before. The
 /// coordinator further limits `propose` and `query` by the kind of command (`CatalogueAccess`).
@@ -61,7 +63,7 @@ package struct MethodRule: Sendable {
     package let name: String
     package let lane: Lane
     package let callers: [NodeRole]
-    /// Formation methods alone may be called while one side is in no cluster yet.
+    /// Whether the method may be called while either node is not in a cluster yet.
     package let isAllowedBeforeFormation: Bool
 
     package static func of(_ method: Method) -> MethodRule? { table[method] }

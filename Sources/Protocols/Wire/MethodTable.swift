@@ -1,5 +1,5 @@
-/// Something for each of some methods. Looked into for every message, so not hashed: the numbers
-/// of methods are small.
+/// A map from ``Method`` to a value, used for method rules and handlers. It is read for every
+/// message, and method numbers are small, so it is an array and not a hash table.
 struct MethodTable<Value: Sendable>: Sendable, ExpressibleByDictionaryLiteral {
     private var values: [Value?] = []
 

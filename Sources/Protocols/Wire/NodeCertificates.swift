@@ -5,19 +5,19 @@ import SwiftASN1
 import Synchronization
 import X509
 
-/// The certificates and trusted authorities of one node.
+/// The certificate, trusted CAs and TLS contexts with which one node authenticates to its peers.
 ///
-/// A node with CLUSTER_SECRET is its own authority and renews its certificate when half of its life
-/// is over, or when it was made by a clock that was ahead: peers would not take it before that time
-/// has come. A node with a join token has what a coordinator gave it: see ``Credential``.
-/// Connections that stand are not touched by a new certificate.
+/// A node with `CLUSTER_SECRET` issues its own certificate. It renews it after half of its
+/// lifetime, or if it was issued while the clock was ahead, because peers would reject it as not
+/// yet valid. A node with a join token gets its certificate from a coordinator: see ``Credential``.
+/// A new certificate does not affect established connections.
 package final class NodeCertificates: Sendable {
     struct Contexts: Sendable {
         var client: NIOSSLContext
         var server: NIOSSLContext
-        /// For joining nodes; only where the node is an authority.
+        /// Serves joining nodes. `nil` unless this node has `CLUSTER_SECRET`.
         var enrolment: NIOSSLContext?
-        /// Before this time, too, another certificate is due.
+        /// Before this time the certificate looks issued in the future, and is due for renewal.
         var useFrom: WallTime
         var renewAt: WallTime
         var expiry: WallTime
@@ -29,21 +29,21 @@ package final class NodeCertificates: Sendable {
         var contexts: Contexts?
         var authorities: [TrustedAuthority]
         var credential: Credential?
-        /// Why there is no new certificate.
+        /// The reason that a joining node has not obtained a new certificate.
         var waits = "no coordinator has been contacted yet"
     }
 
     package let identity: PeerIdentity
     let clocks: any Clocks
-    /// Empty where the node has no secret.
+    /// One CA for each secret; empty on a node with a join token.
     private let issuers: [ClusterAuthority]
     private let lifetime: Int64
     private let state: Mutex<State>
 
     /// - Parameters:
-    ///   - secrets: CLUSTER_SECRET, 32 bytes or more each: the first issues this node's
-    ///     certificate, all are trusted. One or two. To change the secret: give all nodes
-    ///     `[old, new]`, then `[new, old]`, then `[new]`.
+    ///   - secrets: One or two values of `CLUSTER_SECRET`, of at least 32 bytes each. The first
+    ///     issues this node's certificate, and all are trusted. To rotate the secret, give all
+    ///     nodes `[old, new]`, then `[new, old]`, then `[new]`.
     package convenience init(
         identity: PeerIdentity, secrets: [[UInt8]], clocks: any Clocks = SystemClocks()
     ) throws(TrustError) {
@@ -70,7 +70,7 @@ package final class NodeCertificates: Sendable {
         _ = try contexts()
     }
 
-    /// A node with a join token: without a certificate until ``install(_:)``.
+    /// Creates the state of a node with a join token. It has no certificate until ``install(_:)``.
     package init(joining identity: PeerIdentity, clocks: any Clocks = SystemClocks()) {
         self.identity = identity
         self.clocks = clocks
@@ -79,17 +79,18 @@ package final class NodeCertificates: Sendable {
         state = Mutex(State(authorities: []))
     }
 
-    /// Whom peers are checked against.
+    /// The CAs against which peers' certificates are verified.
     var authorities: [TrustedAuthority] { state.withLock { $0.authorities } }
 
-    /// Of the authority that issues this node's certificate; `nil` before it has one.
+    /// The fingerprint of the CA that issues this node's certificate; `nil` before it has one.
     package var fingerprint: String? { authorities.first?.fingerprint }
 
     /// When the certificate for new connections expires; `nil` before a joining node has one. A
     /// node with the secret first renews a certificate that is due, as it would for a connection.
     package var expiry: WallTime? { (try? contexts())?.expiry }
 
-    /// What new connections use.
+    /// Returns the TLS contexts for a new connection. A node with the secret first renews its
+    /// certificate if that is due.
     ///
     /// - Throws: ``TrustError/notEnrolled(_:)`` before a joining node has a certificate.
     func contexts() throws(TrustError) -> Contexts {
@@ -121,16 +122,16 @@ package final class NodeCertificates: Sendable {
 
     // MARK: Joining nodes
 
-    /// What was installed; `nil` before that, and for nodes with the secret.
+    /// The installed credential; `nil` before the first one, and on nodes with the secret.
     package var credential: Credential? { state.withLock { $0.credential } }
 
-    /// Whether to ask for a certificate: there is none yet, or the next is due.
+    /// Whether to request a certificate, because there is none yet or it is due for renewal.
     package var isDue: Bool {
         let now = clocks.wall
         return state.withLock { $0.contexts?.isDue(at: now) ?? true }
     }
 
-    /// What an operator should know of a joining node's certificate; `nil` where all is well.
+    /// A warning for the operator if a joining node's renewal is overdue; `nil` otherwise.
     package var problem: String? {
         let now = clocks.wall
         return state.withLock { state in
@@ -141,12 +142,13 @@ package final class NodeCertificates: Sendable {
         }
     }
 
-    /// Why there is no new certificate, for ``TrustError/notEnrolled(_:)`` and ``problem``.
+    /// Records why no new certificate was obtained, for ``TrustError/notEnrolled(_:)`` and
+    /// ``problem``.
     package func waits(_ reason: String) { state.withLock { $0.waits = reason } }
 
-    /// Takes what a coordinator has issued, or what was kept of it.
+    /// Validates and installs a credential, either newly issued by a coordinator or read from disk.
     ///
-    /// - Throws: ``TrustError/badCredential(_:)``; what was in use before stays in use.
+    /// - Throws: ``TrustError/badCredential(_:)``, in which case the previous one stays in use.
     package func install(_ credential: Credential) throws(TrustError) {
         precondition(issuers.isEmpty, "who holds the secret needs nobody's certificate")
         let opened = try OpenedCredential(credential, of: identity)
@@ -163,8 +165,8 @@ package final class NodeCertificates: Sendable {
         }
     }
 
-    /// Whether what is in use is good for another while, and peers don't take `credential` yet: a
-    /// coordinator's clock was ahead.
+    /// Whether to keep the current certificate: it has not expired, and `credential` is not valid
+    /// yet because the issuing coordinator's clock was ahead.
     package func isBetter(than credential: Credential) throws(TrustError) -> Bool {
         let now = clocks.wall
         let next = try OpenedCredential(credential, of: identity)
@@ -172,17 +174,17 @@ package final class NodeCertificates: Sendable {
         return now < (try OpenedCredential(present, of: identity)).expiry
     }
 
-    /// Whether ``install(_:)`` would take it.
+    /// Validates a credential as ``install(_:)`` does, without installing it.
     package func check(_ credential: Credential) throws(TrustError) {
         _ = try OpenedCredential(credential, of: identity)
     }
 
-    /// Fingerprints of the authorities; empty before a joining node has a certificate.
+    /// The fingerprints of the trusted CAs; empty before a joining node has a certificate.
     package var trustedFingerprints: [String] { authorities.map(\.fingerprint) }
 
-    /// Issues a certificate. The caller has checked that the node may have it.
+    /// Issues a certificate to another node. The caller must have authorized the request.
     ///
-    /// - Returns: The certificate, and those of the authorities to trust; DER.
+    /// - Returns: The certificate and those of the CAs to trust, DER-encoded.
     func issue(
         _ identity: PeerIdentity, publicKey: Certificate.PublicKey
     ) throws(TrustError) -> (certificate: [UInt8], authorities: [[UInt8]]) {
@@ -209,7 +211,7 @@ enum DERBytes {
     }
 }
 
-/// Makes the TLS library's contexts of a certificate, its key and its authority; all DER.
+/// Builds NIOSSL contexts from a certificate, its key and its CA's certificate, all DER-encoded.
 private struct TLSContexts {
     let leaf: [UInt8]
     let key: [UInt8]
@@ -236,7 +238,7 @@ private struct TLSContexts {
                 server: try NIOSSLContext(configuration: server), useFrom: useFrom,
                 renewAt: renewAt, expiry: expiry)
             if mayEnrol {
-                // The client knows the authority's fingerprint only: it is shown the rest.
+                // A joining node knows only the CA's fingerprint, so the chain includes the CA.
                 var enrolment = TLSConfiguration.makeServerConfiguration(
                     certificateChain: [.certificate(leaf), .certificate(authority)],
                     privateKey: key)
@@ -253,21 +255,21 @@ private struct TLSContexts {
     private static func harden(_ configuration: inout TLSConfiguration, _ roots: NIOSSLTrustRoots) {
         configuration.minimumTLSVersion = .tlsv13
         configuration.applicationProtocols = [Handshake.alpn]
-        // A certificate is demanded of both sides; `CertificateCheck` looks at it.
+        // Both sides must present a certificate, which `CertificateCheck` verifies.
         configuration.certificateVerification = .noHostnameVerification
         configuration.trustRoots = roots
     }
 }
 
-/// Why there are no certificates.
+/// The reason that a node has no usable certificate.
 package enum TrustError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The secret is too short, or there is none. The operator sets CLUSTER_SECRET.
+    /// `CLUSTER_SECRET` is missing or unusable, for example too short. The operator must set it.
     case badSecret(String)
-    /// A joining node has no certificate yet; it is asking for one.
+    /// A joining node is still waiting for its first certificate.
     case notEnrolled(String)
-    /// What a coordinator issued, or what was kept of it, can't be used: another is asked for.
+    /// A newly issued or stored credential is unusable, so the node requests another.
     case badCredential(String)
-    /// The library refused; a defect.
+    /// The X.509 or TLS library returned an error, which indicates a bug.
     case certificateFailed(String)
 
     package var description: String {

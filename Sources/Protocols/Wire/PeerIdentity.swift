@@ -1,6 +1,6 @@
 import Core
 
-/// Who a node is, proven by its certificate.
+/// A node's id and role, as authenticated by its certificate.
 package struct PeerIdentity: Hashable, Sendable, CustomStringConvertible {
     package let node: NodeID
     package let role: NodeRole

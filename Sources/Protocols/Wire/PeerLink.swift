@@ -6,7 +6,8 @@ import NIOPosix
 import NIOSSL
 import Synchronization
 
-/// One lane to one peer: a connection when there is one, the next attempt else.
+/// Manages one outgoing connection to one peer on one ``Lane``, for ``WirePool``. It dials on first
+/// use, queues calls and one-way messages during the handshake, and backs off after a failure.
 ///
 /// ```
 ///        call                 HELLO
@@ -32,7 +33,7 @@ final class PeerLink: @unchecked Sendable {
     }
 
     let inbox: LoopInbox
-    /// Calls in flight, for choosing among links. Any thread.
+    /// The number of calls in flight, by which the pool picks the least busy link. Thread-safe.
     let activeCount = Atomic<Int>(0)
     private let target: Target
     private let lane: Lane
@@ -41,14 +42,15 @@ final class PeerLink: @unchecked Sendable {
     private let logGate: LogGate
     private var state: State
     private var backoff: Backoff
+    /// Calls that wait for the connection.
     private var pending: [WireStream] = []
+    /// One-way messages that wait for the connection.
     private var messages = Deque<(method: Method, bytes: ByteBuffer)>()
-    /// Bytes of one-way messages on their way to the socket. Any thread.
+    /// Bytes of one-way messages that have been neither sent nor dropped. Thread-safe.
     private let messageBytes = Atomic<Int>(0)
 
-    /// Of messages that have neither been sent nor dropped. Any thread.
     var queuedBytes: Int { messageBytes.load(ordering: .relaxed) }
-    /// ``WireConnection/lentBytes``. On the loop.
+    /// The connection's ``WireConnection/lentBytes``. Read it on the event loop.
     var lentBytes: Int {
         if case .ready(let connection, _) = state { connection.lentBytes } else { 0 }
     }
@@ -68,7 +70,7 @@ final class PeerLink: @unchecked Sendable {
             from: Duration(pool.settings.backoffMin), to: Duration(pool.settings.backoffMax))
     }
 
-    // MARK: Any thread
+    // MARK: Thread-safe interface
 
     func open(_ stream: WireStream, _ receiver: WireStream.Receiver) {
         inbox.perform {
@@ -77,6 +79,7 @@ final class PeerLink: @unchecked Sendable {
         }
     }
 
+    /// Sends a one-way message, or drops it if too many bytes are already queued.
     func send(_ method: Method, _ message: ByteBuffer) {
         let bytes = message.readableBytes
         let waiting = messageBytes.add(bytes, ordering: .relaxed).newValue
@@ -96,7 +99,7 @@ final class PeerLink: @unchecked Sendable {
         }
     }
 
-    /// Closes the connection and takes no more calls.
+    /// Closes the connection and rejects all further calls.
     func shutdown() async {
         await withCheckedContinuation { continuation in
             inbox.perform {
@@ -111,7 +114,7 @@ final class PeerLink: @unchecked Sendable {
         }
     }
 
-    /// Calls in flight finish; then the connection closes.
+    /// Lets the calls in flight finish, then closes the connection. The next call dials again.
     func retire() {
         inbox.perform {
             guard case .ready(let connection, _) = self.state else { return }
@@ -120,7 +123,7 @@ final class PeerLink: @unchecked Sendable {
         }
     }
 
-    // MARK: On the loop
+    // MARK: On the event loop
 
     /// - Returns: Whether the link is connected already.
     func connectIfIdle(for method: Method) -> Bool {
@@ -195,13 +198,15 @@ final class PeerLink: @unchecked Sendable {
         counters.messagesDropped.add(1, ordering: .relaxed)
     }
 
-    /// The state, after time, the connection's age and the cluster's formation have had their say.
+    /// Applies pending transitions and returns the resulting state. An expired backoff ends, and a
+    /// connection is retired if it predates the cluster or is running out of stream ids.
     private func usable(for method: Method) -> State {
         switch state {
         case .waiting(let until, _) where until <= inbox.eventLoop.now:
             state = .idle
         case .ready(let connection, _) where connection.ownCluster == nil:
-            // It said hello before there was a cluster: say it again.
+            // The HELLO on this connection named no cluster, so the peer accepts only formation
+            // methods on it. Reconnect once this node has joined a cluster.
             if MethodRule.of(method)?.isAllowedBeforeFormation != true, pool.cluster() != nil {
                 state = .idle
                 connection.retire()
@@ -261,7 +266,7 @@ extension PeerLink {
         guard let server else { return failed(.unreachable("node \(targetText) is not running")) }
         let (near, far) = InProcessChannel.pair(on: inbox.eventLoop)
         do {
-            // As over TCP, a node that has not been issued a certificate takes no part.
+            // As over TCP, both nodes must have been issued a certificate.
             _ = try pool.certificates.contexts()
             _ = try server.certificates.contexts()
             try server.accept(far, from: pool.certificates.identity)
@@ -324,7 +329,10 @@ extension PeerLink {
         }
     }
 
-    /// - Parameter tls: What goes in front; without it the channel is as good as encrypted.
+    /// Starts the node protocol on a connected channel.
+    ///
+    /// - Parameter tls: Creates the TLS handler. `nil` for an in-process or simulated channel, on
+    ///   which the TLS handshake counts as complete.
     private func begin(
         _ channel: any Channel, _ check: CertificateCheck, _ expected: NodeID?,
         tls: (() throws -> NIOSSLClientHandler)? = nil
@@ -381,7 +389,8 @@ extension PeerLink {
         case .connecting where connection.peer == nil:
             if !Mutation.isOn(.brokenHandshakeStays) { failed(reason) }
         case .ready(let current, let since) where current === connection:
-            // A peer that hangs up at once is not asked again at once.
+            // Back off unless the connection lasted a while, so that a peer that keeps closing
+            // connections is not redialled in a tight loop.
             if inbox.eventLoop.now - since > pool.settings.backoffMax {
                 backoff.reset()
                 state = .idle
@@ -412,7 +421,7 @@ extension ChannelOptions.Types.WriteBufferWaterMark {
 }
 
 extension RecvByteBufferAllocator where Self == AdaptiveRecvByteBufferAllocator {
-    /// Small while little comes, large while chunks do.
+    /// Starts small for control traffic, and grows while chunks are being received.
     static var wire: AdaptiveRecvByteBufferAllocator {
         AdaptiveRecvByteBufferAllocator(minimum: 2 << 10, initial: 8 << 10, maximum: 64 << 10)
     }

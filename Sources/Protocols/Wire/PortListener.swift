@@ -13,12 +13,15 @@ import Synchronization
     import Darwin
 #endif
 
-/// One TCP port for everything; the first bytes decide.
+/// Listens on the one TCP port that the node protocol, node enrolment, direct connections, HTTP and
+/// HTTPS share. `PortSniffer` detects each connection's protocol from its first bytes.
 package final class PortListener: Sendable {
-    /// Sets up the pipeline of a connection whose first bytes are already read: they arrive by
-    /// `channelRead` once the returned future is done. Called on the channel's loop.
+    /// Sets up the pipeline of a connection whose first bytes have already been read. They are
+    /// replayed through `channelRead` once the returned future completes. Called on the channel's
+    /// event loop.
     package struct Initializer: Sendable {
-        /// At the limit, closes a connection to that port if one has no request in flight.
+        /// Called at the connection limit. Closes a connection to `port` that has no request in
+        /// flight, and returns whether there was one.
         package let closeUnused: @Sendable (_ port: Int?) -> Bool
         private let initialize: @Sendable (any Channel) -> EventLoopFuture<Void>
 
@@ -36,26 +39,27 @@ package final class PortListener: Sendable {
     }
 
     package struct Configuration: Sendable {
-        /// `host:port`; port 0 takes a free one (tests).
+        /// `host:port`. Tests use port 0 to get a free one.
         package var address: String
         package var group: any EventLoopGroup
         package var logger: Logger
         package var wire: WireServer?
-        /// Where nodes share the port: the server of the node that the client asks for, if any.
+        /// If several nodes share the port, returns the server of the node that the client names.
         package var sharedWire: (@Sendable (NodeID?) -> WireServer?)?
-        /// For nodes that have no certificate yet; coordinators only.
+        /// Issues certificates to joining nodes. Set on coordinators only.
         package var enrolment: EnrolmentServer?
-        /// In its place, for a process whose coordinators come and go.
+        /// Used instead of `enrolment` in a process whose coordinators start and stop at run time.
         package var sharedEnrolment: (@Sendable () -> EnrolmentServer?)?
         package var http: Initializer?
         /// Returns the TLS context for a new HTTPS connection, which ``http`` then serves.
         package var https: (@Sendable () -> NIOSSLContext)?
-        /// Connections of clients (HTTP, HTTPS) at once; a further one replaces an unused one, or
-        /// is closed. Nodes have a number of their own, so that clients cannot shut them out.
+        /// The limit on concurrent client connections (HTTP and HTTPS). A further one replaces an
+        /// idle one, or is closed. Nodes have a separate allowance, so that clients cannot lock
+        /// them out.
         package var connectionsMax = 4096
-        /// Disks behind the port. Peers connect to each of them separately.
+        /// The number of disks served on this port. Peers connect to each of them separately.
         package var diskCount = 1
-        /// How long the first bytes may take, and after them an HTTPS handshake.
+        /// The timeout for a connection's first bytes, and then again for an HTTPS handshake.
         package var sniffTimeout = TimeAmount.seconds(10)
 
         package init(address: String, group: any EventLoopGroup, logger: Logger) {
@@ -86,7 +90,7 @@ package final class PortListener: Sendable {
             max: configuration.connectionsMax + WireLimits.nodeConnectionsMax
                 * configuration.diskCount)
         var server: ServerBootstrap = ServerBootstrap(group: configuration.group)
-        // Connections inherit both. Their buffers count against a cgroup's memory limit.
+        // Accepted sockets inherit both sizes. Their buffers count against a cgroup's memory limit.
         if let bytes = ProcessMemory.current.socketBytes.map({ SocketOptionValue($0) }) {
             server = server.serverChannelOption(.socketOption(.so_rcvbuf), value: bytes)
                 .serverChannelOption(.socketOption(.so_sndbuf), value: bytes)
@@ -123,13 +127,13 @@ package final class PortListener: Sendable {
         }
     }
 
-    /// Stops accepting; connections go on.
+    /// Stops accepting connections. Established ones stay open.
     package func stopAccepting() async {
         try? await channel.close()
     }
 
-    /// Stops accepting and closes all connections. Those of the node protocol and of HTTP are to
-    /// be ended in good order before (``WireServer/shutdown(deadline:)``).
+    /// Stops accepting and closes all connections abruptly. Shut down the node protocol
+    /// (``WireServer/shutdown(deadline:)``) and HTTP gracefully first.
     package func close() async {
         await stopAccepting()
         let children = open.all()
@@ -138,14 +142,14 @@ package final class PortListener: Sendable {
     }
 }
 
-/// The connections of a port, bounded.
+/// The bounded set of a port's open connections.
 private final class OpenChannels: Sendable {
     private let max: Int
     private let channels: Mutex<[ObjectIdentifier: any Channel]> = Mutex([:])
 
     init(max: Int) { self.max = max }
 
-    /// - Returns: `false` when there are too many.
+    /// - Returns: `false` if the limit has been reached.
     func add(_ channel: any Channel) -> Bool {
         let id = ObjectIdentifier(channel)
         let isAdded = channels.withLock { channels in
@@ -164,18 +168,18 @@ private final class OpenChannels: Sendable {
     func all() -> [any Channel] { channels.withLock { Array($0.values) } }
 }
 
-/// What came to the port; for metrics.
+/// Connection counters of one port, for metrics.
 package final class PortCounters: Sendable {
     package let accepted = Atomic<Int>(0)
     package let refused = Atomic<Int>(0)
     package let overLimit = Atomic<Int>(0)
-    /// Connections of clients that are open now.
+    /// The number of open client connections.
     package let clients = Atomic<Int>(0)
 
     init() {}
 }
 
-/// Why the port could not be opened; `description` is for the operator.
+/// The reason that the port could not be bound. `description` is worded for the operator.
 package enum PortListenerError: Error, Hashable, Sendable, CustomStringConvertible {
     case addressInUse(String)
     case notPermitted(String)
@@ -192,7 +196,8 @@ package enum PortListenerError: Error, Hashable, Sendable, CustomStringConvertib
         }
     }
 
-    /// An address may come later, as while the machine boots. All else somebody must change.
+    /// Whether a retry may succeed. A missing address can appear later, for example while the
+    /// machine boots. The other errors need an operator.
     package var mayPass: Bool {
         if case .notLocal = self { true } else { false }
     }

@@ -1,8 +1,9 @@
 import Logging
 import NIOCore
 
-/// The first handler of every accepted connection: reads until it knows who speaks, sets up that
-/// pipeline behind itself, hands on what it has read and leaves.
+/// The first handler of every connection that ``PortListener`` accepts. It buffers input until it
+/// has detected the protocol, installs that protocol's handlers, replays the buffered bytes to
+/// them, and removes itself.
 final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
@@ -89,12 +90,15 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
         }
     }
 
-    /// While the pipeline is being set up nothing more is read.
+    /// Defers reads while the pipeline is being set up.
     func read(context: ChannelHandlerContext) {
         if isDecided { isReadHeld = true } else { context.read() }
     }
 
-    /// - Returns: `false`, and the connection is closed, when there are too many.
+    /// Counts an HTTP or HTTPS connection against the client limit.
+    ///
+    /// - Returns: `false`, after closing the connection, if the limit is exceeded and no idle
+    ///   connection can be closed instead.
     private func countClient(_ context: ChannelHandlerContext) -> Bool {
         let counters = counters
         let count = counters.clients.add(1, ordering: .relaxed).newValue

@@ -1,17 +1,18 @@
 import SwiftProtobuf
 import Synchronization
 
+/// Lets a handler, which must not block the event loop, serve a call with async code.
 extension ServerCall {
-    /// Runs `body` in a task, cancelled with the call, and replies what it returns or fails with
-    /// what it throws (a ``WireFailure`` as it is, anything else as `internalError`). At most
-    /// ``WireLimits/tasksMax`` such tasks run for one server; above, the call fails `overloaded`.
+    /// Runs `body` in a task that is cancelled with the call, and replies with its result. A thrown
+    /// ``WireFailure`` is sent unchanged, and any other error as `internalError`. If the server
+    /// already runs ``WireLimits/tasksMax`` such tasks, the call fails with `overloaded`.
     package func respond<Reply: SwiftProtobuf.Message>(
         _ body: @escaping @Sendable (ServerCall) async throws -> Reply
     ) {
         run { call in call.reply(try await body(call)) }
     }
 
-    /// The same without a unary reply: `body` answers by `startReply` … `finish` itself.
+    /// Like ``respond(_:)``, but `body` sends the response itself, with `startReply` … `finish`.
     package func run(_ body: @escaping @Sendable (ServerCall) async throws -> Void) {
         guard counters.tasks.add(1, ordering: .relaxed).newValue <= WireLimits.tasksMax else {
             counters.tasks.subtract(1, ordering: .relaxed)

@@ -3,17 +3,19 @@ import NIOCore
 import SwiftProtobuf
 import Synchronization
 
-/// One call that a peer makes. All methods may be called from any thread; what they cause happens
-/// on the connection's loop, in the order called from one thread. Exactly one of `reply`, `fail`
-/// or `startReply` … `finish` answers it; later answers are ignored.
+/// One incoming call, as its handler sees it. The handler responds with exactly one of `reply`,
+/// `fail`, or `startReply` … `finish`; later responses are ignored.
+///
+/// All methods are thread-safe. They take effect on the connection's event loop, and those called
+/// from one thread take effect in order.
 package final class ServerCall: Sendable {
     package let peer: PeerIdentity
     package let method: Method
-    /// The request's message, a slice of what was read from the socket.
+    /// The encoded request message.
     package let message: ByteBuffer
     package let deadline: NIODeadline
     package var eventLoop: any EventLoop { stream.inbox.eventLoop }
-    /// Of its server.
+    /// The counters of the server that received the call.
     let counters: WireCounters
     private let stream: WireStream
     private let mailbox: Mutex<BodyMailbox?> = Mutex(nil)
@@ -27,7 +29,7 @@ package final class ServerCall: Sendable {
         self.deadline = stream.deadline
     }
 
-    /// The message as `type`, or a `badRequest` to answer with.
+    /// Decodes the request message. Throws a `badRequest` failure to respond with.
     package func decode<M: SwiftProtobuf.Message>(
         _ type: M.Type = M.self
     ) throws(WireFailure) -> M {
@@ -37,9 +39,9 @@ package final class ServerCall: Sendable {
         return message
     }
 
-    // MARK: The answer
+    // MARK: Response
 
-    /// The whole answer.
+    /// Sends a complete response, without a body.
     package func reply(_ message: ByteBuffer) {
         stream.inbox.perform { [stream] in
             stream.connection?.reply(stream, message, isEnd: true)
@@ -56,8 +58,9 @@ package final class ServerCall: Sendable {
         }
     }
 
-    /// Called once, on the loop, when the caller cancelled, the deadline passed or the connection
-    /// broke before the answer was complete; at once if that has happened.
+    /// Calls `body` once, on the event loop, if the caller cancels, the deadline passes or the
+    /// connection breaks before the response is complete. If that has already happened, `body` runs
+    /// immediately.
     package func onCancel(_ body: @escaping @Sendable () -> Void) {
         stream.inbox.perform { [stream] in
             if stream.failure != nil {
@@ -68,17 +71,17 @@ package final class ServerCall: Sendable {
         }
     }
 
-    /// Whether nobody waits for an answer any more.
+    /// Whether the call has ended, so that the caller no longer waits for a response.
     package var isOver: Bool { stream.isOver.load(ordering: .acquiring) }
 
     // MARK: Request body
 
-    /// Delivers the request's body on the loop: the events of ``BodyEvent`` in order. Call
-    /// ``consumed(_:)`` for bytes done with, which lets the peer send more. To be called at most
-    /// once: until then at most a window of bytes is kept.
+    /// Delivers the request's body, in order, on the event loop. Call this at most once; until
+    /// then, up to one window of bytes is buffered. Report processed bytes with ``consumed(_:)``,
+    /// which lets the peer send more.
     ///
-    /// - Parameter lendsBytes: They come as slices of the connection's receive buffer. A slice
-    ///   that outlives the read from the socket costs a copy of that whole buffer.
+    /// - Parameter lendsBytes: Delivers slices of the connection's receive buffer. A slice that
+    ///   outlives the socket read causes a copy of that whole buffer.
     package func readBody(
         lendsBytes: Bool = false, _ receive: @escaping @Sendable (BodyEvent) -> Void
     ) {
@@ -98,7 +101,8 @@ package final class ServerCall: Sendable {
 
     package func consumed(_ bytes: Int) { stream.consumed(bytes) }
 
-    /// The async form of ``readBody(_:)``: the next bytes, `nil` at the end. One reader.
+    /// The async form of ``readBody(lendsBytes:_:)``, for a single reader. Returns the next bytes,
+    /// or `nil` at the end.
     package func nextBody() async throws(WireError) -> ByteBuffer? {
         let mailbox = mailbox.withLock { mailbox -> BodyMailbox in
             if let mailbox { return mailbox }
@@ -112,7 +116,7 @@ package final class ServerCall: Sendable {
 
     // MARK: Streaming reply
 
-    /// Sends the reply's message; raw bytes follow by ``send(_:)``, then ``finish()``.
+    /// Sends the reply's message. Send the body with ``send(_:)``, then call ``finish()``.
     package func startReply(_ message: ByteBuffer) {
         stream.inbox.perform { [stream] in
             stream.connection?.reply(stream, message, isEnd: false)
@@ -129,21 +133,23 @@ package final class ServerCall: Sendable {
     }
 
     /// Queues raw bytes without waiting.
-    /// - Returns: `false` when the queue is above its mark: stop until ``onWritable(_:)`` calls.
+    /// - Returns: `false` if the queue has reached its high-water mark. The caller should then wait
+    ///   for ``onWritable(_:)``.
     @discardableResult package func enqueue(_ bytes: ByteBuffer, end: Bool = false) -> Bool {
         stream.enqueue(bytes, end: end)
     }
 
-    /// Calls `body` once, on the loop, when the queue is below its mark (or the call is over).
+    /// Calls `body` once, on the event loop, when the queue is below its high-water mark or the
+    /// call has ended.
     package func onWritable(_ body: @escaping @Sendable () -> Void) { stream.whenWritable(body) }
 
     package func finish() { _ = stream.enqueue(ByteBuffer(), end: true) }
 }
 
-/// What happens to the body of a request.
+/// An event in the delivery of a request's body.
 package enum BodyEvent: Sendable {
     case bytes(ByteBuffer)
     case end
-    /// Nothing follows; the call is over.
+    /// The call has ended, and no more events follow.
     case failed(WireError)
 }

@@ -1,14 +1,14 @@
 import NIOSSL
 
-/// What a failure of TLS means, for an operator.
+/// Translates BoringSSL errors into messages for operators.
 enum TLSFailure {
-    /// Names of alerts (RFC 8446, 6.2) by which a peer refuses the certificate that it was shown.
+    /// The alerts (RFC 8446 section 6.2) with which a peer rejects a certificate.
     private static let refusals = [
         "ALERT_CERTIFICATE", "ALERT_BAD_CERTIFICATE", "ALERT_UNKNOWN_CA",
         "ALERT_UNSUPPORTED_CERTIFICATE", "ALERT_ACCESS_DENIED",
     ]
 
-    /// - Returns: Why the peer refuses this node; `nil` where it was something else.
+    /// - Returns: An explanation if the peer rejected this node's certificate; otherwise `nil`.
     static func refusal(_ error: any Error) -> String? {
         guard case BoringSSLError.sslError(let stack) = error,
             stack.contains(where: { place in refusals.contains { "\(place)".contains($0) } })
@@ -17,7 +17,7 @@ enum TLSFailure {
             + "CLUSTER_SECRET of both; the peer's log says why"
     }
 
-    /// The library's text has the places in its sources where the error arose; they are left out.
+    /// Returns the error's text without BoringSSL's source locations.
     static func describe(_ error: any Error) -> String {
         guard case BoringSSLError.sslError(let stack) = error, !stack.isEmpty else {
             return "\(error)"

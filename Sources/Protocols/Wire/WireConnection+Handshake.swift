@@ -4,7 +4,10 @@ import Messages
 import NIOCore
 import NIOTLS
 
+/// The HELLO exchange that follows the TLS handshake, keep-alive PINGs, and graceful closing.
 extension WireConnection {
+    /// Whether `event` is a completed TLS handshake. If ALPN did not select the node protocol, this
+    /// closes the connection and returns `false`.
     func isHandshakeCompleted(_ event: Any) -> Bool {
         guard case .handshakeCompleted(let negotiated) = event as? TLSUserEvent else {
             return false
@@ -16,11 +19,11 @@ extension WireConnection {
         return true
     }
 
-    /// The client speaks first.
+    /// Starts the HELLO exchange. The client sends its HELLO first.
     func tlsIsUp() {
         guard state == .shakingHands else { return }
         guard certificate.identity != nil else {
-            // A resumed session would come without a certificate.
+            // A resumed TLS session would present no certificate.
             refuse("the peer presented no certificate")
             return
         }
@@ -90,7 +93,7 @@ extension WireConnection {
         client.onReady(self)
     }
 
-    /// Logs, tells the peer if we are the server, and closes.
+    /// Logs the refusal and closes. A server first sends the reason to an authenticated peer.
     private func refuse(_ text: String) {
         warn("node protocol handshake refused", text)
         if case .server(let server) = side, certificate.identity != nil {
@@ -113,14 +116,18 @@ extension WireConnection {
     }
 
     func scheduleTick() {
-        // At multiples of the interval, so that one wake-up serves all connections of the loop.
+        // Align ticks to multiples of the interval, so that one wake-up serves all connections of
+        // the event loop.
         let interval = UInt64(settings.pingInterval.nanoseconds)
         let next = (eventLoop.now.uptimeNanoseconds / interval + 1) * interval
         ticker = schedule(.tick, at: .uptimeNanoseconds(next))
     }
 
+    /// Closes the connection if the peer is unresponsive. A client also closes it when idle, and
+    /// sends PINGs.
     func tick(_ now: NIODeadline) {
-        // This process itself stood still: what the peer sent meanwhile is not read yet.
+        // A late tick means that this process was paused and has not yet read what the peer sent
+        // meanwhile. Do not count that time against the peer.
         if now - lastTick > settings.pingInterval * 2 { lastHeard = now }
         lastTick = now
         let silence = now - lastHeard
@@ -152,7 +159,7 @@ extension WireConnection {
         client.roundTrips.record(now - .uptimeNanoseconds(sent), to: peer.node)
     }
 
-    /// Server: lets the calls in flight finish and takes no new ones.
+    /// Server: sends GOAWAY, lets the calls in flight finish and refuses new ones.
     func drain() {
         guard state == .ready else {
             close(.connectionLost("the node is stopping"))
@@ -164,7 +171,7 @@ extension WireConnection {
         closeIfDrained()
     }
 
-    /// Client: opens nothing more here.
+    /// Client: opens no more calls, and closes once those in flight have finished.
     func retire() {
         guard state == .ready else { return }
         state = .draining

@@ -1,6 +1,8 @@
 import Core
 import NIOCore
 
+/// The read path of a connection: validates each decoded frame and passes it to its stream. A
+/// thrown `FrameError` is a protocol violation, and closes the connection.
 extension WireConnection {
     func handle(_ event: FrameDecoder.Event) throws(FrameError) {
         switch event {
@@ -35,7 +37,7 @@ extension WireConnection {
         guard count <= receiveWindow else { throw .windowExceeded }
         receiveWindow -= count
         guard let stream = streams[id] else {
-            // Of a stream that this side has ended; the peer did not know yet.
+            // This side has ended the stream, and the peer sent the data before it learned that.
             guard id > 0, id < nextStream else { throw .badStream(id) }
             giveBack(count)
             return
@@ -67,7 +69,7 @@ extension WireConnection {
         if header.isEnd { complete(stream) }
     }
 
-    /// Client: the whole answer has come.
+    /// Client: ends a call whose whole response has arrived.
     private func complete(_ stream: WireStream) {
         stream.hasReceivedEnd = true
         finish(stream, nil)
@@ -125,8 +127,8 @@ extension WireConnection {
         closeIfDrained()
     }
 
-    /// The client closes when nothing is open any more; so the last answer is read before the
-    /// end. The server waits for that only so long.
+    /// Closes a draining connection once it has no open streams. The client closes first, so that
+    /// it has read the last response. The server waits `drainedTimeout` for that, then closes.
     func closeIfDrained() {
         guard state == .draining, streams.isEmpty else { return }
         let reason = WireError.connectionLost("the connection was closed cleanly")

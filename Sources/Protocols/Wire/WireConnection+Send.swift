@@ -1,12 +1,13 @@
 import NIOCore
 
+/// The write path of a connection. It batches frames into one flush, shares the socket among
+/// streams round-robin, and returns flow-control credit to the peer in WINDOW frames.
 extension WireConnection {
     // MARK: Frames
 
-    /// Adds a frame to what leaves with the next flush.
+    /// Queues a frame for the next flush.
     ///
-    /// - Parameters:
-    ///   - head: Fixed fields before the payload, `headBytes` of them.
+    /// - Parameter head: Writes the fixed fields, `headBytes` in all, that precede the payload.
     func write(
         _ type: FrameType, stream: UInt32 = 0, isEnd: Bool = false, headBytes: Int = 0,
         payload: ByteBuffer = ByteBuffer(), head: (inout ByteBuffer) -> Void = { _ in }
@@ -26,7 +27,8 @@ extension WireConnection {
         markDirty()
     }
 
-    /// An empty buffer would grow with each field of the first frame.
+    /// Allocates the buffer in one step. An empty one would grow with each field of the first
+    /// frame.
     private func makeRoom(for bytes: Int) {
         if out.capacity == 0 { out = ByteBufferAllocator().buffer(capacity: bytes) }
     }
@@ -37,8 +39,8 @@ extension WireConnection {
         out = ByteBuffer()
     }
 
-    /// Something is to be flushed: at the end of the read that is going on, else once in this turn
-    /// of the loop.
+    /// Requests a flush: at the end of the read in progress, or else once in this iteration of the
+    /// event loop.
     func markDirty() {
         isDirty = true
         guard !isReading, !isFlushing, !isFlushScheduled else { return }
@@ -60,7 +62,8 @@ extension WireConnection {
         if hasMore || isDirty { markDirty() }
     }
 
-    /// Whether more waits for the socket than a peer that reads would ever leave.
+    /// Whether more than ``WireLimits/socketBytesMax`` is waiting for the socket, which means that
+    /// the peer is not reading.
     var isSocketFull: Bool {
         guard let context, !context.channel.isWritable else { return false }
         let waiting = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)
@@ -69,6 +72,7 @@ extension WireConnection {
 
     // MARK: Data
 
+    /// Adds the stream to `ring` if it has data or an END to send.
     func mayHaveToSend(_ stream: WireStream) {
         guard !stream.isInRing, stream.isHeadSent, !stream.hasEndSent else { return }
         guard !stream.sendQueue.isEmpty || stream.hasEndQueued else { return }
@@ -77,10 +81,9 @@ extension WireConnection {
         markDirty()
     }
 
-    /// Sends what streams have queued, a frame each in turn, as far as windows and the socket
-    /// take it.
+    /// Sends queued data, one frame per stream in turn, as far as the windows and the socket allow.
     ///
-    /// - Returns: Whether there is more to send at once, after others of the loop had their turn.
+    /// - Returns: `true` if it stopped only to yield the event loop, and more may be ready to send.
     private func pump(_ context: ChannelHandlerContext) -> Bool {
         var budget = WireLimits.pumpBytesMax
         while state != .closed, context.channel.isWritable, let stream = ring.popFirst() {
@@ -88,7 +91,8 @@ extension WireConnection {
             guard !stream.isOver.load(ordering: .relaxed) else { continue }
             let count = min(stream.sendWindow, sendWindow, WireLimits.dataFrameBytesMax)
             if count <= 0, !stream.sendQueue.isEmpty {
-                // Its own window: a WINDOW frame brings it back. The connection's: it waits first.
+                // A stream that has used up its own window leaves the queue until a WINDOW frame
+                // arrives. If the connection's window is used up, it stays first in line.
                 if stream.sendWindow <= 0 { continue }
                 stream.isInRing = true
                 ring.prepend(stream)
@@ -116,8 +120,10 @@ extension WireConnection {
         return sent
     }
 
-    // MARK: Credit
+    // MARK: Flow-control credit
 
+    /// Credits bytes that the reader has finished with to the connection's window, and to the
+    /// stream's unless the peer needs no more credit for it.
     func consumed(_ bytes: Int, of stream: WireStream) {
         precondition(bytes >= 0 && bytes <= stream.unconsumedBytes, "consumed what came, once")
         stream.unconsumedBytes -= bytes
@@ -133,7 +139,7 @@ extension WireConnection {
         }
     }
 
-    /// The connection's own window.
+    /// Credits the connection's window. Credit is sent in batches of at least a quarter of it.
     func giveBack(_ bytes: Int) {
         owedBytes += bytes
         if owedBytes >= settings.connectionWindowBytes / 4 {

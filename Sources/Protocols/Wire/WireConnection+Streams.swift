@@ -1,6 +1,8 @@
 import Core
 import NIOCore
 
+/// The life cycle of the calls on a connection: opening or accepting a stream, replying, ending it,
+/// and enforcing its deadline.
 extension WireConnection {
     // MARK: Client
 
@@ -45,7 +47,7 @@ extension WireConnection {
         return nil
     }
 
-    /// Sends a message that nobody answers.
+    /// Sends a one-way message, which has no response.
     func send(_ method: Method, _ message: ByteBuffer) {
         lastUsed = eventLoop.now
         write(.message, headBytes: 4, payload: message) {
@@ -53,7 +55,7 @@ extension WireConnection {
         }
     }
 
-    // MARK: Both
+    // MARK: Client and server
 
     private func adopt(_ stream: WireStream, id: UInt32) {
         stream.id = id
@@ -63,11 +65,13 @@ extension WireConnection {
         streams[id] = stream
     }
 
-    /// The stream is over: with an answer (`nil`) or without.
+    /// Removes the stream from the connection and ends it. `failure` is `nil` if the call
+    /// completed.
     func finish(_ stream: WireStream, _ failure: WireError?) {
         guard streams.removeValue(forKey: stream.id) != nil else { return }
         if !isClient { messageBytesInFlight -= stream.message.readableBytes }
-        // Bytes kept for a reader that comes late are at most a window and count as taken.
+        // Return the credit for unconsumed bytes to the connection's window. The stream may still
+        // buffer them for a late reader, but never more than one stream window.
         giveBack(stream.unconsumedBytes)
         stream.unconsumedBytes = 0
         if failure == nil, isClient { stream.deliver(.end) }
@@ -75,7 +79,7 @@ extension WireConnection {
         closeIfDrained()
     }
 
-    /// This side gives the stream up and tells the other.
+    /// Ends the stream early and notifies the peer: a client sends CANCEL, a server FAILURE.
     func abort(_ stream: WireStream, _ failure: WireError) {
         guard streams[stream.id] === stream else { return }
         if isClient {
@@ -150,7 +154,7 @@ extension WireConnection {
         server.receive(Method(rawValue: method), payload, from: peer, on: self)
     }
 
-    /// The whole answer of a call, or its head when raw bytes follow.
+    /// Sends the reply's message. Unless `isEnd` is set, a body of raw bytes follows.
     func reply(_ stream: WireStream, _ message: ByteBuffer, isEnd: Bool) {
         guard streams[stream.id] === stream, !stream.isHeadSent else { return }
         guard message.readableBytes <= peerMessageBytesMax else {
@@ -168,7 +172,7 @@ extension WireConnection {
 
     // MARK: Deadlines
 
-    /// One timer for all streams: at the earliest deadline there was when it was set.
+    /// Resets the timer if `deadline` is the earliest so far. All streams share one timer.
     private func watchDeadline(_ deadline: NIODeadline) {
         guard deadline < nextDeadline else { return }
         nextDeadline = deadline
@@ -176,6 +180,7 @@ extension WireConnection {
         deadlineTimer = schedule(.deadline, at: deadline)
     }
 
+    /// Aborts the streams whose deadline has passed, and sets the timer for the next deadline.
     func expire(_ now: NIODeadline) {
         deadlineTimer = nil
         nextDeadline = .distantFuture
@@ -194,7 +199,7 @@ extension WireConnection {
 }
 
 extension WireFailure {
-    /// What the caller is told when this side ends a call.
+    /// The failure to send to the caller when the server aborts a call with `error`.
     init(endedBy error: WireError) {
         self =
             switch error {
@@ -210,7 +215,7 @@ extension WireFailure {
 }
 
 extension WireConnection {
-    /// The server's handler refuses or gives up.
+    /// Server: sends a handler's failure as the response, and ends the stream.
     func fail(_ stream: WireStream, _ failure: WireFailure) {
         guard streams[stream.id] === stream else { return }
         writeFailure(stream.id, failure)

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// Timers that are set again and again: callbacks, for which a loop makes no promises.
+/// A connection's two recurring timers: the keep-alive tick and the earliest call deadline. They
+/// use scheduled callbacks, which, unlike scheduled tasks, allocate no promise each time.
 extension WireConnection {
     struct Timer: NIOScheduledCallbackHandler, Sendable {
         enum Purpose { case tick, deadline }
@@ -18,7 +19,7 @@ extension WireConnection {
         }
     }
 
-    /// - Returns: `nil` where the loop has shut down, and closed its connections.
+    /// - Returns: `nil` if the event loop has shut down, which also closes its connections.
     func schedule(_ purpose: Timer.Purpose, at deadline: NIODeadline) -> NIOScheduledCallback? {
         let timer = Timer(connection: self, purpose: purpose)
         return try? eventLoop.scheduleCallback(at: deadline, handler: timer)

@@ -4,12 +4,14 @@ import Logging
 import Messages
 import NIOCore
 
-/// One connection of the node protocol, at either end: the last handler of its pipeline.
+/// One connection of the node protocol, at either end, and the last handler in its pipeline. It
+/// multiplexes calls (`WireStream`) with flow control per stream and per connection, as HTTP/2
+/// does. Extensions implement the handshake, streams, sending and receiving.
 ///
-/// Calls go one way: the side that dialled is the client. A server may therefore stop reading when
-/// its answers are not taken, while a client always reads; so two sides never wait for each other.
+/// Calls go one way: the side that dialled is the client. A server may stop reading while the
+/// client is not reading its responses, but a client always reads, so the two cannot deadlock.
 ///
-/// `@unchecked Sendable`: all mutable state is touched on `eventLoop` only; other threads enter by
+/// `@unchecked Sendable`: all mutable state is confined to `eventLoop`; other threads go through
 /// `inbox`.
 final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
@@ -19,7 +21,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     enum State: Equatable {
         case shakingHands
         case ready
-        /// Finishes the calls in flight, takes no new ones.
+        /// Calls in flight may finish, but new ones are refused.
         case draining
         case closed
     }
@@ -33,45 +35,53 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     private(set) var isInProcess = false
 
     // Handshake.
-    /// From the peer's certificate, set by the TLS handler's verification.
+    /// Holds the identity in the peer's certificate, once the TLS handler has verified it.
     let certificate: CertificateCheck
     var peer: PeerIdentity?
     var ownHello: ProtoHello?
     var peerCluster: ClusterID?
     var ownCluster: ClusterID?
     var peerIncarnation: UInt64 = 0
-    /// Server: its number among those that were let in, from 1; 0 until then.
+    /// Server: the connection's key in ``WireServer``, counted from 1; 0 until it is admitted.
     var admission: UInt64 = 0
-    /// Of the beginning, and of the end of a connection that drains.
+    /// Limits the handshake. A draining server reuses it to wait for the client to close.
     var handshakeTimer: Scheduled<Void>?
 
     // Streams.
     var streams: [UInt32: WireStream] = [:]
-    /// Client: the next to open, from 1. Server: one above the last opened.
+    /// Client: the next stream id to use. Server: one above the last id that the client used.
     var nextStream: UInt32 = 1
     var deadlineTimer: NIOScheduledCallback?
     var nextDeadline = NIODeadline.distantFuture
+    /// Server: the total size of the request messages of all open streams.
     var messageBytesInFlight = 0
 
     // Sending.
+    /// Encoded frames that have not been written to the channel yet.
     var out = ByteBuffer()
+    /// Streams with data to send, served round-robin.
     var ring = Deque<WireStream>()
     var sendWindow = 0
     var peerStreamWindow = 0
     var peerMessageBytesMax = 0
     var isReading = false
+    /// Whether there is output to flush.
     var isDirty = false
     var isFlushing = false
     var isFlushScheduled = false
+    /// Whether a read is deferred until the socket is writable again.
     var isReadHeld = false
 
     // Receiving.
     var decoder = FrameDecoder()
     var receiveWindow: Int
+    /// Consumed bytes whose credit has not been returned to the peer in a WINDOW frame yet.
     var owedBytes = 0
 
     // Liveness.
+    /// When any bytes last arrived from the peer.
     var lastHeard: NIODeadline
+    /// When the connection last carried a call or a one-way message.
     var lastUsed: NIODeadline
     var lastTick: NIODeadline
     var ticker: NIOScheduledCallback?
@@ -93,7 +103,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         lastTick = now
     }
 
-    /// Received, and not given back to the peer's window nor owed to it.
+    /// Bytes that have been received but not yet consumed.
     var lentBytes: Int { settings.connectionWindowBytes - receiveWindow - owedBytes }
 
     var isClient: Bool {
@@ -188,7 +198,8 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         }
     }
 
-    /// A line about a peer that is refused or breaks the rules; strangers can cause them at will.
+    /// Logs a refused handshake or a protocol violation. The log is rate-limited, because any host
+    /// that can reach the port can cause these.
     func warn(_ message: Logger.Message, _ reason: String) {
         let gate =
             switch side {
@@ -206,9 +217,9 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         return context?.channel.remoteAddress?.description ?? "unknown"
     }
 
-    // MARK: The end
+    // MARK: Closing
 
-    /// Closes at once; what is open fails with `reason`.
+    /// Closes the connection immediately. Open streams fail with `reason`.
     func close(_ reason: WireError) {
         guard state != .closed else { return }
         if closeReason == nil { closeReason = reason }
@@ -216,7 +227,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         ended()
     }
 
-    /// All streams end and the owner is told, once.
+    /// Fails all streams and notifies the owner. Only the first call has an effect.
     private func ended() {
         guard state != .closed else { return }
         let wasReady = state != .shakingHands
@@ -241,14 +252,14 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
 }
 
 extension WireConnection {
-    /// Which end this is, and who is told what happens.
+    /// Which end of the connection this is, with the owner to notify of state changes.
     enum Side {
         case client(Client)
         case server(WireServer)
     }
 
     struct Client {
-        /// Whom we want to speak to; `nil`: whoever is at the address.
+        /// The node that was dialled; `nil` accepts any node at the address.
         var expected: NodeID?
         var identity: PeerIdentity
         var lane: Lane
@@ -258,7 +269,7 @@ extension WireConnection {
         var incarnation: UInt64 = 0
         var roundTrips = RoundTrips()
         var onReady: @Sendable (WireConnection) -> Void
-        /// The server stops: open nothing more here.
+        /// Called on GOAWAY: the server is stopping, so no more calls may be opened here.
         var onDraining: @Sendable (WireConnection) -> Void
         var onClosed: @Sendable (WireConnection, WireError) -> Void
     }

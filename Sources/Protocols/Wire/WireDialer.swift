@@ -1,12 +1,12 @@
 import Core
 import NIOCore
 
-/// How connections to peers are made, and how peers prove who they are.
+/// How a ``WirePool`` connects to peers and authenticates them.
 package enum WireDialer: Sendable {
-    /// TCP, and TLS with the certificates of both.
+    /// TCP with mutual TLS.
     case tcp
-    /// In simulations: whoever joins two channels knows who is at either end, and what passes is
-    /// not encrypted. The peer's end goes to ``WireServer/accept(_:from:)``.
+    /// An unencrypted channel in a simulation. The closure returns the channel with the peer's
+    /// identity, and passes the other end to ``WireServer/accept(_:from:)``.
     case simulated(
         @Sendable (HostPort, any EventLoop) -> EventLoopFuture<(any Channel, PeerIdentity)>)
 }
@@ -15,12 +15,13 @@ package enum WireDialer: Sendable {
 package struct LocalNodes: Sendable {
     let address: String
     let server: @Sendable (NodeID?) -> WireServer?
-    /// A call by address reaches only one of them.
+    /// Lists the coordinators in this process, because a call by address reaches only one of them.
     package var coordinators: @Sendable () -> [NodeID] = { [] }
 
     /// - Parameters:
-    ///   - address: The one that they advertise. It need not resolve or route here.
-    ///   - server: Of a node, or for a call by address; `nil` while that node is not running.
+    ///   - address: The address that these nodes advertise. It need not be reachable from here.
+    ///   - server: Returns a node's server, or `nil` while that node is not running. Its argument
+    ///     is `nil` for a call by address.
     package init(address: String, server: @escaping @Sendable (NodeID?) -> WireServer?) {
         self.address = address
         self.server = server

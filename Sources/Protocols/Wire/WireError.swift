@@ -1,17 +1,17 @@
-/// How a server refuses or fails a call; travels to the caller.
+/// An error that a server sends to the caller in a FAILURE frame.
 package struct WireFailure: Error, Hashable, Sendable {
     package enum Code: UInt16, Sendable, CaseIterable {
-        /// A defect or a failed dependency of the server; the call may have run.
+        /// A bug or a failed dependency on the server. The call may have run.
         case internalError = 1
-        /// The server knows no such method. Nothing was done.
+        /// The server does not know the method. The call did not run.
         case unknownMethod = 2
-        /// The caller's role may not call it. Nothing was done.
+        /// The caller may not use the method. The call did not run.
         case forbidden = 3
-        /// The request is malformed or breaks a limit. Nothing was done.
+        /// The request is malformed or exceeds a limit. The call did not run.
         case badRequest = 4
-        /// A limit of the server is reached. Nothing was done; try later or elsewhere.
+        /// The server has reached a limit. The call did not run; retry later or on another node.
         case overloaded = 5
-        /// The server is starting, stopping or not (yet) in the cluster. Nothing was done.
+        /// The server is starting, stopping or not in the cluster. The call did not run.
         case unavailable = 6
         /// The deadline passed at the server; the call may have run.
         case deadlinePassed = 7
@@ -35,23 +35,24 @@ package struct WireFailure: Error, Hashable, Sendable {
     }
 }
 
-/// Why a call has no answer. ``mayHaveRun`` says if a repeat must be idempotent.
+/// The reason that a call failed. If ``mayHaveRun`` is true, only an idempotent request is safe to
+/// retry.
 package enum WireError: Error, Hashable, Sendable {
     /// No connection, or no address known. The request was not sent.
     case unreachable(String)
     /// The connection broke after the request was sent.
     case connectionLost(String)
-    /// No answer in time.
+    /// No response arrived before the deadline.
     case deadlinePassed(mayHaveRun: Bool)
     /// The handshake failed: certificate, cluster, version or identity. The request was not sent.
     case refused(String)
-    /// The server's answer.
+    /// The server responded with an error.
     case remote(WireFailure)
     /// The caller's task or stream was cancelled.
     case cancelled(mayHaveRun: Bool)
-    /// A limit of this side is reached. The request was not sent.
+    /// This node has reached a limit. The request was not sent.
     case overloaded
-    /// The answer could not be read.
+    /// The response could not be decoded.
     case malformedReply(String)
 
     /// Whether the server may have executed the request.

@@ -1,97 +1,100 @@
 import Core
 import NIOCore
 
-/// Limits of the node protocol.
+/// Size, count and time limits of the node protocol.
 package enum WireLimits {
-    /// Bytes of a frame's header.
     static let frameHeaderBytes = 12
-    /// Bytes of a message in one frame, at most. Larger things are streamed. The whole state of the
-    /// system range must fit. Release 0.1.0 takes 8 MiB, says so in its HELLO, and has no users.
+    /// The largest message, which must fit in one frame; larger data is streamed as a body. The
+    /// whole state of the system range must fit. Release 0.1.0 accepts 8 MiB and announces that in
+    /// its HELLO; its state has no user records.
     package static let messageBytesMax = 20 << 20
-    /// Bytes a REQUEST frame adds to its message.
+    /// Bytes that a REQUEST frame adds before its message.
     static let requestHeadBytes = 8
-    /// Payload of one DATA frame, at most, as sent; a receiver takes any size within its windows.
-    /// Whole blocks, so that the pieces of a chunk leave no remainder for a frame of its own.
+    /// The largest DATA payload that is sent; a receiver accepts any size within its windows. It is
+    /// a whole number of encrypted blocks, so that a chunk's pieces leave no remainder that needs a
+    /// frame of its own.
     static let dataFrameBytesMax = 4 * Limits.sealedBlockBytes
-    /// Payload of a frame before the handshake is done, at most.
+    /// The largest frame payload accepted before the handshake is complete.
     static let helloBytesMax = 4 << 10
-    /// Text of a failure on the wire, at most.
+    /// The text in a FAILURE frame is truncated to this length.
     static let failureTextBytesMax = 1024
-    /// Bytes in flight on one stream before the reader has taken any: a gateway's whole fetch.
-    /// Each receiver announces its own in HELLO; release 0.1.0 grants 512 KiB.
+    /// The flow-control window of a stream, which holds one whole fetch by a gateway. Each receiver
+    /// announces its own in HELLO; release 0.1.0 grants 512 KiB.
     static let streamWindowBytes = 16 * Limits.sealedBlockBytes
-    /// Bytes in flight on one connection: as many as 63 readers that have stopped.
+    /// The flow-control window of a connection. It has space for 63 stalled streams.
     static let connectionWindowBytes = 64 << 20
-    /// Calls at once on one connection.
+    /// Concurrent calls on one connection.
     package static let streamsMax = 1024
-    /// Calls on one connection before another takes its place: their numbers have 32 bits.
+    /// Calls after which a connection is replaced, because stream ids have 32 bits.
     static let callsPerConnectionMax = UInt32.max / 2
-    /// Messages of calls at once on one connection, at the server.
+    /// The total size of the request messages that a server holds for one connection.
     static let messageBytesInFlightMax = 64 << 20
-    /// Bytes queued on one stream above which its writer waits.
+    /// The high-water mark of a stream's send queue, at which its writer waits.
     package static let queuedBytesHigh = 512 << 10
-    /// Bytes queued on one stream, at most, by a writer that does not wait: the stream fails.
+    /// A stream fails if a writer ignores the high-water mark and queues more than this.
     static let queuedBytesMax = 32 << 20
-    /// One-way messages waiting for one connection; more are dropped and counted.
+    /// Bytes of one-way messages queued for one connection. Further ones are dropped and counted.
     package static let oneWayQueuedBytesMax = 4 << 20
-    /// Calls waiting for one connection to be made.
+    /// Calls that may wait for one connection to be established.
     static let pendingCallsMax = 512
-    /// Bytes waiting to enter the socket above which new calls fail `overloaded`, and above which
-    /// a server reads no more calls.
+    /// With more bytes than this waiting for the socket, a client fails new calls with `overloaded`
+    /// and a server stops reading.
     static let socketBytesMax = 8 << 20
-    /// Bytes handed to the socket in one go, so that other connections of the loop have a turn.
+    /// Bytes of DATA written in one flush before yielding to the event loop's other connections.
     static let pumpBytesMax = 256 << 10
-    /// Payloads up to this size are copied next to their header: one TLS record holds both.
+    /// Payloads up to this size are copied next to their header, so that they share a TLS record.
     static let coalesceBytesMax = 16 << 10
-    /// Tasks started by `ServerCall.respond` and `run`. For each server, so that the calls to a
-    /// hung disk do not exhaust the limit of the other nodes in its process.
+    /// Concurrent tasks started by `ServerCall.respond` and `run`. The limit is per server, so that
+    /// calls to a hung disk do not exhaust it for the other nodes in the process.
     package static let tasksMax = 4096
-    /// Host names whose addresses are remembered.
+    /// Host names whose last addresses are cached.
     static let hostNamesMax = 4096
-    /// Host names looked up at once, each by a thread of its own.
+    /// Concurrent DNS lookups, each of which has its own thread.
     static let lookupsMax = 64
     /// Connections that wait for the lookup of one name.
     static let lookupWaitersMax = 1024
-    /// How long a connection waits for a lookup before it takes what the name meant last.
+    /// How long a connection waits for a DNS lookup before it uses the cached addresses.
     static let lookupPatience = TimeAmount.seconds(1)
-    /// Addresses that are called without knowing the peer.
+    /// Peers that are dialled by address, not by node id, and whose links are kept.
     static let addressesMax = 256
     /// Event loops that get a connection of their own to one coordinator, for catalogue calls.
     static let loopLinksMax = 8
-    /// Bytes looked at before the port knows who speaks.
+    /// Bytes that `PortSniffer` reads at most to detect a connection's protocol.
     static let sniffBytesMax = 16 << 10
-    /// TLS records that a ClientHello may be cut into.
+    /// TLS records that a ClientHello may be split into.
     static let helloRecordsMax = 64
-    /// Connections of nodes that a port takes beside those of its clients, for each disk.
+    /// Node connections that a port accepts for each disk, in addition to client connections.
     static let nodeConnectionsMax = 4096
-    /// Lines in the log about refused handshakes.
+    /// Log lines per second about refused handshakes.
     static let refusalLinesPerSecondMax = 10
-    /// Conversations of joining nodes at once; more are closed at once.
+    /// Concurrent connections from joining nodes. Further ones are closed immediately.
     static let enrolmentsMax = 64
-    /// Bytes of a message of the joining protocol.
+    /// The largest message of the join protocol.
     static let enrolmentBytesMax = 16 << 10
-    /// How long such a conversation may take, the catalogue's answer included.
+    /// The timeout of one join exchange, including the wait for the catalogue.
     package static let enrolmentTime = TimeAmount.seconds(10)
-    /// Milliseconds that the renewal of a certificate may be late before operators are told.
+    /// Milliseconds that a certificate's renewal may be overdue before it is reported as a problem.
     static let renewalDelayMax = 3600_000 as Int64
-    /// Direct connections: how long a token is valid and a connection may take to be confirmed.
+    /// How long the token of a direct connection is valid, and how long its confirmation may take.
     static let directTokenLifetime = TimeAmount.seconds(5)
-    /// One on which no bytes arrive for once or twice this time, although some are due, is closed.
+    /// The interval of the stall check. A direct connection is closed if a transfer is due and no
+    /// bytes have arrived since the previous check.
     static let directStall = TimeAmount.seconds(1)
-    /// So is one with a transfer that has been due for so many times that.
+    /// A direct connection is also closed if one transfer has been due for this many intervals.
     static let directChecksMax = 3
-    /// Before the next attempt after a failure.
+    /// The delay before a failed direct connection is attempted again.
     static let directRetry = TimeAmount.seconds(30)
-    /// Bytes that wait for the socket, above which reads go over TLS.
+    /// With this many bytes queued on a direct connection, further reads go over TLS.
     static let directQueuedBytesMax = 64 << 20
-    /// Small enough to stay in the CPU's cache until it is decrypted.
+    /// The receive buffer of a direct connection, small enough to stay in the CPU cache until it is
+    /// decrypted.
     static let directBufferBytes = 256 << 10
-    /// Secrets that may be valid at a time.
+    /// Cluster secrets that may be valid at once: the old and the new one during a rotation.
     static let secretsMax = 2
-    /// Bytes of CLUSTER_SECRET, at least.
+    /// The minimum length of `CLUSTER_SECRET`.
     package static let secretBytesMin = 32
 
-    /// Relations between limits. Run once at start-up and once in a test.
+    /// Asserts the relations between the limits. Runs once at start-up and once in a test.
     package static func check() {
         precondition(dataFrameBytesMax <= streamWindowBytes, "a window takes a frame")
         precondition(streamWindowBytes <= connectionWindowBytes, "a connection takes a stream")

@@ -2,6 +2,8 @@ import Core
 import NIOCore
 import SwiftProtobuf
 
+/// The ways to call a peer. A unary call exchanges one message each way. A streaming call also has
+/// a body of raw bytes after the request's message, the reply's, or both.
 extension WirePool {
     // MARK: Unary calls
 
@@ -20,7 +22,7 @@ extension WirePool {
         return try Self.decode(answer.reply)
     }
 
-    /// The callback form; `done` is called exactly once, on a loop.
+    /// The callback form. `done` is called exactly once, on an event loop.
     package func call(
         _ method: Method, to node: NodeID, _ message: ByteBuffer, deadline: NIODeadline,
         done: @escaping @Sendable (Result<ByteBuffer, WireError>) -> Void
@@ -30,7 +32,7 @@ extension WirePool {
         link.open(stream, .unary(done))
     }
 
-    /// Calls whoever is at `address` (`host:port`): before ids are known.
+    /// Calls the node at `address` (`host:port`), for callers that do not know its id yet.
     package func call<Reply: SwiftProtobuf.Message>(
         _ method: Method, address: String, _ message: some SwiftProtobuf.Message,
         deadline: NIODeadline, as reply: Reply.Type = Reply.self
@@ -41,7 +43,7 @@ extension WirePool {
         return (peer, try Self.decode(answer.reply))
     }
 
-    /// The node that answers at `address`, whatever its role; `nil` if none does.
+    /// Returns the identity of the node at `address`, of any role; `nil` if no node responds.
     package func identify(address: String, deadline: NIODeadline) async -> PeerIdentity? {
         let (stream, link) = prepare(
             .formationProbe, .address(address), ByteBuffer(), deadline: deadline, isUnary: true)
@@ -91,7 +93,8 @@ extension WirePool {
 
     // MARK: Streams
 
-    /// Opens a stream: `message`, then raw bytes both ways. Errors come by the stream.
+    /// Opens a stream: sends `message`, after which raw bytes can flow both ways. Errors are
+    /// reported through the stream.
     package func open(
         _ method: Method, to node: NodeID, _ message: ByteBuffer, deadline: NIODeadline
     ) -> ClientStream {
@@ -109,7 +112,7 @@ extension WirePool {
         open(method, to: node, ByteBuffer(message: message), deadline: deadline)
     }
 
-    /// The same for a request without a body: one frame.
+    /// Opens a stream for a request without a body, which is sent as one frame.
     package func read(
         _ method: Method, to node: NodeID, _ message: some SwiftProtobuf.Message,
         deadline: NIODeadline
@@ -121,7 +124,7 @@ extension WirePool {
         return ClientStream(stream, mailbox: mailbox)
     }
 
-    /// The callback form: no task, no continuation. Events come on the connection's loop.
+    /// The callback form, which needs no task. Events arrive on the connection's event loop.
     package func open(
         _ method: Method, to node: NodeID, _ message: ByteBuffer, deadline: NIODeadline,
         onEvent: @escaping @Sendable (StreamEvent) -> Void
@@ -135,9 +138,10 @@ extension WirePool {
     /// The callback form for a request without a body: one frame.
     ///
     /// - Parameters:
-    ///   - bodyBytesMax: Of the reply. If they fit the stream's first window, it is not reopened.
-    ///   - lendsBytes: The reply's body comes as slices of the connection's receive buffer.
-    ///     A slice that outlives `onEvent` costs a copy of that whole buffer.
+    ///   - bodyBytesMax: The largest expected reply body. If it fits in the stream's initial
+    ///     window, no WINDOW frames are sent for the stream.
+    ///   - lendsBytes: Delivers the reply's body as slices of the connection's receive buffer. A
+    ///     slice that outlives `onEvent` causes a copy of that whole buffer.
     package func read(
         _ method: Method, to node: NodeID, _ message: ByteBuffer, deadline: NIODeadline,
         bodyBytesMax: Int = .max, lendsBytes: Bool = false,

@@ -5,18 +5,20 @@ import NIOPosix
 import SwiftProtobuf
 import Synchronization
 
-/// The client side: connections to all peers, made when first needed, kept, made again with
-/// jittered back-off. Any thread.
+/// The client side of the node protocol: a node's outgoing connections to all its peers. Each
+/// connection is a `PeerLink`, which dials on first use and reconnects with jittered backoff.
+/// Thread-safe.
 package final class WirePool: Sendable {
     package struct Configuration: Sendable {
         package var certificates: NodeCertificates
-        /// This node's cluster, `nil` before formation. Asked at each handshake.
+        /// Returns this node's cluster, or `nil` before formation. Called for each handshake.
         package var cluster: @Sendable () -> ClusterID?
-        /// `host:port` of a node. Asked at each connection, so that nodes may move.
+        /// Returns a node's `host:port`. Called for each dial, because a node's address can change.
         package var addressOf: @Sendable (NodeID) -> String?
         package var group: any EventLoopGroup
         package var logger: Logger
-        /// To each peer; the second is made when the first is busy.
+        /// The limit on bulk connections to each peer. Another is opened when the existing ones are
+        /// busy, or when none is on the caller's event loop.
         package var bulkConnections = 2
         package var settings = WireSettings()
         package var localNodes: LocalNodes?
@@ -37,10 +39,11 @@ package final class WirePool: Sendable {
         }
     }
 
+    /// The links to one peer.
     private struct Links {
         var control: PeerLink?
         var bulk: [PeerLink] = []
-        /// See ``WirePool/loopLink(_:_:besides:)``.
+        /// Additional control links for catalogue calls: see ``WirePool/loopLink(_:_:besides:)``.
         var perLoop: [PeerLink] = []
 
         var all: [PeerLink] { bulk + (control.map { [$0] } ?? []) + perLoop }
@@ -48,6 +51,7 @@ package final class WirePool: Sendable {
 
     private struct State {
         var links: [PeerLink.Target: Links] = [:]
+        /// The `.address` targets in `links`, oldest first.
         var addresses: [String] = []
         var isShutDown = false
     }
@@ -71,36 +75,38 @@ package final class WirePool: Sendable {
 
     package var identity: PeerIdentity { configuration.certificates.identity }
 
-    /// What deadlines of calls are counted from.
+    /// The current time on the clock that call deadlines use.
     package var now: NIODeadline { configuration.group.any().now }
 
-    /// Of the authority that this node trusts; `nil` before a joining node has its certificate.
+    /// The fingerprint of the cluster CA; `nil` before a joining node has its certificate.
     package var authorityFingerprint: String? { configuration.certificates.fingerprint }
 
-    /// Of one-way messages that have neither been sent nor dropped.
+    /// Bytes of one-way messages that have been neither sent nor dropped.
     package var queuedMessageBytes: Int { links.reduce(0) { $0 + $1.queuedBytes } }
 
-    /// Received, and neither read nor given back to peers: nothing while no call is under way. Only
-    /// where one thread runs all event loops, and on that.
+    /// Bytes that have been received but not yet consumed; 0 while no call is in flight.
+    /// Simulations read it to detect leaked flow-control credit. It is safe to read only if one
+    /// thread runs all event loops, and only on that thread.
     package var lentBytes: Int { links.reduce(0) { $0 + $1.lentBytes } }
 
     private var links: [PeerLink] {
         state.withLock { $0.links.values.flatMap(\.all) }
     }
 
-    /// Closes all connections; calls in flight end `connectionLost`.
+    /// Closes all connections. Calls in flight fail with `connectionLost`.
     package func shutdown() async {
         state.withLock { $0.isShutDown = true }
         directLinks.shutdown()
         for link in links { await link.shutdown() }
     }
 
-    /// The direct connection from a node; `nil` while there is none, and then it is attempted.
+    /// Returns the direct (non-TLS) connection from a storage node. If there is none, returns `nil`
+    /// and tries to connect in the background.
     package func directReceiver(from node: NodeID) -> DirectReceiver? {
         directLinks.receiver(from: node, in: self)
     }
 
-    /// Makes the next call to this address dial again, which looks up its name again.
+    /// Makes the next call to this address dial again, and so resolve its host name again.
     package func redial(address: String) {
         for link in state.withLock({ $0.links[.address(address)]?.all }) ?? [] { link.retire() }
     }
@@ -112,20 +118,21 @@ package final class WirePool: Sendable {
         }
     }
 
-    /// For timers: the caller's event loop, if it is on one.
+    /// An event loop for timers: the caller's own, if the caller is on one.
     package var eventLoop: any EventLoop { configuration.group.any() }
 
     // MARK: One-way messages
 
-    /// Best effort, in order while the connection stands; dropped and counted when the peer can't
-    /// be reached or ``WireLimits/oneWayQueuedBytesMax`` wait.
+    /// Sends a message on a best-effort basis. Messages stay in order within one connection. A
+    /// message is dropped and counted if the peer is unreachable, or if more than
+    /// ``WireLimits/oneWayQueuedBytesMax`` would be queued.
     package func send(_ method: Method, to node: NodeID, _ message: ByteBuffer) {
         link(method, .node(node)).send(method, message)
     }
 
     // MARK: Links
 
-    /// A new stream and the link that will carry it.
+    /// Creates the stream for a call and picks the link that will carry it.
     func prepare(
         _ method: Method, _ target: PeerLink.Target, _ message: ByteBuffer, deadline: NIODeadline,
         isUnary: Bool
@@ -149,7 +156,7 @@ package final class WirePool: Sendable {
             var links = state.links[target] ?? Links()
             let link: PeerLink
             if lane == .control, let control = links.control { return control }
-            // A small transfer that stays on its loop saves two wake-ups.
+            // Prefer a link on the caller's event loop, which saves two thread wake-ups.
             if let own, let same = links.bulk.first(where: { $0.inbox.eventLoop === own }) {
                 return same
             }
@@ -180,10 +187,11 @@ package final class WirePool: Sendable {
         return links.contains { $0.inbox.eventLoop === loop } ? configuration.group.next() : loop
     }
 
-    /// A link on the caller's own event loop, so that a catalogue call changes no threads. These
-    /// calls need no order among each other.
+    /// Returns a link on the caller's own event loop, so that a catalogue call needs no thread hop.
+    /// These calls need no ordering among themselves, so they can use several connections.
     ///
-    /// - Returns: `nil` unless that link is connected: no call waits for its handshake.
+    /// - Returns: `nil` unless that link is connected. The call then uses the shared link and does
+    ///   not wait for the handshake.
     private func loopLink(
         _ method: Method, _ target: PeerLink.Target, besides shared: PeerLink
     ) -> PeerLink? {
@@ -203,7 +211,7 @@ package final class WirePool: Sendable {
         return link?.connectIfIdle(for: method) == true ? link : nil
     }
 
-    /// The bulk link with the fewest calls; `nil` to make one more.
+    /// Returns the bulk link with the fewest calls, or `nil` if another link should be opened.
     private func quietest(_ links: [PeerLink]) -> PeerLink? {
         var best: (link: PeerLink, count: Int)?
         for link in links {
@@ -214,7 +222,8 @@ package final class WirePool: Sendable {
         return best.count > 0 && links.count < configuration.bulkConnections ? nil : best.link
     }
 
-    /// Addresses that were called come and go; only the latest are kept.
+    /// Records a new address. Above ``WireLimits/addressesMax``, it retires the links to the oldest
+    /// one, because addresses change over time.
     private func makeRoom(for address: String, _ state: inout State) {
         state.addresses.append(address)
         guard state.addresses.count > WireLimits.addressesMax else { return }

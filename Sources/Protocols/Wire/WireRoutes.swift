@@ -1,17 +1,17 @@
 import NIOCore
 
-/// A handler of calls. Runs on the event loop: it must not block, and may answer later from any
+/// A handler of calls. It runs on the event loop and must not block, but may respond later from any
 /// thread.
 package protocol WireService: Sendable {
     func receive(_ call: ServerCall)
 }
 
-/// Who handles what on this node.
+/// The handler for each ``Method`` that a node serves. ``WireServer`` dispatches by this table.
 package struct WireRoutes: Sendable {
     package typealias CallHandler = @Sendable (ServerCall) -> Void
     package typealias MessageHandler = @Sendable (PeerIdentity, ByteBuffer) -> Void
 
-    /// A bare function would be wrapped anew each time that it is taken out of a table.
+    /// Wraps the closure, which Swift would otherwise rewrap on every read from a generic table.
     struct CallRoute { let handler: CallHandler }
     struct MessageRoute { let handler: MessageHandler }
 
@@ -29,7 +29,8 @@ package struct WireRoutes: Sendable {
         for method in methods { on(method) { service.receive($0) } }
     }
 
-    /// One-way messages (Raft): on the loop, must not block.
+    /// Registers a handler for one-way messages (Raft). It runs on the event loop and must not
+    /// block.
     package mutating func onMessage(_ method: Method, _ handler: @escaping MessageHandler) {
         messages[method] = MessageRoute(handler: handler)
     }

@@ -5,15 +5,18 @@ import NIOCore
 import NIOSSL
 import Synchronization
 
-/// The server side of the node protocol: what arrives by a ``PortListener``.
+/// The server side of the node protocol, one for each node. It admits the connections that a
+/// ``PortListener`` hands it, checks that the peer may use each method, and dispatches to the
+/// handlers in ``WireRoutes``.
 package final class WireServer: Sendable {
     private struct State {
         var routes: WireRoutes
-        /// By ``WireConnection/admission``.
+        /// The open connections, keyed by ``WireConnection/admission``.
         var connections: [UInt64: WireConnection] = [:]
         var admissionCount: UInt64 = 0
         var isStopping = false
         var expelled: Set<NodeID> = []
+        /// Shutdowns that wait for the last connection to close.
         var whenEmpty: [EventLoopPromise<Void>] = []
     }
 
@@ -27,9 +30,8 @@ package final class WireServer: Sendable {
     package let directSessions = DirectSessions()
     let logGate = LogGate()
 
-    /// - Parameters:
-    ///   - cluster: This node's cluster, `nil` before formation. Asked at each handshake and at
-    ///     each call by a peer that shook hands while one side was in no cluster.
+    /// - Parameter cluster: Returns this node's cluster, or `nil` before formation. Called for each
+    ///   handshake, and for calls on a connection that was opened before this node had a cluster.
     package init(
         certificates: NodeCertificates, routes: WireRoutes = WireRoutes(), logger: Logger,
         settings: WireSettings = WireSettings(),
@@ -42,13 +44,13 @@ package final class WireServer: Sendable {
         self.state = Mutex(State(routes: routes))
     }
 
-    /// Replaces the handlers; calls of a method without one fail `unavailable`.
+    /// Replaces the handlers. A call to a method without a handler fails with `unavailable`.
     package func setRoutes(_ routes: WireRoutes) {
         state.withLock { $0.routes = routes }
     }
 
-    /// Nodes that are refused although their certificates are valid; what they have open is closed.
-    /// Cheap where nothing changes.
+    /// Sets the nodes that were removed from the cluster, and closes their connections. They are
+    /// refused although their certificates are valid. Cheap if the set is unchanged.
     package func setExpelled(_ nodes: Set<NodeID>) {
         let closing = state.withLock { state -> [WireConnection] in
             guard nodes != state.expelled else { return [] }
@@ -67,21 +69,21 @@ package final class WireServer: Sendable {
         "\(peer) was removed from the cluster: a node with an empty data directory may join instead"
     }
 
-    /// A coordinator lets nodes that were removed find it and hears their heartbeats, nothing else,
-    /// to tell them so: they end by it.
+    /// A removed node may still probe a coordinator and send it heartbeats, but nothing else. The
+    /// response reports the removal, which makes the node exit.
     private static let methodsOfExpelled: Set<Method> = [.formationProbe, .heartbeat]
     private var tellsExpelled: Bool { certificates.identity.role == .coordinator }
 
-    /// ``WirePool/lentBytes``, of this side.
+    /// The server's counterpart of ``WirePool/lentBytes``.
     package var lentBytes: Int {
         state.withLock { $0.connections.values.reduce(0) { $0 + $1.lentBytes } }
     }
 
-    /// Connections that have shaken hands.
+    /// The number of open connections that have completed the handshake.
     package var connectionCount: Int { state.withLock { $0.connections.count } }
 
-    /// Tells peers to open nothing more here, lets calls in flight finish until `deadline`, then
-    /// closes.
+    /// Sends GOAWAY to all peers, lets calls in flight finish until `deadline`, then closes the
+    /// connections.
     package func shutdown(deadline: NIODeadline) async {
         let open = state.withLock { state in
             state.isStopping = true
@@ -106,9 +108,9 @@ package final class WireServer: Sendable {
         timer.cancel()
     }
 
-    // MARK: For connections
+    // MARK: Called by connections
 
-    /// Makes the channel's pipeline that of the node protocol.
+    /// Installs TLS and the node protocol in the channel's pipeline.
     func initialize(_ channel: any Channel) throws {
         let check = CertificateCheck(certificates)
         let tls = NIOSSLServerHandler(
@@ -120,7 +122,7 @@ package final class WireServer: Sendable {
         try channel.pipeline.syncOperations.addHandlers([tls, connection])
     }
 
-    /// The server's end of an in-process or simulated channel, on its loop.
+    /// Serves an in-process or simulated channel, without TLS. Call it on the channel's event loop.
     package func accept(_ channel: any Channel, from peer: PeerIdentity) throws {
         let connection = WireConnection(
             eventLoop: channel.eventLoop, inbox: LoopInbox(eventLoop: channel.eventLoop),
@@ -200,6 +202,7 @@ package final class WireServer: Sendable {
         route.handler(peer, message)
     }
 
+    /// Throws unless the peer's role, membership, incarnation and cluster allow it to use `method`.
     private func check(
         _ method: Method, _ peer: PeerIdentity, isExpelled: Bool, _ connection: WireConnection
     ) throws(WireFailure) {
@@ -230,7 +233,7 @@ package final class WireServer: Sendable {
 }
 
 extension NIOSSLHandler.Configuration {
-    /// A burst's buffer is not kept for ever.
+    /// Limits the outbound buffer that a connection retains after a burst.
     static var wire: Self {
         var configuration = Self()
         configuration.maximumPreservedOutboundBufferCapacity = 256 << 10

@@ -1,7 +1,8 @@
 import Core
 import NIOCore
 
-/// What tests make small. The defaults are the program's.
+/// The limits and timeouts of the node protocol that tests may shrink. Production uses the
+/// defaults.
 package struct WireSettings: Sendable {
     package var streamWindowBytes = WireLimits.streamWindowBytes
     package var connectionWindowBytes = WireLimits.connectionWindowBytes
@@ -11,19 +12,22 @@ package struct WireSettings: Sendable {
         WireLimits.callsPerConnectionMax, tight: 30, name: "callsPerConnectionMax")
     package var queuedBytesHigh = WireLimits.queuedBytesHigh
     package var connectTimeout = TimeAmount.seconds(3)
-    /// From the connection to the peer's HELLO.
+    /// The time allowed from connecting until the peer's HELLO arrives.
     package var handshakeTimeout = TimeAmount.seconds(5)
-    /// A client that has heard nothing for this long asks; the server hears it, too.
+    /// A client that has received nothing for this long sends a PING, which also shows the server
+    /// that the client is alive.
     package var pingInterval = TimeAmount.seconds(2)
-    /// Silence after which the peer is taken for dead.
+    /// A client closes the connection after receiving nothing for this long. A server waits two
+    /// more ping intervals.
     package var deadAfter = TimeAmount.seconds(8)
-    /// How long a server that stops waits for the client to close a connection without calls.
+    /// How long a stopping server waits for the client to close a connection that has no calls.
     package var drainedTimeout = TimeAmount.seconds(1)
-    /// A connection without calls and messages is closed after this time.
+    /// A connection is closed after this long without calls or messages.
     package var idleAfter = TimeAmount.minutes(5)
     package var backoffMin = TimeAmount.milliseconds(50)
     package var backoffMax = TimeAmount.seconds(1)
-    /// Whether a server refuses a call as if it had too many: in simulations.
+    /// Fault injection for simulations: when it returns `true`, the server rejects the call as
+    /// `overloaded`.
     package var isOverloaded: @Sendable () -> Bool = { false }
 
     package init() {}

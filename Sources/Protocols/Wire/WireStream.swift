@@ -3,31 +3,32 @@ import DequeModule
 import NIOCore
 import Synchronization
 
-/// One call, at either end. Its mutable state belongs to the connection's loop; ``ServerCall`` and
-/// ``ClientStream`` are its faces for any thread.
+/// The state of one call, at either end of a connection: its send queue, flow-control windows and
+/// receiver. ``ServerCall`` and ``ClientStream`` are the thread-safe interfaces to it.
 ///
-/// `@unchecked Sendable`: everything but the atomics is touched on `inbox.eventLoop` only.
+/// `@unchecked Sendable`: everything but the atomics is confined to `inbox.eventLoop`.
 final class WireStream: @unchecked Sendable {
-    /// Where events go.
+    /// The destination of the stream's incoming events.
     enum Receiver {
-        /// Nobody yet: events are kept, bounded by the window.
+        /// No receiver is attached yet. Events are buffered, up to the stream's window.
         case none
-        /// A unary call of this side: the reply's message, or why there is none.
+        /// The completion handler of an outgoing unary call.
         case unary(@Sendable (Result<ByteBuffer, WireError>) -> Void)
         case events(@Sendable (StreamEvent) -> Void)
         case mailbox(BodyMailbox)
-        /// Nobody any more.
+        /// The receiver has been released, and events are discarded.
         case gone
     }
 
     let method: Method
     let deadline: NIODeadline
     let inbox: LoopInbox
+    /// The high-water mark of the send queue, at which writers wait.
     let queuedBytesHigh: Int
 
-    /// Bytes that the writer has queued and the connection has not sent. Any thread.
+    /// Bytes that the writer has queued and the connection has not sent. Thread-safe.
     let queuedBytes = Atomic<Int>(0)
-    /// Set once, on the loop. Any thread.
+    /// Set once, on the event loop, when the call ends. Any thread may read it.
     let isOver = Atomic<Bool>(false)
 
     /// Set while the stream is on a connection.
@@ -35,7 +36,8 @@ final class WireStream: @unchecked Sendable {
     var id: UInt32 = 0
     /// Client: see ``WirePool/cancelCalls(to:tagged:)``. Set before opening.
     var tag: UInt32?
-    /// Client: the request until it is sent. Server: bytes counted against the connection.
+    /// The request's message. A client holds it until it is sent. A server holds it until the call
+    /// ends, and counts it in the connection's `messageBytesInFlight`.
     var message: ByteBuffer
 
     // Sending.
@@ -44,7 +46,7 @@ final class WireStream: @unchecked Sendable {
     var hasEndQueued = false
     var hasEndSent = false
     var isInRing = false
-    /// The server has sent the reply's head; the client has sent its request.
+    /// Whether the client has sent its request, or the server its reply's message.
     var isHeadSent = false
     var writableWaiters: [@Sendable () -> Void] = []
 
@@ -52,23 +54,24 @@ final class WireStream: @unchecked Sendable {
     var receiver: Receiver
     /// The receiver retains no DATA payload, so none is copied for it. Set before opening.
     var lendsBytes = false
+    /// Events that arrived before a receiver was attached.
     var kept = Deque<StreamEvent>()
     var receiveWindow = 0
-    /// What the peer is expected to send in all. Set before opening.
+    /// The largest body that the peer is expected to send. Set before opening.
     var bodyBytesMax = Int.max
-    /// Delivered or kept, not consumed.
+    /// Bytes that have been delivered or buffered, but not yet consumed.
     var unconsumedBytes = 0
-    /// Consumed, and not yet given back to the peer.
+    /// Consumed bytes whose credit has not been returned to the peer in a WINDOW frame yet.
     var owedBytes = 0
     var hasReceivedEnd = false
-    /// Client: the reply's head has come.
+    /// Client: whether the reply's message has arrived.
     var hasReply = false
     var cancelHandlers: [@Sendable () -> Void] = []
-    /// Client: undoes what was set up while there was no connection.
+    /// Client: cancels the deadline timer that runs while the call waits for a connection.
     var onConnect: (() -> Void)?
-    /// Client: the link that counts it.
+    /// Client: the link whose `activeCount` includes this call.
     var load: PeerLink?
-    /// Why it ended, unless it ended well.
+    /// The error that ended the call; `nil` while it is open or if it completed.
     var failure: WireError?
 
     init(
@@ -83,18 +86,18 @@ final class WireStream: @unchecked Sendable {
         self.queuedBytesHigh = queuedBytesHigh
     }
 
-    // MARK: Any thread
+    // MARK: Thread-safe interface
 
-    /// Queues bytes and the end after the bytes queued before.
+    /// Appends bytes to the send queue. `end` marks them as the last.
     ///
-    /// - Returns: `false` when the queue is above its mark.
+    /// - Returns: `false` if the queue has reached its high-water mark.
     func enqueue(_ bytes: ByteBuffer, end: Bool) -> Bool {
         let (_, total) = queuedBytes.add(bytes.readableBytes, ordering: .relaxed)
         inbox.perform { self.queue(bytes, end: end) }
         return total < queuedBytesHigh
     }
 
-    /// Queues bytes and waits until the queue is below its mark.
+    /// Queues bytes, then waits until the queue is below its high-water mark.
     func write(_ bytes: ByteBuffer) async throws(WireError) {
         if enqueue(bytes, end: false), !isOver.load(ordering: .acquiring) { return }
         let (isOver, failure) = await withCheckedContinuation { continuation in
@@ -104,11 +107,11 @@ final class WireStream: @unchecked Sendable {
             }
         }
         if let failure { throw failure }
-        // Answered before all was sent: nobody wants the rest.
+        // The call completed before the whole body was sent, so the rest is not needed.
         if isOver { throw .cancelled(mayHaveRun: true) }
     }
 
-    /// Calls `body` on the loop once the queue is below its mark, or the stream is over.
+    /// Calls `body` on the event loop once the queue is below its high-water mark or the call ends.
     func whenWritable(_ body: @escaping @Sendable () -> Void) {
         inbox.perform {
             if self.isOver.load(ordering: .relaxed) || self.isBelowMark {
@@ -123,7 +126,7 @@ final class WireStream: @unchecked Sendable {
         inbox.perform { self.connection?.consumed(bytes, of: self) }
     }
 
-    // MARK: On the loop
+    // MARK: On the event loop
 
     private var isBelowMark: Bool { queuedBytes.load(ordering: .relaxed) < queuedBytesHigh }
 
@@ -162,7 +165,7 @@ final class WireStream: @unchecked Sendable {
         for waiter in waiters { waiter() }
     }
 
-    /// Hands an event to whoever receives, or keeps it.
+    /// Passes an event to the receiver, or buffers it if none is attached yet.
     func deliver(_ event: StreamEvent) {
         switch receiver {
         case .none:
@@ -187,7 +190,7 @@ final class WireStream: @unchecked Sendable {
         }
     }
 
-    /// From now on events go to `receiver`, first those kept.
+    /// Sets the receiver, and delivers the buffered events to it.
     func attach(_ receiver: Receiver) {
         guard case .none = self.receiver else { return }
         self.receiver = receiver
@@ -195,7 +198,7 @@ final class WireStream: @unchecked Sendable {
         if isOver.load(ordering: .relaxed) { detach() }
     }
 
-    /// The caller gives up: the server is told if it knows of the call.
+    /// Cancels the call, and notifies the server if the request has been sent.
     func cancel() {
         if let connection {
             connection.abort(self, .cancelled(mayHaveRun: true))
@@ -204,7 +207,8 @@ final class WireStream: @unchecked Sendable {
         }
     }
 
-    /// The last thing that happens to a stream. The connection has forgotten it.
+    /// Ends the call and wakes its writers and its receiver. The stream must not be in a
+    /// connection's table any more.
     func end(_ failure: WireError?) {
         guard !isOver.load(ordering: .relaxed) else { return }
         self.failure = failure
@@ -220,7 +224,7 @@ final class WireStream: @unchecked Sendable {
             for handler in handlers { handler() }
             deliver(.failed(failure))
         } else if case .mailbox = receiver, !hasReceivedEnd {
-            // The server answered before it had read all.
+            // The server responded before it had read the whole request body.
             deliver(.failed(.cancelled(mayHaveRun: true)))
         }
         connection = nil
@@ -228,12 +232,12 @@ final class WireStream: @unchecked Sendable {
         detach()
     }
 
-    /// The wait for a connection is over.
+    /// Stops waiting for a connection, whether or not one was established.
     func connected() {
         onConnect?()
         onConnect = nil
     }
 
-    /// Lets go of the closures, and of what they hold.
+    /// Releases the receiver's closures and whatever they capture.
     private func detach() { receiver = .gone }
 }

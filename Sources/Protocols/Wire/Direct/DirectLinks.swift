@@ -5,8 +5,9 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// The client's direct connections, one for each node. No read waits for one: until it stands, and
-/// for a while after a failure, bytes come over TLS. Any thread.
+/// A gateway's direct connections, one for each storage node. With `DIRECT_READS`, they carry
+/// chunks, which are already encrypted, without TLS. A read never waits for one: until it is
+/// established, and for a while after a failure, chunks arrive over TLS. Thread-safe.
 package final class DirectLinks: Sendable {
     private enum Link {
         case connecting
@@ -21,7 +22,8 @@ package final class DirectLinks: Sendable {
 
     private let state = Mutex(State())
 
-    /// - Returns: `nil` if there is no connection yet.
+    /// - Returns: `nil` if there is no connection. One is then attempted in the background, unless
+    ///   a recent attempt failed.
     func receiver(from node: NodeID, in pool: WirePool) -> DirectReceiver? {
         let (receiver, connects) = state.withLock { state -> (DirectReceiver?, Bool) in
             switch state.links[node] {
@@ -45,9 +47,10 @@ package final class DirectLinks: Sendable {
         for case .open(let receiver) in links { receiver.channel.close(promise: nil) }
     }
 
+    /// Requests a session and its one-time token over TLS, then connects.
     private func requestOffer(from node: NodeID, _ pool: WirePool) {
         let configuration = pool.configuration
-        // Nodes of this process pass buffers by reference.
+        // A node in this process needs no direct connection: it passes buffers by reference.
         guard let address = configuration.addressOf(node), let place = HostPort(address),
             address != configuration.localNodes?.address
         else { return wait(for: node, pool) }

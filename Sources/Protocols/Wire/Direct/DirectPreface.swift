@@ -1,7 +1,8 @@
 import Core
 import NIOCore
 
-/// The first bytes of a direct connection, and the only ones that its client sends.
+/// The first bytes of a direct connection, and the only ones that its client sends. On such a
+/// connection a storage node sends encrypted chunks to a gateway without TLS.
 ///
 /// | bytes | field |                                             |
 /// |------:|-------|---------------------------------------------|

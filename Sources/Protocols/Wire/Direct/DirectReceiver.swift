@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// What happens to the bytes of one transfer. They are not authenticated.
+/// An event of one transfer on a direct connection. The bytes are not authenticated.
 package enum DirectEvent: Sendable {
     /// A slice of the receive buffer, which must not be retained.
     case bytes(ByteBuffer)
@@ -9,7 +9,9 @@ package enum DirectEvent: Sendable {
     case failed
 }
 
-/// The client's end of one direct connection.
+/// The gateway's end of a direct connection, on which a storage node sends encrypted chunks without
+/// TLS. A read registers a transfer here and requests it over the node protocol. This handler
+/// routes the incoming frames to their transfers, and closes the connection if it stalls.
 ///
 /// `@unchecked Sendable`: `header`, `frame` and `hasProgress` are confined to the event loop.
 package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
@@ -18,9 +20,9 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
     private struct Transfer {
         /// `nil` once the bytes are no longer wanted.
         var onEvent: (@Sendable (DirectEvent) -> Void)?
-        /// The server has said that it sends them.
+        /// Whether the server has confirmed that it is sending the bytes.
         var isDue = false
-        /// Checks for a stall since then.
+        /// The number of stall checks since the transfer became due.
         var age: Int = 0
     }
 
@@ -29,6 +31,7 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
         var lastNumber: UInt64 = 0
         var isConfirmed = false
         var isClosed = false
+        /// Whether a stall check is scheduled.
         var isWatched = false
     }
 
@@ -48,9 +51,9 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
-    // MARK: Any thread
+    // MARK: Thread-safe interface
 
-    /// - Returns: The number of a new transfer; `nil` if the connection is not usable.
+    /// Registers a transfer and returns its number, or `nil` if the connection is not usable.
     package func expect(_ onEvent: @escaping @Sendable (DirectEvent) -> Void) -> UInt64? {
         state.withLock { state in
             guard state.isConfirmed, !state.isClosed,
@@ -62,7 +65,7 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
-    /// The server sends this transfer: the connection fails if nothing arrives.
+    /// Records that the server is sending this transfer. The connection is closed if it stalls.
     package func noteDue(_ number: UInt64) {
         let startsWatch = state.withLock { state in
             guard state.transfers[number] != nil else { return false }
@@ -72,7 +75,7 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
         if startsWatch { scheduleCheck() }
     }
 
-    /// A transfer that is due still counts for detecting a stalled connection.
+    /// Stops delivering a transfer's events. If it is due, it still counts for stall detection.
     package func forget(_ number: UInt64) {
         state.withLock { state in
             state.transfers[number]?.onEvent = nil

@@ -4,12 +4,13 @@ import Messages
 import NIOCore
 import Synchronization
 
-/// The server's side of direct connections, which carry stored ciphertext without TLS. A peer has
-/// at most one, and gets its token by a call over TLS. Any thread.
+/// A storage node's side of direct connections, which carry stored ciphertext to gateways without
+/// TLS. A peer has at most one, and authenticates it with a one-time token that it obtains through
+/// a call over TLS. Thread-safe.
 package final class DirectSessions: Sendable {
     private struct Offer {
         let session: UInt64
-        /// Compared in place of the token, so that the time of a comparison reveals nothing.
+        /// The token's SHA-256. Comparing digests keeps the timing from revealing the token.
         let digest: [UInt8]
         let expiry: NIODeadline
     }
@@ -21,7 +22,7 @@ package final class DirectSessions: Sendable {
 
     private let state = Mutex(State())
 
-    /// Answers `chunk.direct`.
+    /// Handles `chunk.direct`: replies with a new session id and its token.
     package func offer(_ call: ServerCall) {
         var random = SystemRandomNumberGenerator()
         let token: [UInt8] = (0..<DirectPreface.tokenBytes).map { _ in random.next() }
@@ -36,13 +37,14 @@ package final class DirectSessions: Sendable {
             })
     }
 
-    /// - Returns: `nil` unless the caller has that session, and it can take more.
+    /// - Returns: `nil` unless the session belongs to the caller and its send queue is not full.
     package func sender(for call: ServerCall, session: UInt64) -> DirectSender? {
         let sender = state.withLock { $0.senders[call.peer.node] }
         return sender?.session == session && sender?.isWritable == true ? sender : nil
     }
 
-    /// On the channel's event loop.
+    /// Redeems the token, replaces the peer's previous connection and sends the confirmation. Call
+    /// it on the channel's event loop.
     func accept(_ channel: any Channel, token: [UInt8]) throws {
         let digest = Digest.of(token, .sha256)
         let now = channel.eventLoop.now
@@ -66,7 +68,7 @@ package final class DirectSessions: Sendable {
     }
 }
 
-/// Sends parts of files on one direct connection, without copying them. Any thread.
+/// Sends byte ranges of files on one direct connection, without copying them. Thread-safe.
 package final class DirectSender: Sendable {
     let channel: any Channel
     let session: UInt64

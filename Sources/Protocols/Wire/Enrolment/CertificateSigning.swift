@@ -5,14 +5,15 @@ import Messages
 import SwiftASN1
 import X509
 
-/// A joining node's side: its key, and what it asks with.
+/// A joining node's private key, and the certificate signing request that it sends to a
+/// coordinator. Enrolment is how a node without `CLUSTER_SECRET` obtains or renews its certificate.
 package struct EnrolmentKey: Sendable {
     /// P-256 private key, DER.
     package let bytes: [UInt8]
     /// PKCS#10, DER.
     package let signingRequest: [UInt8]
 
-    /// - Parameter kept: The key of before; a new one is made where there is none.
+    /// - Parameter kept: The node's existing key. If it is `nil`, a new key is generated.
     package init(kept: [UInt8]? = nil) throws(TrustError) {
         do {
             let key =
@@ -32,7 +33,8 @@ package struct EnrolmentKey: Sendable {
     }
 }
 
-/// A coordinator's side: what can be checked of a request without the catalogue.
+/// The identity and public key for which a joining node requests a certificate. Creating one runs
+/// the checks that a coordinator can make without the catalogue.
 package struct EnrolmentClaim: Sendable {
     package let identity: PeerIdentity
     let publicKey: Certificate.PublicKey
@@ -56,7 +58,7 @@ package struct EnrolmentClaim: Sendable {
     }
 }
 
-/// Why there is no certificate; the text is for the operators of both sides.
+/// The reason that a coordinator refuses a certificate, worded for the operators of both nodes.
 package struct EnrolmentRefusal: Error, Equatable, CustomStringConvertible {
     package let text: String
 
@@ -66,8 +68,9 @@ package struct EnrolmentRefusal: Error, Equatable, CustomStringConvertible {
 }
 
 extension NodeCertificates {
-    /// Whether `certificate` was issued to the node that claims so, for the key that it claims; it
-    /// may have expired. That it is not expelled is for the caller to know.
+    /// Throws unless this cluster issued `certificate` for the claimed node and key. The
+    /// certificate may have expired. The caller must check that the node has not been removed from
+    /// the cluster.
     package func mayRenew(
         _ claim: EnrolmentClaim, by certificate: Data
     ) throws(EnrolmentRefusal) {
@@ -84,7 +87,8 @@ extension NodeCertificates {
         }
     }
 
-    /// Issues what was claimed; the caller has checked that the node may have it.
+    /// Issues the claimed certificate and builds the reply. The caller must have authorized the
+    /// claim.
     package func reply(
         to claim: EnrolmentClaim, cluster: ClusterID, sealKeys: [[UInt8]]
     ) throws(TrustError) -> ProtoCertificateReply {

@@ -4,8 +4,8 @@ import Foundation
 import SwiftASN1
 import X509
 
-/// What a node without CLUSTER_SECRET has of the cluster: its key, the certificate for it, and whom
-/// to trust.
+/// The trust material of a node that joined with a token and has no `CLUSTER_SECRET`: its private
+/// key, the certificate that a coordinator issued for it, and the CAs to trust.
 package struct Credential: Sendable, Equatable, Codable {
     /// P-256 private key, DER.
     package var key: [UInt8]
@@ -14,7 +14,7 @@ package struct Credential: Sendable, Equatable, Codable {
     /// Certificates of the authorities to trust, the issuer first; X.509, DER.
     package var authorities: [[UInt8]]
     package var cluster: ClusterID
-    /// Gateways: what the secrets of access keys are sealed with.
+    /// On gateways, the keys that encrypt the secrets of access keys.
     package var sealKeys: [[UInt8]]
 
     package init(
@@ -29,19 +29,20 @@ package struct Credential: Sendable, Equatable, Codable {
     }
 }
 
-/// A credential taken apart and checked, as ``NodeCertificates`` uses it.
+/// A parsed and validated ``Credential``, as ``NodeCertificates`` uses it.
 struct OpenedCredential {
     let leaf: Certificate
     let authorities: [TrustedAuthority]
-    /// Peers take it between these times.
+    /// Peers accept the certificate from `validFrom` until `expiry`.
     let validFrom: WallTime
     let expiry: WallTime
-    /// Before and after these times a new certificate is asked for.
+    /// The node requests a new certificate before `useFrom` and from `renewAt` on.
     let useFrom: WallTime
     let renewAt: WallTime
 
-    /// - Throws: ``TrustError/badCredential(_:)`` where it is damaged, of another node, or not of
-    ///   the authority that it names. That it may have expired is no error: it can be renewed.
+    /// - Throws: ``TrustError/badCredential(_:)`` if the credential is corrupt, belongs to another
+    ///   node, or was not issued by the CA that it names. An expired one is accepted, because it
+    ///   can be renewed.
     init(_ credential: Credential, of identity: PeerIdentity) throws(TrustError) {
         guard (1...WireLimits.secretsMax).contains(credential.authorities.count) else {
             throw .badCredential("it names no authority")
@@ -81,19 +82,19 @@ struct OpenedCredential {
     }
 }
 
-/// `certificate.json` in the data directory: a ``Credential``, the owner's alone.
+/// Stores a ``Credential`` as `certificate.json` in the data directory, readable only by its owner.
 package struct CredentialFile: Sendable {
     private let path: String
 
     package init(path: String) { self.path = path }
 
-    /// - Returns: `nil` where there is none, or one that is damaged: the token gets another.
+    /// - Returns: `nil` if the file is missing or corrupt. The node then uses its join token again.
     package func read() -> Credential? {
         guard let bytes = FileManager.default.contents(atPath: path) else { return nil }
         return try? JSONDecoder().decode(Credential.self, from: bytes)
     }
 
-    /// Durable when it returns.
+    /// Replaces the file. The new contents are durable when this returns.
     package func write(_ credential: Credential) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys]

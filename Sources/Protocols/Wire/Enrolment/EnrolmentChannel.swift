@@ -2,8 +2,9 @@ import Messages
 import NIOCore
 import SwiftProtobuf
 
-/// The conversation before a node has a certificate: ALPN `dst-join/1`, one message each way, each
-/// behind its length (u32, big-endian).
+/// The framing of the join protocol, with which a node obtains its certificate from a coordinator.
+/// It runs over TLS with ALPN `dst-join/1`. Each side sends one message, prefixed with its length
+/// (u32, big-endian).
 enum EnrolmentChannel {
     static let alpn = "dst-join/1"
 
@@ -18,7 +19,7 @@ enum EnrolmentChannel {
     }
 }
 
-/// Cuts messages out of the stream.
+/// Splits the byte stream into length-prefixed messages.
 struct EnrolmentDecoder: ByteToMessageDecoder {
     typealias InboundOut = ByteBuffer
 
@@ -43,10 +44,11 @@ struct EnrolmentDecoder: ByteToMessageDecoder {
     }
 }
 
-/// Why no reply came; the caller tries another coordinator, and again later.
+/// The reason that a certificate request got no reply. The caller tries another coordinator, and
+/// retries later.
 package enum EnrolmentError: Error, Equatable, CustomStringConvertible {
     case unreachable(String)
-    /// The coordinator is not the one that the token, or the old certificate, speaks of.
+    /// The peer is not a coordinator of the CA that the join token or previous certificate names.
     case notTrusted(String)
     case malformed
     case noReply

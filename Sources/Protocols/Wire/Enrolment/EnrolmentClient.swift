@@ -7,7 +7,8 @@ import NIOTLS
 import Synchronization
 import X509
 
-/// Asks a coordinator for a certificate.
+/// Requests a certificate from a coordinator's ``EnrolmentServer``, for a node that has a join
+/// token instead of `CLUSTER_SECRET`. Each request uses a new TLS connection.
 package struct EnrolmentClient: Sendable {
     private let group: any EventLoopGroup
     private let clocks: any Clocks
@@ -18,8 +19,9 @@ package struct EnrolmentClient: Sendable {
     }
 
     /// - Parameters:
-    ///   - address: `host:port`.
-    ///   - trusted: Fingerprints of authorities; a coordinator of another is sent nothing.
+    ///   - address: The coordinator's `host:port`.
+    ///   - trusted: The fingerprints of the trusted CAs. The request is not sent to a coordinator
+    ///     of any other CA.
     package func ask(
         _ address: String, _ request: ProtoCertificateRequest, trusted: Set<String>
     ) async throws(EnrolmentError) -> ProtoCertificateReply {
@@ -69,8 +71,8 @@ package struct EnrolmentClient: Sendable {
     }
 }
 
-/// Looks at a coordinator's certificates in the name of a node that knows the authority's
-/// fingerprint only: the chain is the coordinator's own and the authority's.
+/// Verifies a coordinator for a node that knows only the CA's fingerprint. The chain must be the
+/// coordinator's certificate followed by the CA's.
 private final class CoordinatorCheck: Sendable {
     private let trusted: Set<String>
     private let clocks: any Clocks
@@ -116,7 +118,7 @@ private final class CoordinatorCheck: Sendable {
     }
 }
 
-/// Sends the request once TLS is up; what comes back, or an error, is the reply.
+/// Sends the request after the TLS handshake, and completes `reply` with the response or an error.
 private final class EnrolmentClientHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

@@ -5,13 +5,15 @@ import NIOCore
 import NIOSSL
 import Synchronization
 
-/// A coordinator's door for nodes that have no certificate yet; what arrives by a ``PortListener``
-/// with ALPN `dst-join/1`.
+/// A coordinator's endpoint for nodes that request or renew a certificate. ``PortListener`` hands
+/// it the connections with ALPN `dst-join/1`. They need no client certificate, so their number and
+/// duration are limited.
 package final class EnrolmentServer: Sendable {
     package typealias Handler = @Sendable (ProtoCertificateRequest) async -> ProtoCertificateReply
 
     private struct State {
         var handler: Handler?
+        /// The number of open connections.
         var count = 0
     }
 
@@ -25,10 +27,11 @@ package final class EnrolmentServer: Sendable {
         self.logger = logger
     }
 
-    /// Until this is called all are told to come again.
+    /// Sets the handler. Until then every request is refused, and the joining node retries.
     package func serve(_ handler: @escaping Handler) { state.withLock { $0.handler = handler } }
 
-    /// - Throws: Where there are too many, or no certificate: the connection is closed.
+    /// - Throws: If there are too many connections, or this node cannot issue certificates. The
+    ///   caller then closes the connection.
     func initialize(_ channel: any Channel) throws {
         guard let context = try certificates.contexts().enrolment else {
             throw ChannelError.operationUnsupported
@@ -62,7 +65,7 @@ package final class EnrolmentServer: Sendable {
     }
 }
 
-/// One conversation: a request, a reply, the end.
+/// Serves one connection: reads one request, sends the reply and closes.
 private final class EnrolmentServerHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

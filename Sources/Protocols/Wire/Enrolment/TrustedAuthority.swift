@@ -3,7 +3,8 @@ import NIOSSL
 import SwiftASN1
 import X509
 
-/// The public half of a cluster's certificate authority: what a node checks its peers against.
+/// The name and public key of a cluster's certificate authority, against which a node verifies its
+/// peers' certificates.
 package struct TrustedAuthority: Sendable {
     let name: DistinguishedName
     let publicKey: Certificate.PublicKey
@@ -16,8 +17,8 @@ package struct TrustedAuthority: Sendable {
         self.fingerprint = fingerprint
     }
 
-    /// - Parameter certificate: The authority's own certificate. Its dates mean nothing: trust in
-    ///   it ends with the secret that it is derived from.
+    /// - Parameter certificate: The authority's own certificate. Its dates are ignored, because it
+    ///   is trusted for as long as the secret that it derives from is in use.
     init(certificate: Certificate) throws(TrustError) {
         self.init(
             name: certificate.subject, publicKey: certificate.publicKey,

@@ -12,7 +12,7 @@ package final class CertificateReloader: Sendable {
 
     private struct State {
         var current: ServerCertificate
-        /// Not validated again while the files stay the same.
+        /// The last invalid file contents, cached so that they are not validated on every poll.
         var refused: (contents: CertificateFiles.Contents, error: CertificateFileError)?
         var failedPolls = 0
         var reported: CertificateFileError?
@@ -37,14 +37,14 @@ package final class CertificateReloader: Sendable {
         state = Mutex(State(current: try ServerCertificate(files, now: clocks.wall)))
     }
 
-    /// For a new connection.
+    /// The TLS context for a new connection.
     package var context: NIOSSLContext { state.withLock { $0.current.context } }
     /// The earliest expiry in the chain that is served.
     package var expiry: WallTime { state.withLock { $0.current.expiry } }
-    /// Reloads that were reported as failed.
+    /// The number of reloads that were reported as failed.
     package var failureCount: Int { state.withLock { $0.failureCount } }
 
-    /// For the node's heartbeats.
+    /// Problems to report in the node's heartbeats.
     package var problems: [String] {
         let (reported, expiry) = state.withLock { ($0.reported, $0.current.expiry) }
         var problems = reported.map { ["the HTTPS certificate was not reloaded: \($0)"] } ?? []
@@ -69,13 +69,13 @@ package final class CertificateReloader: Sendable {
     }
 
     private func scheduleCheck() {
-        // If the queue is full, the check that waits there does the same work.
+        // If the queue is full, the check that is already queued does the same work.
         _ = thread.offer { [self] in
             check(isRequested: isRequested.exchange(false, ordering: .relaxed))
         }
     }
 
-    /// Blocks on the file system.
+    /// Reads the files and installs a changed certificate. Blocks on the file system.
     func check(isRequested: Bool) {
         do {
             let next = try changedCertificate()

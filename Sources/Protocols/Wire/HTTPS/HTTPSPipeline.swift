@@ -3,7 +3,8 @@ import NIOCore
 import NIOSSL
 import NIOTLS
 
-/// The handlers between a client's socket and HTTP.
+/// Installs the TLS handlers between an HTTPS client's socket and the handlers that serve plain
+/// HTTP.
 package enum HTTPSPipeline {
     /// Whether the connection is HTTPS. Call it on the channel's event loop.
     package static func isInstalled(on channel: any Channel) -> Bool {
@@ -23,7 +24,8 @@ package enum HTTPSPipeline {
         on channel: any Channel, context: NIOSSLContext, handshakeTimeout: TimeAmount,
         logger: Logger
     ) throws {
-        // NIOSSL merges all reads of a turn into one piece, and backpressure counts pieces.
+        // NIOSSL merges all reads of one event-loop iteration into one buffer, and backpressure
+        // counts buffers, not bytes.
         try channel.syncOptions?.setOption(.maxMessagesPerRead, value: 1)
         try channel.syncOptions?.setOption(.writeBufferWaterMark, value: TLSWritePacer.waterMark)
         let reader = PartialRecordReader()
@@ -34,8 +36,8 @@ package enum HTTPSPipeline {
     }
 }
 
-/// Reads on after a read that held only part of a TLS record. NIOSSL hides the end of such a read
-/// from later handlers, so one that requests each read itself would stall.
+/// Requests another read after one that held only part of a TLS record. NIOSSL hides the end of
+/// such a read from later handlers, so a handler that requests each read itself would stall.
 private final class PartialRecordReader: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
@@ -48,7 +50,8 @@ private final class PartialRecordReader: ChannelInboundHandler {
     }
 }
 
-/// Follows the TLS handler: limits the duration of the handshake and logs why it failed.
+/// Sits after the TLS handler. It limits the handshake's duration, logs handshake failures, and
+/// reports to `PartialRecordReader` that a read produced plaintext.
 private final class TLSObserver: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

@@ -7,7 +7,7 @@ package struct CertificateFileError: Error, Equatable, CustomStringConvertible {
     package let advice: String
     /// Whether the private key is at fault, not the certificate.
     package var concernsKey = false
-    /// Whether the same files will be accepted later.
+    /// Whether the same files will be accepted later, because the certificate is not valid yet.
     var isTemporary = false
 
     package var description: String { "\(text); \(advice)" }
@@ -15,7 +15,7 @@ package struct CertificateFileError: Error, Equatable, CustomStringConvertible {
 
 /// The contents of a file with certificates or a private key.
 package struct PEMFile: Equatable, Sendable {
-    /// Holds a bundle of all public CAs several times over.
+    /// Several times the size of a bundle of all public CAs.
     static let bytesMax = 1 << 20
 
     let path: String
@@ -45,7 +45,7 @@ package struct PEMFile: Equatable, Sendable {
         return PEMFile(path: path, bytes: Array(bytes[..<count]))
     }
 
-    /// At least one, in the order of the file.
+    /// Returns the certificates in file order. Throws unless there is at least one.
     package func certificates() throws(CertificateFileError) -> [NIOSSLCertificate] {
         guard !bytes.isEmpty, let found = try? NIOSSLCertificate.fromPEMBytes(bytes) else {
             throw CertificateFileError(

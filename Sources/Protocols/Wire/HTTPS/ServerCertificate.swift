@@ -31,16 +31,17 @@ package struct CertificateFiles: Equatable, Sendable {
 
 /// A validated certificate chain and its key, ready to serve HTTPS.
 package struct ServerCertificate: Sendable {
-    /// A node that starts has no other certificate, so it allows for a CA whose clock is ahead.
+    /// A starting node has no previous certificate to serve, so it tolerates a CA whose clock is
+    /// ahead by this much.
     private static let startLeewayMilliseconds: Int64 = 5 * 60_000
 
     let contents: CertificateFiles.Contents
     let context: NIOSSLContext
     let serialNumber: String
-    /// The earliest in the chain.
+    /// The earliest expiry in the chain.
     let expiry: WallTime
 
-    /// Reads and validates the files of a node that starts.
+    /// Reads and validates the files at start-up.
     package init(_ files: CertificateFiles, now: WallTime) throws(CertificateFileError) {
         try self.init(files.read(), now: now, leeway: Self.startLeewayMilliseconds)
     }
@@ -107,8 +108,8 @@ package struct ServerCertificate: Sendable {
         }
     }
 
-    /// RFC 5280, 4.1.2.5. NIOSSL's accessors trap on a malformed date, and X509's parser refuses
-    /// algorithms that TLS can serve.
+    /// Parses the validity period (RFC 5280 section 4.1.2.5) by hand: NIOSSL's accessors trap on a
+    /// malformed date, and X509's parser rejects some algorithms that TLS can serve.
     private static func validity(of certificate: NIOSSLCertificate) throws -> (WallTime, WallTime)?
     {
         func children(_ node: ASN1Node?) -> [ASN1Node] {

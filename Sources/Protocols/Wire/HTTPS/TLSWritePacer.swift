@@ -1,7 +1,7 @@
 import DequeModule
 import NIOCore
 
-/// Passes plaintext to the TLS handler in slices, and only while the socket takes more.
+/// Passes plaintext to the TLS handler in slices, and only while the socket is writable.
 ///
 /// NIOSSL encrypts a whole flush into one buffer and keeps that capacity for the life of the
 /// connection. Without pacing, a slow reader would hold a second copy of its response, outside the
@@ -15,7 +15,8 @@ final class TLSWritePacer: ChannelDuplexHandler, NIOOutboundByteBufferingChannel
     static let sliceBytes = 60 << 10
     static let waterMark = ChannelOptions.Types.WriteBufferWaterMark(low: 32 << 10, high: 64 << 10)
 
-    /// Bounded by the writers: the channel is not writable while flushed bytes wait here.
+    /// Plaintext that has not been passed on yet. Backpressure bounds it, because the channel is
+    /// not writable while flushed bytes wait here.
     private var writes: Deque<(bytes: ByteBuffer, promise: EventLoopPromise<Void>?)> = []
     private(set) var outboundBufferedBytes = 0
     private var isDraining = false
@@ -57,8 +58,9 @@ final class TLSWritePacer: ChannelDuplexHandler, NIOOutboundByteBufferingChannel
         context.fireChannelInactive()
     }
 
-    /// Writers learn of writability only afterwards: told between two slices, they would add a
-    /// whole piece for each slice that leaves.
+    /// Sends slices while the socket is writable. A change of writability is reported only
+    /// afterwards: if notified between two slices, writers would add a whole buffer for each slice
+    /// sent.
     private func drain(_ context: ChannelHandlerContext) {
         guard !isDraining else { return }
         isDraining = true
