@@ -3,28 +3,31 @@ import Core
 import Raft
 import Synchronization
 
-/// One group's state machine and the thread that changes it: takes all committed entries that wait
-/// and applies them in one transaction.
+/// One Raft group's state machine (its catalogue store) and the thread that writes to it. A *lane*
+/// is a job queue with a thread of its own. ``GroupRunner`` submits the jobs; the thread applies
+/// all queued entries in one transaction and reports back through the ``HostInbox``.
 ///
-/// While the replica is suspended, jobs wait; the Raft core limits how many entries it hands out.
+/// While the replica is suspended (damaged, or waiting to be rebuilt), jobs stay queued. The queue
+/// is bounded because the Raft core limits how many unapplied entries it hands out.
 final class ApplyLane: Sendable {
     struct Item: Sendable {
         var entry: RaftEntry
-        /// Told the result, on the thread.
+        /// Called with the result, on the apply thread; `nil` if no proposer waits on this node.
         var done: ConsensusCompletion?
     }
 
     enum Job: Sendable {
         case apply([Item])
         case checkpoint
-        /// Also of a large store: it finds again the damage that the background has met.
+        /// Runs on the apply thread even for a large store. Submitted when a background checkpoint
+        /// finds damage, so that the apply thread hits the same error and suspends the replica.
         case blockingCheckpoint
         case install(ReceivedSnapshot)
     }
 
     enum Report: Hashable, Sendable {
         case applied(LogPosition)
-        /// `storeBytes`: about what a snapshot would take.
+        /// `storeBytes` is roughly the size that a snapshot would have.
         case checkpointed(durable: LogIndex, storeBytes: Int)
         case installed(SnapshotMark)
         /// The lane was suspended or resumed.
@@ -38,8 +41,10 @@ final class ApplyLane: Sendable {
         var health = ReplicaHealth()
         /// The last entry that the Raft core knows as applied.
         var position: UInt64
-        /// The store has these entries from a snapshot that the Raft core knows nothing of.
+        /// Entries up to this index are skipped, because a rebuild has put them in the store
+        /// without the Raft core's knowledge.
         var skipsThrough: UInt64 = 0
+        /// The applied index at which `updateSpare` last succeeded.
         var spareIndex: UInt64?
         var installCount: Int = 0
     }
@@ -54,10 +59,11 @@ final class ApplyLane: Sendable {
     private let observer: any ConsensusObserver
     private let state: Mutex<State>
     private let checkpointer: Checkpointer?
-    /// What the store's note says, or will once the next batch is applied.
+    /// The term and membership recorded in the store, or about to be with the current batch.
     private let note: Mutex<StoreNote>
 
-    /// - Parameter position: Where the group starts, which a suspended store does not tell.
+    /// - Parameter position: The applied index to start from; `nil` takes the store's. A suspended
+    ///   store cannot supply it.
     init(
         range: RangeID, store: any CatalogueStore, note: StoreNote, inbox: HostInbox,
         observer: any ConsensusObserver, health: ReplicaHealth = ReplicaHealth(),
@@ -84,14 +90,15 @@ final class ApplyLane: Sendable {
     /// How often a snapshot has replaced the store's content.
     var installCount: Int { state.withLock { $0.installCount } }
 
-    /// As ``DiskThread/progress``. An installation is no stall: the node cannot lead during it.
+    /// ``DiskThread/progress``, for stall detection. Installing a snapshot does not count as a
+    /// stall, because the node cannot lead meanwhile.
     var progress: UInt64? { isInstalling.load(ordering: .relaxed) ? nil : thread.progress }
 
     func updateHealth(_ change: (inout ReplicaHealth) -> Void) {
         state.withLock { change(&$0.health) }
     }
 
-    /// Runs `body` between two batches.
+    /// Runs `body` on the apply thread, between two batches.
     func onThread(_ body: @escaping @Sendable () throws -> Void) async throws {
         try await thread.run(body)
     }
@@ -108,16 +115,17 @@ final class ApplyLane: Sendable {
         if !isTaken { Self.drop([job]) }
     }
 
-    /// Committed, but not applied here any more: another node's answer, or a repeat, will tell.
+    /// Responds `uncertain` to the proposers of entries that are committed but will not be applied
+    /// here in time. A retry with the same command id gets the result.
     private static func drop(_ jobs: [Job]) {
         for case .apply(let items) in jobs {
             for item in items { item.done?(.uncertain) }
         }
     }
 
-    /// What waits is not applied any more. Returns when the thread has ended.
+    /// Discards the queued jobs, waits for the running one, and stops the thread.
     ///
-    /// - Parameter isClosing: Close the store too, after what runs.
+    /// - Parameter isClosing: Whether to close the store as well.
     func end(isClosing: Bool) async {
         Self.drop(takeAll())
         await checkpointer?.end()
@@ -125,7 +133,7 @@ final class ApplyLane: Sendable {
         thread.stop()
     }
 
-    /// Ends the lane, and gives back what waited in it.
+    /// Marks the lane as ended and returns the queued jobs.
     private func takeAll() -> [Job] {
         state.withLock { state in
             state.isEnded = true
@@ -135,7 +143,7 @@ final class ApplyLane: Sendable {
         }
     }
 
-    // MARK: On the thread
+    // MARK: On the apply thread
 
     /// Replaces the content of a suspended store. Entries that the snapshot has will be skipped.
     func replace(with snapshot: ReceivedSnapshot, keepingOldAt discarded: String?) throws {
@@ -148,7 +156,7 @@ final class ApplyLane: Sendable {
         state.withLock { $0.skipsThrough = index }
     }
 
-    /// After ``replace(with:keepingOldAt:)``.
+    /// Ends the suspension, after ``replace(with:keepingOldAt:)``.
     func resume() {
         updateHealth { $0 = ReplicaHealth() }
         inbox.post(.applied(range, .healthChanged))
@@ -170,7 +178,7 @@ final class ApplyLane: Sendable {
         }
     }
 
-    /// Entries that follow each other go into one transaction.
+    /// Merges consecutive apply jobs, so that they share one transaction.
     private static func joined(_ jobs: [Job]) -> [Job] {
         var joined: [Job] = []
         var items: [Item] = []
@@ -186,7 +194,8 @@ final class ApplyLane: Sendable {
         return items.isEmpty ? joined : joined + [.apply(items)]
     }
 
-    /// Puts jobs back in front. Their proposers do not wait for a rebuild.
+    /// Returns jobs to the front of the queue while the replica is suspended. Their proposers get
+    /// `uncertain` at once instead of waiting for a rebuild.
     private func hold(_ jobs: [Job]) {
         Self.drop(jobs)
         let held = jobs.map { job -> Job in
@@ -216,10 +225,12 @@ final class ApplyLane: Sendable {
         }
     }
 
-    /// - Parameter jobs: The one that failed, and those behind it.
+    /// Suspends the replica if it is damaged. Any other error stops the host.
+    ///
+    /// - Parameter jobs: The job that failed, followed by those queued behind it.
     private func fail(_ jobs: [Job], with error: CatalogueError) {
         if case .install = jobs[0] {
-            // The damage is the snapshot's, which is sent again after a restart.
+            // Any damage is in the snapshot, which the leader sends again after a restart.
         } else if case .damaged = error {
             updateHealth {
                 $0.isSuspended = true
@@ -229,12 +240,12 @@ final class ApplyLane: Sendable {
             inbox.post(.applied(range, .healthChanged))
             return inbox.report(error, of: range)
         }
-        // Nothing is applied here any more: who waits, or comes yet, hears so.
+        // The lane applies nothing more, so queued and future proposers get `uncertain`.
         Self.drop(jobs + takeAll())
         inbox.post(.failed(.whileRunning(range, error)))
     }
 
-    /// Reports the entries that a replacement brought as applied, and returns the others.
+    /// Reports entries that a rebuild has already put in the store as applied. Returns the rest.
     private func skippingKnown(_ items: [Item]) -> [Item] {
         let through = state.withLock { $0.skipsThrough }
         let known = items.prefix { $0.entry.index.rawValue <= through }
@@ -266,8 +277,9 @@ final class ApplyLane: Sendable {
         inbox.post(.applied(range, .checkpointed(durable: index, storeBytes: store.byteCount)))
     }
 
-    /// Nothing is served without the system range, and it is small. So its only voter keeps a
-    /// spare, which is written before the log is truncated.
+    /// Keeps a *spare*, a second copy of the system range's file, while this node is its only
+    /// voter: nothing can be served without that range, and it is small. The spare is written
+    /// before the log is truncated, so the log can always be replayed onto it.
     private func updateSpare() throws(CatalogueError) {
         guard range == .system, let store = store as? SQLiteStore, store.hasChecksums,
             state.withLock({ $0.spareIndex }) != store.appliedIndex
@@ -322,7 +334,7 @@ final class ApplyLane: Sendable {
         observer.applied(range, index: index)
     }
 
-    /// Checks that the store holds what was announced, and takes over its note.
+    /// Checks that the installed content matches the snapshot's header, and adopts its note.
     private func adopt(
         _ found: CatalogueSnapshot, of snapshot: ReceivedSnapshot
     ) throws(CatalogueError) {
@@ -343,7 +355,7 @@ final class ApplyLane: Sendable {
 }
 
 extension RaftEntry {
-    /// What the state machine sees: nothing of Raft's own entries.
+    /// The payload for the state machine; empty for Raft's no-op and membership entries.
     var command: [UInt8] {
         if case .command(let bytes) = payload { bytes } else { [] }
     }

@@ -1,11 +1,11 @@
 import Core
 import Foundation
 
-/// Remembers beside `formation.json` that this node's groups have begun. Without it, a node that
-/// lost its log and its catalogue together would look like one that has yet to begin: it would vote
-/// again in terms in which it has voted, and lack what it has acknowledged.
+/// A marker file beside `formation.json` which records that this node's Raft groups have started.
+/// Without it, a node that lost both its log and its catalogue would look new: it would vote a
+/// second time in old terms, and lack entries that it has acknowledged.
 ///
-/// The file's existence says it all; what is in it is for people.
+/// Only the file's existence matters. Its text is for operators.
 struct BeginningRecord {
     private let path: String
 
@@ -13,14 +13,14 @@ struct BeginningRecord {
 
     var isThere: Bool { FileManager.default.fileExists(atPath: path) }
 
-    /// Only together with the node's identity.
+    /// Must be removed only together with the node's identity.
     func remove() throws {
         try FileManager.default.removeItem(atPath: path)
         try DurableFile.syncDirectory(URL(filePath: path).deletingLastPathComponent().path)
     }
 
-    /// To be called once the log of every group is durable, and before any takes part in anything.
-    /// A node of a version before this file gets it at its next start.
+    /// Call this once the log of every group is durable, and before any group votes or accepts
+    /// entries. A data directory from a release without the marker gets it at the next start.
     func write() throws(DurableFileError) {
         guard !isThere else { return }
         let text = """

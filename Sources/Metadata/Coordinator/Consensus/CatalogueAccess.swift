@@ -4,11 +4,12 @@ import Messages
 import SwiftProtobuf
 import Wire
 
-/// Which catalogue commands and queries a role may send over the node protocol. Pure. Checked
-/// before a command enters the log, so it has no effect on what applying a command does.
+/// Access control: which catalogue commands and queries each node role may send over the node
+/// protocol. The check runs before a command enters the log, so it cannot affect how it is applied.
 ///
-/// A coordinator proposes its own work to the groups that it leads without the node protocol, so no
-/// peer may send those commands. Storage nodes use only heartbeats, the watch and the sweep.
+/// An empty list of senders means that no peer may send the request: a coordinator proposes its own
+/// work directly to the groups that it leads. Storage nodes are in no list, because they use only
+/// heartbeats, the watch and the sweep.
 enum CatalogueAccess {
     static func check(_ request: ProtoProposeRequest, from role: NodeRole) throws(WireFailure) {
         let senders =

@@ -1,7 +1,8 @@
 import NIOCore
 import Synchronization
 
-/// The long polls that wait for one range's change log to grow.
+/// The long polls that wait for one range's change log (its queues of undelivered object changes)
+/// to grow. ``ApplyLane`` wakes them when the store's change revision moves.
 final class ChangeWaiters: Sendable {
     private struct Waiter {
         let timer: Scheduled<Void>
@@ -21,8 +22,8 @@ final class ChangeWaiters: Sendable {
 
     init(revision: UInt64) { state = Mutex(State(revision: revision)) }
 
-    /// Calls `resume` once: when the revision is no longer `since`, or at the deadline. That is at
-    /// once if too many wait.
+    /// Calls `resume` exactly once: when the revision differs from `since`, or at the deadline. If
+    /// `countMax` polls are already waiting, it is called immediately.
     func wait(
         since: UInt64, until deadline: NIODeadline, on loop: any EventLoop,
         resume: @escaping @Sendable () -> Void
@@ -52,7 +53,8 @@ final class ChangeWaiters: Sendable {
         wake(woken)
     }
 
-    /// Ends all polls, now and later, so that they go to the next leader and do not delay a stop.
+    /// Ends all current and future polls, so that they move to the next leader and do not delay
+    /// shutdown.
     func close() {
         let woken: [Waiter] = state.withLock { state in
             defer {

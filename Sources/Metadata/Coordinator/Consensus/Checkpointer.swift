@@ -2,7 +2,8 @@ import Catalogue
 import Core
 import Synchronization
 
-/// Runs the checkpoints of one large store on a thread of their own, one at a time.
+/// Runs the checkpoints of one large store on a separate thread, one at a time, so that its
+/// ``ApplyLane`` can keep applying. A checkpoint makes the applied state durable.
 final class Checkpointer: Sendable {
     private let store: SQLiteStore
     private let thread: DiskThread
@@ -13,10 +14,11 @@ final class Checkpointer: Sendable {
         thread = DiskThread(name: "checkpoint-\(range.rawValue)", jobCountMax: 4)
     }
 
-    /// Otherwise the store is small, and its checkpoints are short.
+    /// `false` for a small store, whose checkpoints are short enough for the apply thread.
     var isNeeded: Bool { store.delegatesCheckpoints }
 
-    /// Does nothing while one is running: its result follows this call too.
+    /// Calls `done` with the durable index. Does nothing if a checkpoint is already running,
+    /// because that one has yet to report its result.
     func start(_ done: @escaping @Sendable (Result<UInt64, CatalogueError>) -> Void) {
         guard !isBusy.exchange(true, ordering: .sequentiallyConsistent) else { return }
         // Refused only after `end`.

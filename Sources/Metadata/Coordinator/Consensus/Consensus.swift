@@ -1,53 +1,55 @@
 import Core
 import NIOCore
 
-/// What the rest of the coordinator asks of its Raft groups. ``RaftHost`` is the real one.
+/// The interface through which the rest of the coordinator uses its Raft groups, one for each range
+/// of the catalogue. ``RaftHost`` is the production implementation.
 package protocol Consensus: Sendable {
     /// Proposes a serialized command and waits until it is applied here.
     func propose(
         _ range: RangeID, _ command: [UInt8], deadline: NIODeadline
     ) async -> ConsensusOutcome
 
-    /// Answers a serialized question linearizably: by this node as leader, or not at all.
+    /// Runs a serialized query linearizably. Only the leader does so; other nodes refuse.
     func query(_ range: RangeID, _ query: [UInt8], deadline: NIODeadline) async -> ConsensusOutcome
 
-    /// Answers from what this node has applied, which may be old.
+    /// Runs a query on the local replica, which may be stale.
     func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8]
 
     /// Whether this node leads the group and has applied an entry of its own term.
     func isLeader(_ range: RangeID) -> Bool
 
-    /// Whether this node lacks much of what is committed in a group, or has yet to hear how much
-    /// that is.
+    /// Whether this node lags far behind the commit index of any group, or has yet to learn that
+    /// index.
     var isBehind: Bool { get }
 
-    /// The version of the catalogue's rules that is in force in the group, by what is applied here.
+    /// The group's active feature version, according to the local replica.
     func rules(of range: RangeID) -> Int
 
-    /// What deadlines are counted from.
+    /// The current time on the clock that deadlines refer to.
     var now: NIODeadline { get }
 
     /// All groups of this node, in order.
     var ranges: [RangeID] { get }
 
-    /// Position and membership of one group; `nil` for a group that is not here.
+    /// Position and membership of one group; `nil` if this node does not run it.
     func state(of range: RangeID) async -> ConsensusState?
 
     /// Changes the membership of a group that this node leads, and waits until it is committed.
-    /// - Returns: `false` where it was refused (not leader, another change under way): ask again.
+    /// - Returns: `false` if the change was refused (not the leader, or another change is in
+    ///   progress) or its outcome is unknown. The caller retries.
     func change(_ range: RangeID, _ step: VoterPlan.Step, deadline: NIODeadline) async -> Bool
 
-    /// Hands the group over; best effort.
+    /// Starts a leadership transfer; best effort.
     func transferLeadership(_ range: RangeID, to node: NodeID) async
 }
 
-/// What came of a proposal or a question.
+/// The outcome of a proposal or a query.
 package enum ConsensusOutcome: Equatable, Sendable {
-    /// The serialized result or answer.
+    /// The serialized result.
     case done([UInt8])
-    /// Nothing was done; ask `leader`, or any other coordinator.
+    /// Nothing was done. Retry at the given leader, or at any other coordinator if it is `nil`.
     case notLeader(NodeID?)
-    /// It may or may not be applied. Repeat with the same command id.
+    /// The command may or may not take effect. Retry with the same command id.
     case uncertain
     /// Nothing was done; shed the request.
     case overloaded
@@ -56,6 +58,7 @@ package enum ConsensusOutcome: Equatable, Sendable {
     case damaged
 }
 
+/// One Raft group's position and membership, as this node sees them.
 package struct ConsensusState: Equatable, Sendable {
     package var leader: NodeID?
     package var isLeader: Bool
@@ -64,12 +67,12 @@ package struct ConsensusState: Equatable, Sendable {
     package var appliedIndex: UInt64
     package var logFirstIndex: UInt64
     package var voters: [NodeID]
-    /// Leaders: whether each has caught up. Others: `false`.
+    /// Whether each learner has caught up. Always `false` unless this node leads.
     package var learners: [NodeID: Bool]
-    /// Members that lack much of what is committed. Leaders: of all voters. Others: this node, or
-    /// nobody.
+    /// Members that lag far behind the commit index. A leader lists all such voters; any other node
+    /// lists at most itself.
     package var behind: Set<NodeID>
-    /// Leaders: the last entry that each other member has on its disk.
+    /// On a leader, the last entry that each other member has made durable.
     package var matches: [NodeID: UInt64] = [:]
 
     package init(
@@ -89,7 +92,7 @@ package struct ConsensusState: Equatable, Sendable {
     }
 }
 
-/// What a runner of Raft groups tells the coordinator; called on any thread, must not block.
+/// Notifies the coordinator of events in its Raft groups. Called on any thread; must not block.
 package protocol ConsensusObserver: Sendable {
     func applied(_ range: RangeID, index: UInt64)
     /// `isLeader` is true only once an entry of the leader's own term is applied.

@@ -2,23 +2,24 @@ import Catalogue
 import Core
 import Synchronization
 
-/// What of one group all threads may touch.
+/// The thread-safe part of one Raft group. The rest is in ``GroupRunner``, which is confined to the
+/// host's event loop and publishes its state here.
 final class GroupHandle: Sendable {
-    /// What the loop last said of the group.
+    /// The group's state at the end of the loop's last turn.
     struct Published: Hashable, Sendable {
-        /// Leads, and has applied an entry of its own term.
+        /// This node leads, has applied an entry of its own term, and its replica is not suspended.
         var isServing = false
         var term: UInt64 = 0
         var leader: NodeID?
         var voters: [NodeID] = []
-        /// Lacks much of what is committed, or has yet to hear how much that is.
+        /// This node lags far behind the commit index, or has yet to learn it.
         var isBehind = true
     }
 
     let range: RangeID
     let lane: ApplyLane
     let fence = ReadFence()
-    /// Of the log. A leader's is at least every index that was ever committed.
+    /// The last index of the log. On a leader it is at least every index that was ever committed.
     let lastIndex = Atomic<UInt64>(0)
     let progress = Mutex(RaftGroupMetrics.Progress())
     private let published = Mutex(Published())
@@ -36,13 +37,14 @@ final class GroupHandle: Sendable {
     }
 }
 
-/// Lets a question be answered without asking the loop, while this node leads under a valid lease
-/// (thesis 6.4.1).
+/// Lets a query bypass the event loop while this node leads under a valid lease (Raft thesis
+/// §6.4.1).
 ///
-/// Until the time given nobody else can have become leader. So every write that anybody was told of
-/// was applied here before he was told, and a question that begins now may be answered from what is
-/// applied now. The loop closes the fence before it lets another node lead early (a transfer).
+/// No other node can become leader before the lease ends. Every write acknowledged to a client was
+/// therefore applied here first, and a query may read the applied state directly. The loop closes
+/// the fence before a leadership transfer, which lets another node lead earlier.
 final class ReadFence: Sendable {
+    /// When the lease ends, in monotonic milliseconds; 0 while closed.
     private let end = Atomic<UInt64>(0)
 
     /// - Parameter end: When the lease ends; `nil` closes the fence.
@@ -50,7 +52,7 @@ final class ReadFence: Sendable {
         self.end.store(end?.milliseconds ?? 0, ordering: .sequentiallyConsistent)
     }
 
-    /// - Parameter now: Read after the fence is, not before: hence a closure.
+    /// - Parameter now: A closure, because the clock must be read after the fence.
     func isOpen(_ now: () -> MonotonicTime) -> Bool {
         let end = end.load(ordering: .sequentiallyConsistent)
         return end > 0 && now().milliseconds < end

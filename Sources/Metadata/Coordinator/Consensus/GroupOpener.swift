@@ -4,7 +4,7 @@ import Logging
 import Raft
 import RaftLog
 
-/// A group that can start.
+/// A Raft group whose store and log have been opened and reconciled, ready to start.
 struct OpenedGroup: Sendable {
     let range: RangeID
     let store: any CatalogueStore
@@ -23,7 +23,12 @@ struct OpenedGroup: Sendable {
     }
 }
 
-/// Opens one group's state machine, and decides how the group starts if that is damaged. Blocks.
+/// Opens one Raft group's store when ``RaftHost`` starts, and decides how the group starts if the
+/// file is damaged. All calls block.
+///
+/// A sole voter first tries to rebuild the file from its log. Otherwise the replica starts
+/// *suspended*: the node votes and stores entries, but applies none until another replica replaces
+/// the file. A replica is *quarantined* once a comparison has ordered that rebuild.
 struct GroupOpener: Sendable {
     private let group: RaftHost.Configuration.Group
     private let files: QuarantineFiles
@@ -49,7 +54,8 @@ struct GroupOpener: Sendable {
 
     func open() throws -> any CatalogueStore {
         let store: any CatalogueStore = try group.open()
-        // Damage that is found later stops the coordinator, so that this start repairs it.
+        // Damage found at run time stops a sole voter. This check finds it again at the restart,
+        // when it can be repaired.
         if range == .system, isOnlyVoter { try (store as? SQLiteStore)?.check() }
         return store
     }
@@ -86,6 +92,7 @@ struct GroupOpener: Sendable {
         }
     }
 
+    /// Starts a group whose store is damaged.
     private func start(
         after damage: any Error, _ reopen: (StoreOpening) throws -> SQLiteStore
     ) throws -> OpenedGroup {
@@ -99,7 +106,8 @@ struct GroupOpener: Sendable {
         }
         if isOnlyVoter, range == .system, membership.learners.isEmpty { throw damage }
         logger.error("the local catalogue replica is damaged: check the disk", metadata: metadata)
-        // If this fails too, the first error says why.
+        // A sole voter of a data range serves its intact pages if checksums identify them. Errors
+        // are ignored here, because `damage` already gives the cause.
         if isOnlyVoter, range != .system, let store = try? reopen(.unchecked), store.hasChecksums,
             let group = try? running(store, ReplicaHealth(damage: "\(damage)"))
         {
@@ -108,7 +116,10 @@ struct GroupOpener: Sendable {
         return try suspended(closed, ReplicaHealth(isSuspended: true, damage: "\(damage)"))
     }
 
-    /// Replaces the file with a state from which the log holds every entry, if there is one.
+    /// Resets the store to a state from which the log can be replayed: the system range's spare (a
+    /// copy written at each checkpoint), or an empty file if the log was never truncated.
+    ///
+    /// - Returns: `false` if the log does not reach back to either.
     private func rewind(_ store: SQLiteStore) throws -> Bool {
         guard let start = log.group(range)?.mark.position.index.rawValue else { return false }
         let hasSpare: Bool = store.spareIndex.map { $0 >= start } ?? false

@@ -3,25 +3,26 @@ import Core
 import Raft
 import RaftLog
 
-/// Why a coordinator cannot take part in its groups. The process does not start, or stops.
+/// Why a coordinator cannot take part in its Raft groups. The process fails to start, or stops.
 package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The log knows nothing of a group that has begun here: votes may have been forgotten. The
-    /// node's data is removed, all of it; it comes back as a new member.
+    /// The log has no record of a group that has run here, so votes may have been forgotten. The
+    /// node must give up all its data and rejoin as a new member.
     case logLost(RangeID)
-    /// Catalogue and log contradict each other. As ``logLost(_:)``.
+    /// The catalogue and the log contradict each other. The remedy is that of ``logLost(_:)``.
     case damaged(RangeID, String)
     case log(RaftLogError)
     case catalogue(RangeID, CatalogueError)
     case directory(String)
-    /// The log lacks what this node has acknowledged, and so perhaps votes. As ``logLost(_:)``.
+    /// The log lacks entries that this node has acknowledged, and so perhaps votes too. The remedy
+    /// is that of ``logLost(_:)``.
     case forgotten(RangeID, String)
     /// This node has committed entries that the leader lacks. Its data may be the only copy.
     case aheadOfLeader(RangeID)
-    /// It ran, and cannot go on.
+    /// The host started, but cannot continue.
     case stopped(String)
 
-    /// What ends a process whose catalogue failed while it ran. Another start may do, but not where
-    /// the program is too old.
+    /// The error for a catalogue failure at run time. A restart may help, unless the binary is too
+    /// old for the catalogue's feature version.
     static func whileRunning(_ range: RangeID, _ error: CatalogueError) -> Self {
         if case .unknownRules = error { return .catalogue(range, error) }
         return .stopped("the catalogue of \(range) failed: \(error)")
@@ -54,17 +55,21 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
     }
 }
 
-/// Brings one group's log and state machine together after a start.
+/// Reconciles one group's Raft log with its state machine at start-up, and yields the state from
+/// which the Raft core starts.
+///
+/// The store's *note* is the term and membership at its applied index. The log's *mark* is the
+/// position and membership just before its first entry.
 struct GroupRecovery {
     let store: any CatalogueStore
     let recovery: RaftRecovery
     let note: StoreNote
     let applied: LogPosition
 
-    /// A group that is new to the log is durable after the log's next sync.
+    /// Adds the group to the log if it is new; that becomes durable with the log's next sync.
     ///
-    /// - Parameter first: The group's first membership, where this node is one of its founders;
-    ///   else ``Membership/none``.
+    /// - Parameter first: The group's initial membership if this node is one of its founders,
+    ///   otherwise ``Membership/none``.
     init(
         range: RangeID, first: Membership, store: any CatalogueStore, log: RaftLog
     ) throws(RaftHostError) {
@@ -103,8 +108,8 @@ struct GroupRecovery {
         } catch { throw .log(error) }
     }
 
-    /// For a replica that waits to be rebuilt: whatever the store holds, the group starts where
-    /// its log does.
+    /// For a replica that waits to be rebuilt. The store's content is ignored, and the group starts
+    /// at the log's mark.
     init(
         quarantined store: any CatalogueStore, range: RangeID, log: RaftLog
     ) throws(RaftHostError) {
@@ -131,7 +136,8 @@ struct GroupRecovery {
         return note
     }
 
-    /// A snapshot was installed, and power was lost before the log was begun anew: now it is.
+    /// Completes a snapshot installation that a crash interrupted after the store was replaced but
+    /// before the log was reset.
     private static func adopt(
         _ note: StoreNote?, at index: LogIndex, of range: RangeID, in log: RaftLog
     ) throws(RaftHostError) {
@@ -141,7 +147,7 @@ struct GroupRecovery {
                 let state = HardState(term: note.term, votedFor: nil)
                 try log.append([GroupWrite(range: range, hardState: state)])
             }
-            // Shorter, or with a tail that an older leader wrote and nobody committed.
+            // Reset a log that is too short, or has an uncommitted suffix from an older leader.
             let isOlder = log.term(range, at: index).map { $0 < note.term } ?? false
             if group.last.index < index || isOlder {
                 try log.reset(range, to: note.mark(at: index.rawValue))

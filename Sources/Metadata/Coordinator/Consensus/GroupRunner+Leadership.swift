@@ -1,24 +1,26 @@
 import Core
 import Raft
 
-/// When to think of balance again.
+/// When a leader next considers a transfer for load balancing: `pauseMilliseconds` after
+/// `ledSince`, which is its election or its last attempt.
 struct BalanceState: Hashable {
     var ledSince: MonotonicTime?
     var pauseMilliseconds: UInt64
 }
 
-/// Why a coordinator hands its leaderships over.
+/// Why a coordinator transfers its leaderships.
 package enum HandOverReason: Sendable {
-    /// The process ends: it takes nothing new any more.
+    /// The process is shutting down and accepts no new requests.
     case stop
-    /// Its machine is about to go, perhaps in hours: to those who stay longer. Where there is none,
-    /// and where it is elected again, it goes on serving.
+    /// The machine is going to be removed, perhaps only in hours. Leadership goes to a node in
+    /// `staying`. This node keeps serving if there is none, or if it is elected again.
     case departure(staying: Set<NodeID>)
 }
 
-/// Who leads: handing over on a stop, and spreading the ranges over the coordinators.
+/// Leadership transfers (Raft thesis §3.10): on shutdown, away from a damaged, slow or stalled
+/// node, and to spread the ranges' leaders over the coordinators.
 extension GroupRunner {
-    /// Voters that could lead at once: heard of, and close to the leader's log.
+    /// The voters that could lead at once: responsive, and close to the end of the leader's log.
     private func successors(now: MonotonicTime) -> [RaftStatus.Peer] {
         guard node.isLeader else { return [] }
         return node.status.peers.filter { $0.isVoter && isCaughtUp($0, now: now) }
@@ -29,8 +31,8 @@ extension GroupRunner {
             && peer.match + RaftHostLimits.caughtUpEntries >= node.lastPosition.index
     }
 
-    /// Whether much is committed that is not here. Unknown is yes: whoever takes the next machine
-    /// away would count on this one.
+    /// Whether this node lags far behind the commit index. Unknown counts as behind, because an
+    /// operator who stops the next coordinator relies on this one.
     var isBehind: Bool {
         if suspendedAt != nil { return true }
         return look { node in
@@ -40,8 +42,7 @@ extension GroupRunner {
         }
     }
 
-    /// Voters that lack much of what is committed: of a leader, all that it knows of; else this
-    /// node, if it does.
+    /// The voters that lag far behind the commit index. A follower can report only itself.
     private func behind(_ status: RaftStatus, now: MonotonicTime) -> Set<NodeID> {
         guard status.role == .leader else { return isBehind ? [node.id] : [] }
         let behind = status.peers.filter { peer in
@@ -52,7 +53,7 @@ extension GroupRunner {
         return Set(behind.map(\.node))
     }
 
-    /// Answers, and needs entries only.
+    /// Whether the peer has responded within an election timeout and is not receiving a snapshot.
     func isFollowing(_ peer: RaftStatus.Peer, now: MonotonicTime) -> Bool {
         guard !peer.isReceivingSnapshot, let ackedAt = peer.ackedAt else { return false }
         return now.milliseconds < ackedAt + node.configuration.electionTimeoutMilliseconds
@@ -70,9 +71,9 @@ extension GroupRunner {
         }
     }
 
-    /// Begins to hand the group over to whoever is furthest.
+    /// Starts a transfer to the eligible voter with the longest log.
     ///
-    /// - Returns: `false` if there is nobody, or nothing to hand over.
+    /// - Returns: `false` if no voter is eligible, or this node does not lead.
     func beginHandOver(_ reason: HandOverReason, now: MonotonicTime) -> Bool {
         isDirty = true
         var successors = successors(now: now)
@@ -85,11 +86,13 @@ extension GroupRunner {
         return transfer(to: best.node, now: now)
     }
 
-    /// This replica is damaged or its disk is slow, and others can lead. Nothing is remembered but
-    /// the time: where balance, or an election, gives the group back, the next question that meets
-    /// the damage moves it on. Members that are all damaged, each elsewhere, take turns.
+    /// Transfers leadership because this replica is damaged or its disk is slow.
     ///
-    /// - Returns: `false` where nobody else can lead, this node does not, or it was just tried.
+    /// Only the time of the transfer is remembered. If balancing or an election returns the group,
+    /// the next query that hits the damage moves it again. Members that are all damaged, in
+    /// different places, therefore take turns.
+    ///
+    /// - Returns: `false` if this node does not lead, no other node can, or it has just tried.
     func leaveToOthers(now: MonotonicTime) -> Bool {
         guard node.isLeader else { return false }
         if let leftAt {
@@ -103,14 +106,16 @@ extension GroupRunner {
         return true
     }
 
-    /// Writing a snapshot slows a disk down, and would do the same to the next leader's.
+    /// Transfers leadership away from a slow disk, unless a snapshot is in progress: writing one
+    /// slows a disk down, and would slow the next leader's too.
     ///
     /// - Returns: Whether a leadership transfer has begun.
     func leaveSlowDisk(now: MonotonicTime) -> Bool {
         !hasSnapshotInProgress(now: now) && leaveToOthers(now: now)
     }
 
-    /// Follows the lane: a node whose state machine is suspended does not lead.
+    /// Adopts the apply lane's suspension state. A node must not lead while its state machine is
+    /// suspended, that is, damaged or waiting to be rebuilt.
     ///
     /// - Parameter successors: Where leadership may be transferred; `nil`: to any voter.
     func followSuspension(successors: Set<NodeID>? = nil, now: MonotonicTime) {
@@ -125,7 +130,8 @@ extension GroupRunner {
         _ = beginHandOver(.departure(staying: successors ?? Set(node.membership.voters)), now: now)
     }
 
-    /// Called at least in every round of the ``StallMonitor`` during a stall, and once after it.
+    /// Updates whether this node may lead. Called at least once per round of the ``StallMonitor``
+    /// during a stall, and once after it.
     func followStall(_ isStalled: Bool, now: MonotonicTime) {
         let time = now.milliseconds
         stalled = isStalled ? stalled ?? StalledMember(now: time) : nil
@@ -167,14 +173,16 @@ extension GroupRunner {
         }
     }
 
-    /// The ranges' leaders are spread over the voters by their order; the system range, which has
-    /// no more to do than others, stays where it is.
+    /// Transfers a data range to its preferred leader: voter number `range % voters.count`. The
+    /// system range has no more load than the others, and is never moved.
+    ///
+    /// - Returns: The target, if a transfer has begun.
     func balanceIfDue(now: MonotonicTime) -> NodeID? {
         guard range != .system, !isHandingOver, node.isLeader, let since = balance.ledSince else {
             return nil
         }
         guard now.milliseconds >= since.milliseconds + balance.pauseMilliseconds else { return nil }
-        // Once a try failed (or there is nothing to do) the next one comes later.
+        // Back off exponentially, up to 10 minutes, whether or not this attempt moves the group.
         balance.ledSince = now
         balance.pauseMilliseconds = min(balance.pauseMilliseconds * 2, 600_000)
         let voters = node.membership.voters

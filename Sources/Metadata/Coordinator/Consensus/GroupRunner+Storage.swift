@@ -3,13 +3,14 @@ import NIOCore
 import Raft
 import RaftLog
 
-/// When the state machine was last made durable, and what came since.
+/// Tracks one group's checkpoints. A checkpoint makes the state machine durable, after which the
+/// log can drop the entries that it covers.
 struct CheckpointState: Hashable {
     var isRunning = false
     var lastAt: MonotonicTime
-    /// Bytes of entries given to the state machine since.
+    /// Bytes of entries handed to the state machine since `lastAt`.
     var bytes = 0
-    /// Applied and durable up to here.
+    /// The state machine is durable up to this index.
     var durable: LogIndex
 
     init(lastAt: MonotonicTime, durable: LogIndex) {
@@ -18,7 +19,11 @@ struct CheckpointState: Hashable {
     }
 }
 
-/// Answers of the log, the state machine and the snapshots.
+/// Handles the reports of the log thread, the apply thread and snapshot transfers, and drives
+/// checkpoints and log compaction.
+///
+/// All groups share one segmented log. `isPinning` means that this group's entries keep the oldest
+/// segment from being deleted, so the group should compact as far as it can.
 extension GroupRunner {
     // MARK: Log
 
@@ -31,6 +36,7 @@ extension GroupRunner {
         isDirty = true
     }
 
+    /// Gives the core old entries that it requested from disk for a lagging follower.
     func supply(_ supply: LogLane.Supply, now: MonotonicTime) {
         node.supply(
             supply.wanted, previousTerm: supply.previousTerm, entries: supply.entries, now: now)
@@ -50,12 +56,12 @@ extension GroupRunner {
             node.applied(position.index)
         case .checkpointed(let durable, let bytes):
             checkpoint.isRunning = false
-            // One that ran in the background may report after a snapshot was installed.
+            // A background checkpoint may report after a newer snapshot was installed.
             checkpoint.durable = max(checkpoint.durable, durable)
             storeBytes = bytes
             compact(isPinning: isPinning, isShortOfRoom: isShortOfRoom, now: now, &effects)
         case .installed(let mark):
-            // The store is durable with it; now the log must begin there.
+            // The store is durable at the snapshot. The log must restart from the same position.
             applied = mark.position
             checkpoint.durable = mark.position.index
             effects.log.append(.reset(range, mark))
@@ -63,7 +69,7 @@ extension GroupRunner {
         }
     }
 
-    /// The log begins at the installed snapshot.
+    /// Completes a snapshot installation, once the log durably starts at the snapshot.
     func logWasReset(now: MonotonicTime) {
         guard let installed = installing else { return }
         installing = nil
@@ -72,8 +78,7 @@ extension GroupRunner {
         isDirty = true
     }
 
-    /// Makes the state machine durable when much or long enough was applied since, or when the log
-    /// wants it.
+    /// Starts a checkpoint if enough bytes or time have accumulated, or the group pins the log.
     func checkpointIfDue(isPinning: Bool, now: MonotonicTime) {
         guard !checkpoint.isRunning, installing == nil else { return }
         let age = now.milliseconds - min(now.milliseconds, checkpoint.lastAt.milliseconds)
@@ -85,9 +90,9 @@ extension GroupRunner {
         handle.lane.submit(.checkpoint)
     }
 
-    /// Drops entries that are durable in the state machine, but keeps some for followers that lag:
-    /// entries are cheaper than a snapshot. A group that pins the log's oldest segment keeps only
-    /// what a follower needs next, and only while there is room.
+    /// Drops entries that are durable in the state machine, but keeps some for lagging followers,
+    /// since entries are cheaper than a snapshot. A group that pins the log keeps only the entries
+    /// that followers still need, and only while there is enough free space.
     private func compact(
         isPinning: Bool, isShortOfRoom: Bool, now: MonotonicTime, _ effects: inout HostEffects
     ) {
@@ -104,7 +109,8 @@ extension GroupRunner {
                 index = min(index, peer.match)
             }
         }
-        // All that is left is what nobody has committed: without a leader it may be so for long.
+        // Only uncommitted entries remain, and without a leader they may do so for long. Rewriting
+        // them at the end of the log frees the old segments.
         if isPinning, index == applied.index, node.lastPosition.index > index {
             effects.log.append(.renew(range))
         }
@@ -114,13 +120,15 @@ extension GroupRunner {
         effects.log.append(.truncate(range, mark))
     }
 
-    /// What another snapshot would take, where one is under way; else 0.
+    /// The size that another snapshot would have while a follower depends on one; otherwise 0.
     var snapshotBytes: Int { snapshotFloors.isEmpty ? 0 : storeBytes }
 
-    /// The first entries that followers need which were sent a snapshot and have not come up to
-    /// `index` since: without them another would have to follow, and another, as long as there are
-    /// enough writes. Nothing is kept for one that has answered nothing for long: the log would
-    /// grow as large as another snapshot.
+    /// Updates `snapshotFloors` and returns the index up to which the log may be compacted, at most
+    /// `index`; `nil` if no follower depends on a snapshot.
+    ///
+    /// A follower that was sent a snapshot needs the entries after it until it reaches `index`.
+    /// Without them it would need one snapshot after another for as long as writes continue. A
+    /// follower that stays unresponsive loses its floor, or the log would outgrow a snapshot.
     private func lowestSnapshotFloor(below index: LogIndex, now: MonotonicTime) -> LogIndex? {
         guard !snapshotFloors.isEmpty else { return nil }
         let peers = node.status.peers
@@ -147,7 +155,7 @@ extension GroupRunner {
         isDirty = true
     }
 
-    /// The core wants the snapshot that it was just told of.
+    /// Installs a snapshot that arrived in this turn and that the core has accepted.
     func install(_ mark: SnapshotMark) {
         guard let slot = received.firstIndex(where: { $0.mark == mark }) else {
             preconditionFailure("a snapshot to install that never came")
@@ -162,7 +170,7 @@ extension GroupRunner {
     func snapshotSent(
         to peer: NodeID, mark: SnapshotMark?, isDelivered: Bool, now: MonotonicTime
     ) {
-        // Without a mark none could be made: as if one had got lost.
+        // No mark means that no snapshot could be created. Report that as a lost transfer.
         let mark = mark ?? SnapshotMark(position: applied, membership: node.membership)
         node.snapshotSent(to: peer, mark: mark, isDelivered: isDelivered, now: now)
         isDirty = true

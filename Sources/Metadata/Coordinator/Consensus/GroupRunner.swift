@@ -3,24 +3,27 @@ import NIOCore
 import Raft
 import RaftLog
 
-/// One Raft group on the loop: the core, and what waits for it.
+/// Drives one Raft group on the ``HostLoop``'s event loop. It owns the Raft core (`RaftNode`, which
+/// does no I/O) and the proposals and queries that wait for it. Each *turn* feeds new requests to
+/// the core and collects the resulting I/O in ``HostEffects``.
 final class GroupRunner {
     let range: RangeID
     let handle: GroupHandle
     let policy: RaftHost.Configuration.Checkpoints
     var node: RaftNode
 
-    // Since the last turn.
+    // Requests that have not been given to the core yet.
     var proposals: [HostRequest] = []
     var queries: [HostRequest] = []
+    /// Whether the group needs a turn.
     var isDirty = true
     private var batching = ProposalBatching()
 
     /// Proposals that are in the log and not applied, by index; all of the current term.
     var pending: [LogIndex: Pending] = [:]
-    /// Questions that wait for a round of heartbeats, by token.
+    /// Queries that wait for a heartbeat round to confirm the leadership, by read-index token.
     var confirming: [UInt64: [HostRequest]] = [:]
-    /// Questions that wait for an index to be applied; ascending.
+    /// Queries that wait for their read index to be applied, in ascending order.
     var waiting: [(index: LogIndex, request: HostRequest)] = []
     private var nextToken: UInt64 = 1
 
@@ -29,19 +32,20 @@ final class GroupRunner {
     /// The first entry that is in the log on disk.
     var logFirst: LogIndex
     var checkpoint: CheckpointState
-    /// Snapshots whose bytes are here and that the core was told of in this turn.
+    /// Fully received snapshots that were offered to the core in this turn.
     var received: [ReceivedSnapshot] = []
     var installing: ReceivedSnapshot?
-    /// Followers that are sent a snapshot, and where the log must begin for them to go on after it.
+    /// For each follower that is being sent a snapshot or catching up from one, the index after
+    /// which the log must keep its entries.
     var snapshotFloors: [NodeID: LogIndex] = [:]
     /// Bytes of the state machine's files at the last checkpoint.
     var storeBytes = 0
-    /// Set on a graceful stop: nothing new is taken.
+    /// Set on a graceful shutdown: new requests are refused.
     var isHandingOver = false
     var balance: BalanceState
-    /// When the group was last left to others because of damage or a slow disk here.
+    /// When leadership was last transferred because of local damage or a slow disk.
     var leftAt: MonotonicTime?
-    /// Since when the state machine applies nothing and serves nothing.
+    /// When the state machine was suspended (it neither applies nor serves); `nil` while it runs.
     var suspendedAt: MonotonicTime?
     var isDamageLogged = false
     /// The commit index at the previous tick.
@@ -74,16 +78,16 @@ final class GroupRunner {
         sampleProgress()
     }
 
-    /// Looks at the core where it is. What is computed from `node` copies all of it first, with
-    /// some fifteen references to count: too much for what every turn does.
+    /// Reads the core in place. Evaluating a computed property of `node` copies the whole value
+    /// first, with about fifteen reference counts, which is too costly for every turn.
     func look<Value>(_ body: (borrowing RaftNode) -> Value) -> Value {
         func borrow(_ node: inout RaftNode) -> Value { body(node) }
         return borrow(&node)
     }
 
-    // MARK: A turn
+    // MARK: Turns
 
-    /// Takes in what came since the last turn and says what is to be done.
+    /// Feeds the queued requests to the core, and adds the resulting work to `effects`.
     func turn(now: MonotonicTime, _ effects: inout HostEffects) {
         isDirty = false
         if suspendedAt != nil { refuseReads(&effects) }
@@ -95,11 +99,12 @@ final class GroupRunner {
             rounds += 1
         }
         if !backlog.isEmpty, !mayKeepBacklog { applyBacklog() }
-        // The rest waits for the next turn, and others with it.
+        // Remaining output waits for the next turn, where it is batched with newer work.
         if look({ $0.hasReady }) { isDirty = true }
+        // Delete received snapshots that the core did not accept.
         for snapshot in received { effects.uselessFiles.append(snapshot.path) }
         received = []
-        // Without waiting for the monitor's next round, in which time it could be elected again.
+        // Do not wait for the stall monitor's next round: the node could be re-elected before it.
         if stalled != nil, !node.isLeader { followStall(true, now: now) }
         failLostProposals(&effects)
         releaseReads(&effects)
@@ -156,6 +161,7 @@ final class GroupRunner {
         if !backlog.isEmpty { handle.lane.submit(.apply(backlog.take())) }
     }
 
+    /// Updates the thread-safe ``GroupHandle``, including its lease for direct reads.
     private func publish(now: MonotonicTime, _ effects: inout HostEffects) {
         let (term, isLeader, voters) = look { ($0.term, $0.isLeader, $0.membership.voters) }
         handle.lastIndex.store(look { $0.lastPosition.index.rawValue }, ordering: .releasing)
@@ -211,14 +217,14 @@ final class GroupRunner {
         }
     }
 
-    /// On every tick, so that no proposal waits for a commit that does not come.
+    /// Called on every tick, so that batching never holds proposals behind a commit that is stuck.
     func releaseProposals() {
         guard !proposals.isEmpty else { return }
         batching.stopHolding()
         isDirty = true
     }
 
-    /// Answered when the changed membership is applied.
+    /// Proposes a membership change. The request completes when the change is applied.
     func change(_ change: MembershipChange, _ request: HostRequest, now: MonotonicTime) {
         do {
             let position = try node.proposeMembership(change, now: now)
@@ -231,22 +237,22 @@ final class GroupRunner {
         }
     }
 
-    /// Whom to ask instead: never this node, which just said no.
+    /// The leader to redirect to. Never this node, which is refusing the request.
     private var hint: NodeID? { node.leader == node.id ? nil : node.leader }
 
     func outcome(of error: RaftError) -> ConsensusOutcome {
         switch error {
         case .notLeader(let leader): .notLeader(leader)
         case .transferring(let node): .notLeader(node)
-        // Sizes are checked at the entrance.
+        // Command sizes are checked earlier, in `RaftHost.propose`.
         case .overloaded, .membershipBusy, .membershipPointless,
             .notAnotherVoter, .commandTooLarge:
             .overloaded
         }
     }
 
-    /// Proposals of a term that this node does not lead any more may or may not be committed by
-    /// the next leader: the caller asks there, with the same command id.
+    /// Responds `uncertain` to proposals from a term that this node no longer leads. The next
+    /// leader may or may not commit them, so the caller retries there with the same command id.
     private func failLostProposals(_ effects: inout HostEffects) {
         guard !pending.isEmpty else { return }
         let (isLeader, term) = look { ($0.isLeader, $0.term) }
@@ -259,7 +265,7 @@ final class GroupRunner {
         }
     }
 
-    /// Answers what waited longer than its caller does.
+    /// Responds `uncertain` to requests whose deadline has passed.
     func expire(now: NIODeadline, _ effects: inout HostEffects) {
         if pending.isEmpty, confirming.isEmpty, waiting.isEmpty { return }
         for (index, proposal) in pending where proposal.deadline <= now {
@@ -278,11 +284,11 @@ final class GroupRunner {
         waiting.removeAll { $0.request.deadline <= now }
     }
 
-    /// The host ends: nobody is left without an answer.
+    /// Completes every outstanding request when the host shuts down.
     func failAll(_ effects: inout HostEffects) {
         for (_, proposal) in pending { effects.answers.append((proposal.done, .uncertain)) }
         pending = [:]
-        // Of these nothing was done: whoever leads next may do it.
+        // These never entered the log, so the next leader can safely run them.
         for request in proposals { effects.answer(request, .notLeader(hint)) }
         proposals = []
         refuseReads(&effects)
@@ -301,6 +307,8 @@ final class GroupRunner {
         waiting = []
     }
 
+    /// Gives the queued queries a read index: at once under a lease, otherwise after a heartbeat
+    /// round (Raft thesis §6.4).
     private func takeQueries(now: MonotonicTime, _ effects: inout HostEffects) {
         guard !queries.isEmpty else { return }
         var taken: [HostRequest] = []
@@ -339,6 +347,7 @@ final class GroupRunner {
         }
     }
 
+    /// Passes the queries whose read index has been applied to the reader threads.
     private func releaseReads(_ effects: inout HostEffects) {
         guard !waiting.isEmpty else { return }
         let index = applied.index

@@ -1,22 +1,24 @@
 import Core
 import Raft
 
-/// While a coordinator is idle, holds its replies to heartbeats until it sends its own heartbeats.
-/// Two coordinators then exchange one message each way per interval, for all ranges. Pure.
+/// While a coordinator is idle, delays its heartbeat replies until it sends its own heartbeats. Two
+/// coordinators then exchange one message each way per interval, for all ranges. ``HostLoop``
+/// passes all outgoing messages through it.
 ///
 /// Raft tolerates any delay. This one shortens a lease by at most one heartbeat interval, and does
 /// not affect when a follower campaigns.
 struct HeldReplies {
-    /// Without a write to the log for so long, a coordinator is idle.
+    /// A coordinator is idle after this long without a write to the log.
     static let idleAfterMilliseconds: UInt64 = 5_000
 
     private var held: [NodeID: [RangeMessage]] = [:]
+    /// The heartbeat round of the last reply examined, for each range.
     private var rounds: [RangeID: UInt64] = [:]
 
     /// - Parameters:
-    ///   - mayHold: The coordinator is idle, and leads a range.
-    ///   - isTick: Releases everything.
-    /// - Returns: What to send now.
+    ///   - mayHold: Whether the coordinator is idle and leads a range.
+    ///   - isTick: `true` releases all held replies.
+    /// - Returns: The messages to send now.
     mutating func pass(_ messages: [NodeID: [RangeMessage]], mayHold: Bool, isTick: Bool)
         -> [NodeID: [RangeMessage]]
     {
@@ -36,7 +38,8 @@ struct HeldReplies {
         return due
     }
 
-    /// Reads wait for the reply to a heartbeat of a new round.
+    /// Only a repeated reply for the same heartbeat round may wait. Linearizable reads on the
+    /// leader depend on the first reply of a new round.
     private mutating func mayWait(_ message: RangeMessage) -> Bool {
         guard case .heartbeatReply(let reply) = message.message.kind else { return false }
         return rounds.updateValue(reply.stamp.round, forKey: message.range) == reply.stamp.round

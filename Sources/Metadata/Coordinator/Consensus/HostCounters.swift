@@ -1,28 +1,29 @@
 import RaftLog
 import Synchronization
 
-/// Figures of the runner since its start, for metrics.
+/// The metrics of a ``RaftHost`` since it started.
 package struct RaftHostMetrics: Hashable, Sendable {
     /// The log's own counters.
     package var log = RaftLogMetrics()
-    /// Of each sync of the log.
+    /// The duration of each sync of the log.
     package var syncLatency = LatencyCounts()
     /// From a proposal's arrival to its commit.
     package var proposeLatency = LatencyCounts()
     package var messagesDropped: UInt64 = 0
     package var messagesMalformed: UInt64 = 0
     package var requestsRefused: UInt64 = 0
-    /// Questions answered under a lease without asking the loop.
+    /// Queries served under a leader lease, bypassing the event loop.
     package var fencedReads: UInt64 = 0
     /// Comparisons of replicas that this node has led, and the differing replicas they found.
     package var comparisons: UInt64 = 0
     package var differences: UInt64 = 0
     /// Replicas of this node that were rebuilt.
     package var rebuilds: UInt64 = 0
-    /// Of the disk, as last looked; `nil` where it does not say.
+    /// The disk's free space at the last measurement; `nil` if unknown.
     package var room: HostRoom.Left?
 }
 
+/// Collects ``RaftHostMetrics`` from any thread.
 final class HostCounters: Sendable {
     private let state = Mutex(RaftHostMetrics())
     private let fencedReads = Atomic<UInt64>(0)

@@ -1,18 +1,19 @@
 import Core
 import Raft
 
-/// What the groups want done after a turn of the loop.
+/// The I/O and callbacks that the Raft groups request during one turn of the ``HostLoop``. The loop
+/// performs them together afterwards, so that all groups share log syncs and network messages.
 struct HostEffects {
     var log: [LogLane.Request] = []
     /// By receiver, in order.
     var messages: [NodeID: [RangeMessage]] = [:]
     var snapshots: [SnapshotJob] = []
     var leaderships: [(range: RangeID, isLeader: Bool, term: UInt64)] = []
-    /// Answers that need nothing more.
+    /// Responses that are ready to deliver.
     var answers: [(done: ConsensusCompletion, outcome: ConsensusOutcome)] = []
-    /// Questions that may be answered from the store now.
+    /// Queries whose read index has been applied, ready for a reader thread.
     var reads: [(request: HostRequest, handle: GroupHandle)] = []
-    /// Snapshot files that nobody wants.
+    /// Received snapshot files that the Raft core did not accept, to be deleted.
     var uselessFiles: [String] = []
     /// How long each proposal that was committed in this turn has taken.
     var commitMicroseconds: [UInt64] = []
@@ -21,7 +22,7 @@ struct HostEffects {
         messages[message.to, default: []].append(RangeMessage(range: range, message: message))
     }
 
-    /// What the host does not take up any more: whoever leads next may do it.
+    /// Refuses the requests among `events` at shutdown. Their callers may retry at the next leader.
     mutating func refuse(_ events: some Sequence<HostEvent>) {
         for event in events {
             switch event {
@@ -41,8 +42,8 @@ struct HostEffects {
 struct SnapshotJob: Hashable, Sendable {
     var range: RangeID
     var node: NodeID
-    /// The sender's; zero for a replacement that the receiver has asked for.
+    /// The sender's term; zero for a snapshot that the receiver requested to rebuild its replica.
     var term: Term
-    /// An older snapshot is of no use to the receiver.
+    /// The lowest applied index at which a snapshot is of use to the receiver.
     var indexMin: UInt64
 }

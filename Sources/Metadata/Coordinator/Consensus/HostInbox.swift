@@ -4,10 +4,10 @@ import NIOCore
 import Raft
 import Synchronization
 
-/// Told exactly once what came of a proposal or question; on any thread, must not block.
+/// Called exactly once with the outcome of a proposal or query, on any thread. Must not block.
 package typealias ConsensusCompletion = @Sendable (ConsensusOutcome) -> Void
 
-/// A proposal or a question on its way.
+/// A proposal or a query in flight.
 struct HostRequest: Sendable {
     var range: RangeID
     var bytes: [UInt8]
@@ -16,7 +16,7 @@ struct HostRequest: Sendable {
     var done: ConsensusCompletion
 }
 
-/// What happens to the loop.
+/// An input to the ``HostLoop``.
 enum HostEvent: Sendable {
     case propose(HostRequest)
     case query(HostRequest)
@@ -25,16 +25,15 @@ enum HostEvent: Sendable {
     case applied(RangeID, ApplyLane.Report)
     case snapshotReceived(ReceivedSnapshot)
     case snapshotSent(RangeID, to: NodeID, mark: SnapshotMark?, isDelivered: Bool)
-    /// Runs on the loop; if the host ends before, the request is told instead.
+    /// Runs the closure on the loop. If the host ends first, the request is refused instead.
     case control(HostRequest, @Sendable (HostLoop) -> Void)
-    /// What is here of the group can't be read, or not be sent to others, and why: another one
-    /// should lead.
+    /// The local replica cannot be read or snapshotted, so another node should lead.
     case damaged(RangeID, CatalogueError)
     /// The process must stop.
     case failed(RaftHostError)
 }
 
-/// A snapshot whose bytes are all here.
+/// A snapshot that has been fully received and stored at `path`.
 struct ReceivedSnapshot: Hashable, Sendable {
     var range: RangeID
     var from: NodeID
@@ -43,7 +42,8 @@ struct ReceivedSnapshot: Hashable, Sendable {
     var path: String
 }
 
-/// Where events wait for the loop. Whoever puts in the first wakes it; one wake-up drains all.
+/// The thread-safe event queue of the ``HostLoop``. An event that finds the queue empty wakes the
+/// loop, which then takes all queued events at once.
 final class HostInbox: Sendable {
     private struct State {
         var events: [HostEvent] = []
@@ -57,11 +57,11 @@ final class HostInbox: Sendable {
 
     init(wakeUp: @escaping @Sendable () -> Void) { self.wakeUp = wakeUp }
 
-    /// - Returns: Why nothing was queued, as the caller is to be told; `nil` when it was.
+    /// - Returns: `nil` if the request was queued, otherwise the refusal for its caller.
     func offer(request event: HostEvent) -> ConsensusOutcome? {
         var isFirst = false
         let refusal = state.withLock { state -> ConsensusOutcome? in
-            // Who leads after this node is for the others to know.
+            // A closed host does not know the next leader.
             if state.isClosed { return .notLeader(nil) }
             guard state.requestCount < RaftHostLimits.requestsQueuedMax else { return .overloaded }
             state.requestCount += 1
@@ -73,7 +73,8 @@ final class HostInbox: Sendable {
         return refusal
     }
 
-    /// Drops the messages when too many wait, as the network might.
+    /// Drops the messages and returns `false` if too many bytes are queued. Raft tolerates the
+    /// loss.
     func offer(_ messages: [RangeMessage], bytes: Int) -> Bool {
         let outcome = state.withLock { state -> (isTaken: Bool, isFirst: Bool) in
             let isFull = state.messageBytes + bytes > RaftHostLimits.messageBytesQueuedMax
@@ -86,7 +87,8 @@ final class HostInbox: Sendable {
         return outcome.isTaken
     }
 
-    /// Answers to what the loop itself asked for, and rare control: bounded by what was asked.
+    /// Queues an event without a limit. Only for the results of work that the loop has started and
+    /// for rare control events, which are bounded at their source.
     func post(_ event: HostEvent) {
         let isFirst = state.withLock { state -> Bool in
             guard !state.isClosed else { return false }
@@ -96,10 +98,10 @@ final class HostInbox: Sendable {
         if isFirst { wakeUp() }
     }
 
-    /// Where a state machine can't be read the loop is told: what it lacks, other members have.
+    /// Reports a replica's read error to the loop, since another member can serve the data.
     func report(_ error: CatalogueError, of range: RangeID) {
         switch error {
-        // SQLite found nonsense, or the disk gave an error instead of a page.
+        // SQLite found corruption, or the disk failed to read a page.
         case .damaged, .failed: post(.damaged(range, error))
         case .full, .gap, .foreign, .unknownSchema, .unknownRules: break
         }
@@ -115,9 +117,7 @@ final class HostInbox: Sendable {
         }
     }
 
-    /// Refuses everything from now on.
-    ///
-    /// - Returns: what waited.
+    /// Refuses all further events, and returns those that were queued.
     func close() -> [HostEvent] {
         state.withLock { $0.isClosed = true }
         return take()

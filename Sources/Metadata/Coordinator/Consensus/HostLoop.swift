@@ -6,14 +6,15 @@ import NIOCore
 import Raft
 import RaftLog
 
-/// All Raft groups of one coordinator, confined to one event loop.
+/// Runs all Raft groups of one coordinator for ``RaftHost``. Confined to one event loop, it never
+/// blocks. A *turn* feeds queued events to the groups and then starts the I/O that they request.
 ///
 /// ```
-///  any thread ──▶ inbox ──▶ drain: every group takes in, then turns
+///  any thread ──▶ inbox ──▶ drain: deliver the events, then one turn per group
 ///                             │ one batch of log requests ──▶ log thread: append all, sync once
-///                             │ one batch of messages a peer ──▶ transport
-///                             │ committed entries ──▶ the group's apply thread ──▶ answers
-///                             └ questions ──▶ reader threads ──▶ answers
+///                             │ one batch of messages per peer ──▶ transport
+///                             │ committed entries ──▶ the group's apply thread ──▶ responses
+///                             └ queries ──▶ reader threads ──▶ responses
 /// ```
 final class HostLoop {
     let me: NodeID
@@ -37,15 +38,17 @@ final class HostLoop {
     private let tickMilliseconds: UInt64
     private let maintenanceTicks: UInt64
     private let isBalancing: Bool
+    /// See ``RaftHost/Configuration`` for this and `slowsDownAlone`.
     private let hasSmallReserve: Bool
     private let slowsDownAlone: Bool
-    /// Ticks that the pending timer stands for.
+    /// The number of ticks that the pending timer covers; more than 1 while idle.
     private var tickStride: UInt64 = 1
     private var freeSpaceDueAt: UInt64 = 0
     private var lastTick: MonotonicTime
     private var isEnded = false
+    /// The group whose entries keep the oldest segment of a long or full log from being deleted.
     private var pin: RangeID?
-    /// Of the log, as it said last.
+    /// The log's segment count at its last report.
     private var segmentCount = 0
     private var isShortOfRoom = false
     private var roomWait = RoomWait()
@@ -100,7 +103,7 @@ final class HostLoop {
 
     func group(_ range: RangeID) -> GroupRunner? { groupSlots[range].map { groups[$0] } }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     func start(_ box: NIOLoopBoundBox<HostLoop?>) {
         eventLoop.preconditionInEventLoop()
@@ -118,7 +121,7 @@ final class HostLoop {
         }
     }
 
-    /// There are no heartbeats to send and no elections to time.
+    /// Whether this node leads every group as its only member, so needs no heartbeats or elections.
     private var leadsAlone: Bool {
         groups.allSatisfy { group in
             group.look {
@@ -150,7 +153,7 @@ final class HostLoop {
         }
     }
 
-    /// Answers everybody and does nothing any more.
+    /// Completes all outstanding requests and stops the loop permanently.
     func end() {
         eventLoop.preconditionInEventLoop()
         guard !isEnded else { return }
@@ -183,10 +186,10 @@ final class HostLoop {
         turn(now: now, isTick: true, &effects)
     }
 
-    /// An election needs a sync on the candidate and then one on a voter, and a transfer
-    /// leaves the group without a leader for that long, which stops reads too.
+    /// Whether a pending log write shows that `count` syncs would exceed an election timeout.
     ///
-    /// - Returns: Whether a pending write shows that so many syncs would take too long.
+    /// An election needs a sync on the candidate and then one on a voter. A transfer leaves the
+    /// group without a leader for that long, which stops reads too.
     func isLogTooSlow(forSyncs count: UInt64, now: MonotonicTime) -> Bool {
         groups.contains { group in
             group.look { node in
@@ -201,6 +204,7 @@ final class HostLoop {
         groups.lazy.compactMap { $0.look { $0.oldestPendingWriteAt } }.min()
     }
 
+    /// Pauses balancing while log syncs are slow, and transfers leadership if ``SlowLog`` says so.
     private func checkLogSpeed(now: MonotonicTime) {
         let since: UInt64? = oldestPendingWriteAt
         log.syncTime.withLock { $0.wait(since: since) }
@@ -224,7 +228,7 @@ final class HostLoop {
 
     private func tickGroups(now: MonotonicTime) {
         lastTick = now
-        // Heartbeats of all groups go when the first is due, and so share one message to a peer.
+        // All groups send heartbeats when the first is due, so they share one message per peer.
         let isBeating = groups.contains { $0.look { $0.isLeader && $0.isTickDue(now: now) } }
         for group in groups {
             let isDue = group.look { $0.isTickDue(now: now) || isBeating && $0.isLeader }
@@ -240,7 +244,7 @@ final class HostLoop {
         _ = readers.offer { [room, counters] in counters.set(room.left) }
     }
 
-    /// About every second.
+    /// Periodic work, about once a second: free space, missing files, checkpoints and balancing.
     func maintain(now: MonotonicTime) {
         measureFreeSpace(now: now)
         _ = readers.offer { [inbox, handles = groups.map(\.handle)] in
@@ -268,14 +272,14 @@ final class HostLoop {
 
     // MARK: Events
 
-    /// Takes in all that waits, then lets every concerned group turn once.
+    /// Takes all queued events, then gives each affected group one turn.
     func drain() {
         eventLoop.preconditionInEventLoop()
         let events = inbox.take()
         guard !isEnded else { return }
         let now = clocks.monotonic
-        // After a long pause (a suspended machine) time comes first, or old messages would be
-        // judged by old time.
+        // After a long pause, as of a suspended machine, advance the groups' time first. Otherwise
+        // old messages would be evaluated against a stale clock.
         if now.milliseconds >= lastTick.milliseconds + tickMilliseconds * 4 {
             tickGroups(now: now)
         }
@@ -283,7 +287,7 @@ final class HostLoop {
         for (number, event) in events.enumerated() {
             receive(event, now: now, &effects)
             guard isEnded else { continue }
-            // Who came in the same batch waits for an answer as well.
+            // The host has stopped. The rest of this batch still needs responses.
             effects.refuse(events[(number + 1)...])
             for answer in effects.answers { answer.done(answer.outcome) }
             return
@@ -311,6 +315,7 @@ final class HostLoop {
         case .messages(let messages):
             for message in messages {
                 guard let group = group(message.range) else { continue }
+                // Decline a leadership transfer if the log is too slow to complete an election.
                 if case .timeoutNow = message.message.kind, isLogTooSlow(forSyncs: 1, now: now) {
                     continue
                 }
@@ -344,7 +349,7 @@ final class HostLoop {
     ) {
         if report.isFull, !roomWait.isWaiting { logger.error("the disk of the Raft log is full") }
         roomWait.hear(report, now: now)
-        // Segments are few; a group pins only when there are more than usual.
+        // Up to three segments are normal. Only a longer or full log forces compaction.
         let isPinning = report.isFull || report.metrics.segmentCount > 3
         pin = isPinning ? report.pin?.range : nil
         if hasSmallReserve {
@@ -369,7 +374,8 @@ final class HostLoop {
         for supply in report.supplies { group(supply.range)?.supply(supply, now: now) }
     }
 
-    /// The next comparison decides whether the replica is rebuilt.
+    /// Handles a failed read of the local replica. The next comparison with the other replicas
+    /// decides whether it is rebuilt.
     private func receive(_ error: CatalogueError, of range: RangeID, now: MonotonicTime) {
         guard let group = group(range) else { return }
         let membership = group.node.membership
@@ -377,7 +383,7 @@ final class HostLoop {
         if error.isDamage, range == .system, isOnlyVoter, membership.learners.isEmpty {
             return stop(.catalogue(range, error))
         }
-        // Without checksums, nothing tells which of the other answers are right.
+        // Without page checksums, a sole voter cannot tell which other reads are correct.
         group.handle.lane.updateHealth {
             $0.record(error, suspends: isOnlyVoter && !group.handle.store.hasChecksums)
         }
@@ -390,7 +396,7 @@ final class HostLoop {
             metadata: ["group": "\(range)", "error": "\(error)"])
     }
 
-    /// Whether the log has no room for what followers will need that are being sent a snapshot.
+    /// Whether the log lacks the space to keep entries for followers that receive a snapshot.
     private var hasNoRoomForSnapshots: Bool {
         if isShortOfRoom { return true }
         guard segmentCount > RaftHostLimits.segmentsKeptForSnapshots else { return false }
@@ -398,7 +404,7 @@ final class HostLoop {
         return segmentCount > room.segmentsKept(forSnapshotsOf: bytes)
     }
 
-    /// The log waits for room: what is durable elsewhere goes, and it tries again.
+    /// While the log's disk is full: checkpoints all groups to free segments, and retries the log.
     private func waitForRoom(now: MonotonicTime) {
         guard !roomWait.isInVain(now: now) else {
             return stop(.stopped("the disk of the Raft log is full"))
@@ -415,13 +421,13 @@ final class HostLoop {
         fail(error)
     }
 
-    /// Changes a group's membership; the request is answered when that is applied.
+    /// Changes a group's membership. The request completes when the change is applied.
     func change(_ change: MembershipChange, _ request: HostRequest) {
         guard let group = group(request.range) else { return request.done(.noSuchRange) }
         group.change(change, request, now: clocks.monotonic)
     }
 
-    // MARK: A turn
+    // MARK: Turns
 
     private func turn(now: MonotonicTime, isTick: Bool = false, _ effects: inout HostEffects) {
         for group in groups where group.isDirty { group.turn(now: now, &effects) }
@@ -433,10 +439,11 @@ final class HostLoop {
         perform(effects)
     }
 
-    /// Fences are set by now, so messages that let others lead may leave.
+    /// The groups' turns have already closed their read fences where needed, so messages that let
+    /// another node lead can be sent.
     private func perform(_ effects: HostEffects) {
         if !effects.log.isEmpty { log.submit(effects.log) }
-        for (node, messages) in effects.messages { send(messages, to: node) }
+        for (node, messages) in effects.messages { transport.sendInBatches(messages, to: node) }
         if !effects.commitMicroseconds.isEmpty {
             counters.add(commitMicroseconds: effects.commitMicroseconds)
         }
@@ -459,33 +466,5 @@ final class HostLoop {
                 .snapshotSent(job.range, to: job.node, mark: nil, isDelivered: false))
         }
         for path in effects.uselessFiles { SnapshotFile.remove(path) }
-    }
-
-    /// In batches of bounded size.
-    private func send(_ messages: [RangeMessage], to node: NodeID) {
-        var start = 0
-        var bytes = 0
-        for (index, message) in messages.enumerated() {
-            let size = message.message.byteCount
-            if index > start && bytes + size > RaftHostLimits.batchBytesTarget {
-                transport.send(RaftCodec.encode(Array(messages[start..<index])), to: node)
-                start = index
-                bytes = 0
-            }
-            bytes += size
-        }
-        let rest = start == 0 ? messages : Array(messages[start...])
-        transport.send(RaftCodec.encode(rest), to: node)
-    }
-}
-
-extension RaftMessage {
-    /// About what it takes on the wire.
-    fileprivate var byteCount: Int {
-        if case .append(let append) = kind {
-            append.entries.reduce(64) { $0 + $1.byteCount }
-        } else {
-            64
-        }
     }
 }

@@ -1,21 +1,21 @@
 import Core
 
-/// What the coordinator's disk has left. Part of it is the log's: where that finds no room for
-/// another segment, the coordinator stops.
+/// Decides what the free space on the coordinator's disk may be used for. Part of it is reserved
+/// for the Raft log, because the coordinator stops if the log cannot allocate another segment.
 package struct HostRoom: Sendable {
-    /// `nil`: the disk does not say.
+    /// Returns `nil` if the free space is unknown.
     let freeBytes: @Sendable () -> Int?
     let segmentBytes: Int
 
-    /// What the log may take before checkpoints let its oldest segments go.
+    /// The space that the log may use before checkpoints free its oldest segments.
     private var logBytes: Int { RaftHostLimits.segmentsReserved * segmentBytes }
 
-    /// What the disk has left for the catalogue.
+    /// One measurement of the disk's free space.
     package struct Left: Hashable, Sendable {
         package var freeBytes: Int
-        /// Kept for the log, and for commands that make room.
+        /// The space reserved for the log, and for commands that free space.
         package var reservedBytes: Int
-        /// Nothing should be added that takes more of it.
+        /// Whether the reserve is in use, so that no data should be added.
         package var isShort: Bool { freeBytes < reservedBytes }
 
         /// For operators.
@@ -26,7 +26,7 @@ package struct HostRoom: Sendable {
         }
     }
 
-    /// `nil` where the disk does not say. Blocks.
+    /// Measures the free space; `nil` if it is unknown. Blocks.
     var left: Left? {
         freeBytes().map {
             Left(
@@ -34,27 +34,28 @@ package struct HostRoom: Sendable {
         }
     }
 
-    /// Whether entries are kept for snapshots no more: in time, for checkpoints that let them go
-    /// take room first. Blocks.
+    /// Whether to stop keeping log entries for followers that receive a snapshot. This triggers
+    /// early, because the checkpoints that release those entries need space first. Blocks.
     var isShort: Bool {
         (freeBytes() ?? .max) < RaftHostLimits.segmentsKeptForSnapshots * segmentBytes
     }
 
-    /// Segments of the log up to which entries are kept that come after snapshots under way, which
-    /// take `bytes`. While they take less than the same snapshots again they are cheaper to keep:
-    /// without them a newcomer would be sent one after the other, for as long as enough is written.
+    /// How many segments the log may grow to while it keeps the entries that follow snapshots in
+    /// progress, which total `bytes`. Entries are cheaper than sending the snapshots again as long
+    /// as they are smaller. Without them, a new member would need one snapshot after another for as
+    /// long as writes continue.
     func segmentsKept(forSnapshotsOf bytes: Int) -> Int {
         max(RaftHostLimits.segmentsKeptForSnapshots, bytes / segmentBytes)
     }
 
-    /// To be called in front of a snapshot of `bytes`. Blocks.
+    /// Throws if a snapshot of `bytes` would leave the log too little space. Blocks.
     func check(forSnapshotOf bytes: Int) throws(NoRoomForSnapshot) {
         guard let free = freeBytes(), free - bytes < logBytes else { return }
         throw NoRoomForSnapshot(bytes: bytes, freeBytes: free, logBytes: logBytes)
     }
 }
 
-/// A snapshot would take what the log needs. It is tried again.
+/// A snapshot would use space that the log needs. The sender retries later.
 struct NoRoomForSnapshot: Error, Equatable, CustomStringConvertible {
     let bytes: Int
     let freeBytes: Int

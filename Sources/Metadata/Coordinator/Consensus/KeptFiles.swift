@@ -1,7 +1,8 @@
 import Core
 import Synchronization
 
-/// The files of interrupted snapshot transfers, at most one for each range.
+/// The files of interrupted snapshot transfers, at most one for each range. ``SnapshotSender`` and
+/// ``SnapshotReceiver`` keep them until they expire, so that a transfer can resume.
 final class KeptFiles<Value: Sendable>: Sendable {
     struct Entry: Sendable {
         let path: String
@@ -14,13 +15,13 @@ final class KeptFiles<Value: Sendable>: Sendable {
 
     var isEmpty: Bool { entries.withLock { $0.isEmpty } }
 
-    /// Removes the file that was kept before. Blocks.
+    /// Deletes the file previously kept for the range. Blocks.
     func keep(_ entry: Entry, of range: RangeID) {
         let former: Entry? = entries.withLock { $0.updateValue(entry, forKey: range) }
         if let former, former.path != entry.path { SnapshotFile.remove(former.path) }
     }
 
-    /// The caller removes the file, or keeps it again.
+    /// The caller must delete the file or `keep` it again.
     func take(_ range: RangeID) -> Entry? { entries.withLock { $0.removeValue(forKey: range) } }
 
     /// Removes the files that expire by `time`. Blocks.

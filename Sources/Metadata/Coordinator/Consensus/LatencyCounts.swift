@@ -1,6 +1,7 @@
-/// How often something took how long, in powers of two of microseconds.
+/// A latency histogram whose buckets are powers of two, in microseconds.
 package struct LatencyCounts: Hashable, Sendable {
-    /// `counts[i]`: at least 2^(i-1) and less than 2^i microseconds; the last one and more.
+    /// `counts[i]` counts durations of at least 2^(i-1) and less than 2^i microseconds. The last
+    /// bucket also counts all longer ones.
     package private(set) var counts = [UInt64](repeating: 0, count: 26)
     package private(set) var count: UInt64 = 0
     package private(set) var totalMicroseconds: UInt64 = 0
@@ -14,7 +15,8 @@ package struct LatencyCounts: Hashable, Sendable {
         totalMicroseconds &+= microseconds
     }
 
-    /// An upper bound of the given share of all, in microseconds; 0 where there are none.
+    /// The upper bound, in microseconds, of the bucket that holds the given quantile (0 to 1); 0 if
+    /// the histogram is empty.
     package func quantile(_ share: Double) -> UInt64 {
         let wanted = Double(count) * share
         var seen: UInt64 = 0

@@ -4,27 +4,31 @@ import Raft
 import RaftLog
 import Synchronization
 
-/// The log and its thread: takes what all groups asked for since it last looked, appends it, syncs
-/// once, and reports. The loop goes on meanwhile.
+/// The Raft log that all groups share, with its request queue and its thread. The thread takes all
+/// queued requests, appends them, syncs once and reports to the ``HostLoop``, which keeps running
+/// meanwhile.
 final class LogLane: Sendable {
     enum Request: Sendable {
-        /// Answered by an ``Acknowledgement`` once it and everything before it is durable.
+        /// The ``Acknowledgement`` is reported once this write and all earlier ones are durable.
         case write(GroupWrite, Acknowledgement)
+        /// Drops the group's entries up to the mark, which a checkpoint has made durable.
         case truncate(RangeID, SnapshotMark)
-        /// Older segments are not to be kept for what is left of the group.
+        /// Rewrites the group's remaining entries at the end of the log, to free older segments.
         case renew(RangeID)
-        /// Answered in `resets`, once durable.
+        /// Restarts the group's log at an installed snapshot. Reported in `resets` once durable.
         case reset(RangeID, SnapshotMark)
         case read(RangeID, RaftReady.EntriesWanted)
     }
 
     struct Acknowledgement: Hashable, Sendable {
         var range: RangeID
+        /// The Raft core's sequence number for the write.
         var write: UInt64
-        /// May leave once the write is durable.
+        /// Votes and acknowledgements that must not be sent before the write is durable.
         var messages: [RaftMessage]
     }
 
+    /// Entries read from disk for a lagging follower; empty if they are unavailable.
     struct Supply: Hashable, Sendable {
         var range: RangeID
         var wanted: RaftReady.EntriesWanted
@@ -36,12 +40,13 @@ final class LogLane: Sendable {
         var acknowledgements: [Acknowledgement] = []
         var resets: [RangeID] = []
         var supplies: [Supply] = []
+        /// The group whose entries keep the oldest segment from being deleted.
         var pin: RaftLog.Pin?
         var metrics = RaftLogMetrics()
         var syncMicroseconds: UInt64?
-        /// The disk is full: what is not answered here waits for ``retry()``.
+        /// The disk is full. Requests that this report does not complete wait for ``retry()``.
         var isFull = false
-        /// Nothing is to be kept that could go.
+        /// Space is low, so the groups should keep no entries that they could drop.
         var isShortOfRoom = false
     }
 
@@ -54,7 +59,7 @@ final class LogLane: Sendable {
     private let log: RaftLog
     private let room: HostRoom
     let thread: DiskThread
-    /// Until when `status` says that leadership was moved off this disk.
+    /// Until this monotonic time (ms), `status` reports that leadership was moved off this disk.
     let slowUntil = Atomic<UInt64>(0)
     /// Measured by the loop, whose clock a simulation controls.
     let syncTime: Mutex<SyncTime> = Mutex(SyncTime())
@@ -76,10 +81,10 @@ final class LogLane: Sendable {
         if isFirst { offer() }
     }
 
-    /// After a full disk.
+    /// Resumes the queued requests after the disk was full.
     func retry() { submit([]) }
 
-    /// What waits is not written any more. Returns when the thread has ended.
+    /// Discards the queued requests, closes the log and stops the thread.
     func end() async {
         state.withLock { state in
             state.isEnded = true
@@ -102,7 +107,7 @@ final class LogLane: Sendable {
         }
     }
 
-    // MARK: On the thread
+    // MARK: On the log thread
 
     private func run() {
         while true {
@@ -138,16 +143,16 @@ final class LogLane: Sendable {
         var report = report
         report.pin = log.pin
         report.metrics = log.metrics
-        // A log of the usual length fits.
+        // Measure the free space only if the log is unusually long.
         let isLong = report.metrics.segmentCount > RaftHostLimits.segmentsKeptForSnapshots
         report.isShortOfRoom = report.isFull || isLong && room.isShort
         inbox.post(.log(report))
     }
 
-    /// What fits is acknowledged though the rest waits: only what is applied can be truncated, and
-    /// more may wait than the disk will ever have room for at once.
+    /// Writes that fit on the disk are acknowledged even if the rest must wait. Only applied
+    /// entries can be truncated, and more may be queued than the disk can ever hold at once.
     ///
-    /// - Returns: What found no room, and the reads behind it.
+    /// - Returns: The writes that did not fit, followed by the reads, which wait for them.
     private func perform(
         _ requests: [Request], _ report: inout Report
     ) throws(RaftLogError) -> [Request] {
@@ -164,7 +169,8 @@ final class LogLane: Sendable {
         }
         let rest = try log.appendWhatFits(writes)
         let begun = NIODeadline.now()
-        // Segments go once it is durable that nobody needs them: the next try finds their room.
+        // Sync even if the disk is full: segments are deleted only once their truncation is
+        // durable, and the retry needs their space.
         let isSkipped = Mutation.isOn(.ackBeforeLogSync) && !writes.isEmpty && rest.isEmpty
         if !isSkipped { try log.sync() }
         report.syncMicroseconds = UInt64((NIODeadline.now() - begun).nanoseconds / 1_000)
@@ -180,11 +186,12 @@ final class LogLane: Sendable {
         return waiting
     }
 
-    /// What makes room goes in front of all writes: what it names was durable before. May be
-    /// repeated.
+    /// Performs the requests that free space, ahead of all writes. That is safe because the state
+    /// that they refer to is already durable. Idempotent.
     ///
-    /// - Returns: The groups that were reset. Their writes are done with: a group takes no entries
-    ///   from the moment it has a snapshot until it hears of the reset, so all are of before.
+    /// - Returns: The groups that were reset. Their queued writes are obsolete: a group accepts no
+    ///   entries between receiving a snapshot and learning of the reset, so all predate the
+    ///   snapshot.
     private func cut(_ requests: [Request]) throws(RaftLogError) -> [RangeID] {
         for case .truncate(let range, let mark) in requests { try log.truncate(range, to: mark) }
         var resets: [RangeID] = []
@@ -201,7 +208,7 @@ final class LogLane: Sendable {
         return resets
     }
 
-    /// Where there is no room for it now, or the entries can't be read, all stays as it is.
+    /// Leaves the log unchanged if the disk is full or the entries cannot be read.
     private func renew(_ range: RangeID) throws(RaftLogError) {
         do throws(RaftLogError) {
             try log.renew(range)

@@ -1,8 +1,9 @@
 import Core
 import Foundation
 
-/// What a rebuild keeps in `comparison/`: the marker that a replica must not be used, and the
-/// discarded file. Blocks.
+/// The files in `comparison/` for a *quarantined* replica, which must not be used until it is
+/// rebuilt: a marker that keeps the quarantine across restarts, and the discarded store file. All
+/// calls block.
 struct QuarantineFiles: Sendable {
     let directory: String
     let range: RangeID
@@ -19,7 +20,7 @@ struct QuarantineFiles: Sendable {
 
     var discardedPath: String { Self.folder(in: directory) + "/\(range).discarded" }
 
-    /// Named after the node, because `dstnode recover` gives the directory to a new one.
+    /// Includes the node's id, because `dstnode recover` gives the directory a new identity.
     private var markerPath: String { Self.folder(in: directory) + "/\(range).rebuild-\(me.hex)" }
 
     var hasMarker: Bool { FileManager.default.fileExists(atPath: markerPath) }

@@ -5,16 +5,16 @@ import NIOCore
 import Raft
 import Wire
 
-/// A message of one group.
+/// A Raft message, with the range whose group it belongs to.
 struct RangeMessage: Hashable, Sendable {
     var range: RangeID
     var message: RaftMessage
 }
 
-/// Raft's values as protobuf messages and back. Sender and receiver of a message are not in it:
-/// they are those of the connection.
+/// Converts Raft messages to and from protobuf, and validates those that peers send. The sender and
+/// the receiver are not encoded, because the connection identifies them.
 enum RaftCodec {
-    /// Why bytes of a peer were not understood: dropped and counted.
+    /// A peer's bytes are invalid. The batch is dropped and counted.
     struct Malformed: Error, CustomStringConvertible {
         let what: String
 
@@ -137,8 +137,8 @@ enum RaftCodec {
 
     // MARK: Decoding
 
-    /// Terms, indices, times and rounds begin at 0 and grow by steps: none ever comes near, so what
-    /// is beyond is no peer's number, and what is within can be added to.
+    /// Terms, indexes, times and rounds start at 0 and grow in small steps, so no valid one comes
+    /// near this limit. Rejecting larger numbers keeps later additions from overflowing.
     private static let numberMax: UInt64 = 1 << 62
 
     private static func checked(_ number: UInt64) throws(Malformed) -> UInt64 {
@@ -192,7 +192,8 @@ enum RaftCodec {
         }
     }
 
-    /// - Parameter leaderTerm: Of the message; terms grow along a log, and end there.
+    /// - Parameter leaderTerm: The message's term. The entries' terms must not decrease or exceed
+    ///   it.
     private static func decode(
         _ append: ProtoRaftAppend, of leaderTerm: UInt64
     ) throws(Malformed) -> RaftMessage.AppendRequest {
@@ -257,8 +258,8 @@ enum RaftCodec {
     }
 }
 
-/// What a state machine keeps for us beside its applied index: with it, a snapshot says what it
-/// stands for.
+/// The Raft term and membership at a store's applied index, which the store keeps as opaque bytes.
+/// With it, a store or a snapshot identifies its own position in the log.
 struct StoreNote: Hashable, Sendable {
     var term: Term
     var membership: Membership
@@ -276,7 +277,7 @@ struct StoreNote: Hashable, Sendable {
         return Array(ByteBuffer(message: note).readableBytesView)
     }
 
-    /// - Returns: `nil` for an empty note (nothing was applied) and for none of ours.
+    /// - Returns: `nil` if the note is empty (nothing was applied) or cannot be decoded.
     init?(bytes: [UInt8]) {
         guard !bytes.isEmpty, let note = try? ProtoRaftNote(serializedBytes: bytes),
             let membership = try? RaftCodec.decode(note.membership),

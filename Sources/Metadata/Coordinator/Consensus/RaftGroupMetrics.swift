@@ -4,13 +4,13 @@ import Synchronization
 
 /// One Raft group as this node sees it, for metrics.
 package struct RaftGroupMetrics: Hashable, Sendable {
-    /// Written by the loop: the counters at once, the rest at each maintenance.
+    /// Written by the event loop: the counters immediately, the rest at each maintenance round.
     package struct Progress: Hashable, Sendable {
         package var commitIndex: UInt64 = 0
         package var appliedIndex: UInt64 = 0
         /// Committed entries that the slowest voter has not acknowledged; `nil` on a follower.
         package var replicationLag: UInt64?
-        /// Elections that this node has started. A pre-vote is none.
+        /// Elections that this node has started, not counting pre-votes.
         package var elections: UInt64 = 0
         /// Terms in which this node has seen a leader.
         package var leaderChanges: UInt64 = 0

@@ -4,11 +4,11 @@ import Foundation
 import Logging
 import RaftLog
 
-/// Opening the log and the state machines.
+/// Opens the Raft log and the groups' stores at start-up.
 extension RaftHost {
     private typealias Store = Result<any CatalogueStore, any Error>
 
-    /// - Parameter thread: Stopped if it fails.
+    /// - Parameter thread: Runs the blocking steps. It is stopped if opening fails.
     static func openFiles(
         _ configuration: Configuration, on thread: DiskThread, logger: Logger
     ) async throws -> (RaftLog, [OpenedGroup]) {
@@ -30,6 +30,8 @@ extension RaftHost {
     }
 
     /// Blocks.
+    ///
+    /// - Throws: `logLost` if the groups have run here before, but the log lacks one of them.
     private static func openLog(_ configuration: Configuration) throws(RaftHostError) -> RaftLog {
         let snapshots = configuration.directory + "/snapshots"
         let logs = configuration.directory + "/raft-log"
@@ -71,7 +73,7 @@ extension RaftHost {
         }
     }
 
-    /// One sync for all new groups. Blocks.
+    /// Makes all new groups durable with one sync, then records that they have started. Blocks.
     private static func begin(_ log: RaftLog, in directory: String) throws(RaftHostError) {
         do { try log.sync() } catch { throw .log(error) }
         do { try BeginningRecord(directory: directory).write() } catch {

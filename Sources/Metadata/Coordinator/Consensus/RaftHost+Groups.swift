@@ -4,16 +4,18 @@ import Foundation
 import Raft
 
 extension RaftHost.Configuration {
-    /// The Raft groups of a cluster with their stores, under `directory`: the system range, and the
-    /// ranges of the object index.
+    /// The production configuration: one Raft group with a SQLite store for the system range, and
+    /// one for each data range.
     ///
     /// - Parameters:
-    ///   - directory: Exists; the stores' own directory is made in it.
-    ///   - seed: Of election time-outs.
-    ///   - rules: What the program knows: another's, in simulations.
-    ///   - budget: `nil`: that of a large disk.
-    ///   - isAllInOne: The other roles share the disk and the process.
-    /// - Throws: Where the directory can't be made.
+    ///   - directory: Must exist. The stores go in its subdirectory `catalogue/`.
+    ///   - proposal: The founders and settings with which the cluster was formed.
+    ///   - seed: Randomizes the election timeouts.
+    ///   - rules: The feature versions that this binary supports. Simulations pass those of other
+    ///     releases.
+    ///   - budget: Size limits to suit the disk; `nil` assumes a large one.
+    ///   - isAllInOne: Whether the other roles share the disk and the process.
+    /// - Throws: If the subdirectory cannot be created.
     package init(
         me: NodeID, directory: String, proposal: FormationProposal, seed: UInt64,
         rules: CatalogueRules = .current, budget: CatalogueBudget? = nil, isAllInOne: Bool = false
@@ -25,7 +27,7 @@ extension RaftHost.Configuration {
         let path = directory + "/catalogue"
         try FileManager.default.createDirectory(
             atPath: path, withIntermediateDirectories: true)
-        // Who is no founder waits until the leaders make it a member.
+        // A node that is not a founder has no membership until the leaders add it.
         let first =
             proposal.includes(me) ? Membership(voters: proposal.members.map(\.node)) : nil
         let numbers = 1...UInt32(max(1, proposal.settings.rangeCount))

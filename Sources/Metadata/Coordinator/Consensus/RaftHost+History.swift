@@ -4,14 +4,17 @@ import Core
 import Messages
 import Raft
 
-/// What a coordinator's logs hold, for comparison with what other nodes have seen.
+/// Compares a coordinator's Raft logs with the positions that other nodes have seen. A log that
+/// lacks such a position is behind, or was rolled back by a restore from an older copy.
 package protocol LogHistory: Sendable {
-    /// Where each group stands here, and which of `positions` the logs lack.
+    /// Returns each group's applied position, and the ranges whose logs lack their entry in
+    /// `positions`.
     ///
     /// - Returns: `nil` once the groups have stopped.
     func survey(_ positions: [ProtoRangePosition]) async -> LogSurvey?
 
-    /// The answer to a caller that has seen more of a range than this node's log holds.
+    /// The refusal for a caller that has seen a later index than this node's log holds, or
+    /// `damaged` if the sole voter's replica is suspended; `nil` if the request may proceed.
     func refusal(of range: RangeID, seenIndex: UInt64) -> ConsensusOutcome?
 
     /// Stops all groups, and with them the process, before a leader overwrites the range.
@@ -23,6 +26,7 @@ package struct LogSurvey: Equatable, Sendable {
     package var applied: [ProtoRangePosition] = []
     /// The voters of all groups.
     package var voters: Set<NodeID> = []
+    /// The ranges whose logs lack the position that was asked about.
     package var lacking: Set<RangeID> = []
 }
 
@@ -61,18 +65,18 @@ extension RaftHost: LogHistory {
         await onLoop(or: ()) { $0.stop(.aheadOfLeader(range)) }
     }
 
-    /// A damaged or suspended replica is not to be copied.
+    /// Returns `nil` for a damaged or suspended replica, which must not be copied.
     package func store(of range: RangeID) -> (any CatalogueStore)? {
         health(of: range).isTrusted ? handles[range]?.store : nil
     }
 }
 
 extension RaftHost {
-    /// Keeps the applied positions on disk, until cancelled.
+    /// Periodically saves the applied positions to disk, until cancelled.
     ///
-    /// A power cut takes the stores back to their last checkpoint, and the log does not say which
-    /// of its entries are committed. A leader restored from an older copy could then replace them
-    /// as if they were not.
+    /// A power cut takes the stores back to their last checkpoint, and the log does not record
+    /// which entries are committed. Without the saved positions, a leader restored from an older
+    /// copy could overwrite committed entries undetected.
     func recordCommitted() async {
         let pause = Duration.milliseconds(ClusterViewLimits.markSaveMilliseconds)
         while (try? await clocks.sleep(for: pause)) != nil, let survey = await survey([]) {

@@ -3,7 +3,8 @@ import Core
 import Messages
 import Raft
 
-/// Rebuilding a state machine underneath Raft: the log and the votes stay as they are.
+/// Replaces a damaged or diverged replica with a snapshot from another coordinator. The Raft core
+/// is not involved, so the log and the votes are kept. ``ReplicaControl`` documents each method.
 extension RaftHost: ReplicaControl {
     package func health(of range: RangeID) -> ReplicaHealth {
         handles[range]?.lane.health ?? ReplicaHealth()
@@ -13,7 +14,7 @@ extension RaftHost: ReplicaControl {
 
     package func report(_ error: CatalogueError, of range: RangeID) async {
         inbox.report(error, of: range)
-        // The loop takes its events in order.
+        // The loop handles events in order, so this waits until it has handled the report.
         await onLoop(or: ()) { _ in }
     }
 
@@ -81,6 +82,7 @@ extension RaftHost: ReplicaControl {
         let spareBytes = room.map { $0.freeBytes - $0.reservedBytes } ?? .max
         try await lane.onThread {
             let bytes = lane.store.byteCount
+            // Keep the old file only if it is small and there is ample free space.
             let isCheap = bytes <= min(RaftHostLimits.discardedBytesMax, spareBytes / 4)
             try files.writeMarker()
             try lane.replace(with: snapshot, keepingOldAt: isCheap ? files.discardedPath : nil)

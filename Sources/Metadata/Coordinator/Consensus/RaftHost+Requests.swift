@@ -3,13 +3,14 @@ import Messages
 import NIOCore
 import Raft
 
-/// Proposals, questions, membership: what the rest of the coordinator asks.
+/// The entry points for proposals, queries, membership changes and leadership transfers. They may
+/// be called on any thread, and reach the event loop through the ``HostInbox``.
 extension RaftHost: Consensus {
     package var now: NIODeadline { eventLoop.now }
 
     package func rules(of range: RangeID) -> Int { handles[range]?.store.rules ?? 1 }
 
-    /// Proposes `command` and tells `done` what came of it, once it is applied here.
+    /// Proposes `command`, and calls `done` once it is applied here or has failed.
     package func propose(
         _ range: RangeID, _ command: [UInt8], deadline: NIODeadline,
         done: @escaping ConsensusCompletion
@@ -19,7 +20,7 @@ extension RaftHost: Consensus {
         if range != .system, !command.isEmpty, handle.store.rules >= FeatureVersion.recovery {
             command += Self.leaderTimeField(clocks.wall)
         }
-        // Beyond any limit of the catalogue: whoever made it is broken.
+        // This exceeds every limit of the catalogue, so only a faulty proposer reaches it.
         guard command.count <= RaftLimits.commandBytesMax else { return done(.overloaded) }
         let request = HostRequest(
             range: range, bytes: command, deadline: deadline, begun: now, done: done)
@@ -29,8 +30,9 @@ extension RaftHost: Consensus {
         }
     }
 
-    /// Appended to a serialized range command, it overrides any value that the proposer sent. Apply
-    /// ends a retention only by this time and the proposer's together.
+    /// The leader's wall time as a protobuf field. Appended to a serialized range command, it
+    /// overrides any value that the proposer sent. An Object Lock retention counts as expired only
+    /// if both this time and the proposer's say so.
     private static func leaderTimeField(_ time: WallTime) -> [UInt8] {
         let field = ProtoRangeCommand.with { $0.leaderTimeMs = time.milliseconds }
         // Encoding a number to memory does not fail.
@@ -44,7 +46,8 @@ extension RaftHost: Consensus {
         return handle.store.appliedIndex
     }
 
-    /// Answers `query` linearizably, as leader, and tells `done`.
+    /// Runs `query` linearizably. Under a leader lease it goes straight to a reader thread;
+    /// otherwise the event loop obtains a read index first.
     package func query(
         _ range: RangeID, _ query: [UInt8], deadline: NIODeadline,
         done: @escaping ConsensusCompletion
@@ -129,7 +132,7 @@ extension RaftHost: Consensus {
         _ = await onLoop(or: false) { $0.group(range)?.transfer(to: node, now: time) ?? false }
     }
 
-    /// Hands all groups over and waits, not for long, until others lead them.
+    /// Transfers all leaderships, and waits up to `handOverMilliseconds` for that to complete.
     package func handOver(_ reason: HandOverReason) async {
         let start: UInt64 = clocks.monotonic.milliseconds
         let limit: UInt64 = RaftHostLimits.handOverMilliseconds
@@ -147,7 +150,9 @@ extension RaftHost: Consensus {
         }
     }
 
-    /// - Returns: `false` as soon as this node leads no group, or the task is cancelled.
+    /// Waits until this node leads no group, or until the monotonic time `end`.
+    ///
+    /// - Returns: `true` if it still leads a group at `end`; `false` otherwise, or if cancelled.
     private func leads(until end: UInt64) async -> Bool {
         while ranges.contains(where: isLeader) {
             guard clocks.monotonic.milliseconds < end else { return true }
@@ -156,7 +161,8 @@ extension RaftHost: Consensus {
         return false
     }
 
-    /// Runs `body` on the loop; answers `fallback` once the host has ended.
+    /// Runs `body` on the event loop. Returns `fallback` if the host has ended or its inbox is
+    /// full.
     func onLoop<Value: Sendable>(
         or fallback: Value, _ body: @escaping @Sendable (HostLoop) -> Value
     ) async -> Value {

@@ -2,18 +2,21 @@ import Core
 import Foundation
 import Messages
 
-/// Coordinators have the same catalogue on disks of about the same size, which fill up together.
-/// Were they full, nobody could apply anything, not even a deletion. So clients add nothing while
-/// fewer than a majority have room, but to ranges whose files have some within; all else goes on
-/// (decision 30).
+/// Admission control for nearly full coordinator disks (decision 30).
+///
+/// All coordinators hold the same catalogue on disks of about the same size, so they fill up
+/// together. On full disks nothing could be applied, not even a deletion. Unless a majority of the
+/// voters is above its reserve of free space, clients may therefore add data only to ranges whose
+/// files have reusable pages. All other commands continue.
 extension RaftHost {
     package var room: HostRoom.Left? { counters.value.room }
 
-    /// Removes the files of transfers that have not resumed in time, or all if space is short.
+    /// Deletes the files of snapshot transfers that have not resumed in time, or all of them if
+    /// space is low.
     func expireKeptSnapshots() {
         if sender.kept.isEmpty, receiver.kept.isEmpty { return }
         let time: UInt64 = room?.isShort == true ? .max : clocks.monotonic.milliseconds
-        // Refused: the next call finds the same work.
+        // If the thread refuses the job, the next call retries.
         _ = snapshotThread.offer { [sender, receiver] in
             sender.kept.expire(by: time)
             receiver.kept.expire(by: time)
@@ -29,8 +32,7 @@ extension RaftHost {
         return cramped.withLock { $0 }
     }
 
-    /// Whether this node leads the group, and most of its voters have too little room for more
-    /// objects.
+    /// Whether this node leads the group, and at least half of its voters are below their reserve.
     func isCramped(_ range: RangeID) -> Bool {
         guard let group = handles[range]?.state, group.isServing else { return false }
         let cramped = shortDisks(of: group.voters)
@@ -39,25 +41,26 @@ extension RaftHost {
         return roomy * 2 <= group.voters.count
     }
 
-    /// Whether new rows take the place of removed ones in the range's file, so that it does not
-    /// grow while disks are short of room: else deleting would never help, as files don't shrink.
-    /// What another range's file has within is of no use to this one, nor to the log: most voters
-    /// must have half of the reserve besides. Blocks.
+    /// Whether new rows can reuse free pages in the range's file, so that it does not grow. Files
+    /// do not shrink, so without this exception deleting objects would never allow new writes.
+    ///
+    /// Free pages in one file are of no use to another range or to the log, so a majority of the
+    /// voters must also have half of the reserve free. Blocks.
     func hasRoomWithin(_ range: RangeID) -> Bool {
         guard let voters = handles[range]?.state.voters, let room else { return false }
         let cramped = shortDisks(of: voters)
         let able = voters.count { (cramped[$0] ?? .max) >= UInt64(room.reservedBytes / 2) }
         guard able * 2 > voters.count else { return false }
-        // A bucket takes next to nothing, and is of use if any range takes objects.
+        // A new bucket takes almost no space, and is useful if any range accepts objects.
         return (range == .system ? ranges : [range]).contains { range in
-            // One that can't be read now has nothing to offer.
+            // A store that cannot be read counts as having no reusable space.
             let reusable = (try? handles[range]?.store.reusableBytes) ?? 0
             return reusable >= RaftHostLimits.reusableBytesMin
         }
     }
 
-    /// Whether a client's command brings something that stays. What ends an upload does not: its
-    /// parts are there. Who can't be read is told so by the state machine.
+    /// Whether a client's command adds lasting data. Completing an upload does not, because its
+    /// parts are already stored. An undecodable command passes, and the state machine rejects it.
     func addsObjects(_ command: Data, to range: RangeID) -> Bool {
         if range == .system {
             let kind = (try? ProtoSystemCommand(serializedBytes: command))?.kind

@@ -4,7 +4,8 @@ import Messages
 import NIOCore
 import Wire
 
-/// Serves proposals, questions and the groups' own messages: no task, no hop but the loop's own.
+/// Serves proposals, queries, Raft messages and snapshots over the node protocol. Proposals,
+/// queries and messages are handled by callbacks, without the cost of a Swift task.
 extension RaftHost: RunningConsensus {
     package func addRoutes(to routes: inout WireRoutes) {
         routes.onMessage(.raft) { [weak self] peer, batch in
@@ -35,6 +36,7 @@ extension RaftHost: RunningConsensus {
             guard let self else { return call.fail(WireFailure(.unavailable)) }
             self.query(call)
         }
+        // The fast path for a gateway in this process. With `nil`, it sends an ordinary query.
         routes.localLookup = { [weak self] range, query, seenIndex, deadline, loop, done in
             guard let self, let handle = handles[range],
                 refusal(of: range, seenIndex: seenIndex) == nil,
@@ -47,7 +49,7 @@ extension RaftHost: RunningConsensus {
         }
     }
 
-    /// A batch of Raft messages that `node` sent.
+    /// Queues a batch of Raft messages from `node` for the event loop.
     package func receive(_ batch: ByteBuffer, from node: NodeID) {
         do {
             let messages = try RaftCodec.decode(batch, from: node, to: me)
@@ -57,9 +59,9 @@ extension RaftHost: RunningConsensus {
         }
     }
 
-    /// A snapshot that `node` sends.
+    /// Receives and stores a snapshot from `node`.
     ///
-    /// - Parameter next: Its next bytes; `nil` at the end.
+    /// - Parameter next: Returns the snapshot's next bytes, or `nil` at the end.
     package func receiveSnapshot(
         _ header: ByteBuffer, from node: NodeID, next: () async throws -> ByteBuffer?
     ) async throws {
@@ -81,10 +83,11 @@ extension RaftHost: RunningConsensus {
         }
         let range = RangeID(rawValue: request.range)
         let done: ConsensusCompletion = { self.reply($0, to: request, call) }
-        // A write that met the damage would end the reads too.
+        // A write that hit the damage would suspend the replica, and so stop reads as well.
         if health(of: range).damage != nil, isOnlyVoter(of: range) { return done(.damaged) }
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let deadline = call.deadline
+        // While disks are low on space, a command that adds data needs reusable pages in the store.
         guard isCramped(range), addsObjects(request.command, to: range) else {
             return propose(range, [UInt8](request.command), deadline: deadline, done: done)
         }
@@ -101,8 +104,9 @@ extension RaftHost: RunningConsensus {
         if !isQueued { done(.overloaded) }
     }
 
-    /// After a refusal the proposer deletes its chunks. So a replica without checksums does not
-    /// refuse on its own word: the others may have applied the command.
+    /// A proposer deletes its chunks if the state machine rejects its command. A replica without
+    /// page checksums may be damaged and reject a command that the others applied, so the rejection
+    /// is first confirmed with another replica. If that fails, the outcome is `uncertain`.
     private func reply(
         _ outcome: ConsensusOutcome, to request: ProtoProposeRequest, _ call: ServerCall
     ) {
@@ -112,7 +116,8 @@ extension RaftHost: RunningConsensus {
             let chunk = RefusedWrite.chunk(of: request.command, result: result),
             let check = refusalCheck.withLock({ $0 })
         else { return call.reply(ProtoProposeReply(outcome)) }
-        // Not `call.respond`: its refusal under load would say that nothing was done.
+        // Not `call.respond`: under load it refuses the call, which would claim that nothing was
+        // done.
         Task { call.reply(ProtoProposeReply(await check(range, chunk) ? outcome : .uncertain)) }
     }
 
@@ -164,7 +169,7 @@ extension ProtoQueryReply {
 }
 
 extension ConsensusOutcome {
-    /// As answers say it.
+    /// The wire status, and the leader's id if the outcome names one.
     var statusAndLeader: (ProtoCatalogueStatus, Data) {
         switch self {
         case .done: (.done, Data())
@@ -177,11 +182,12 @@ extension ConsensusOutcome {
     }
 }
 
-/// The real transport: the node protocol.
+/// The production ``RaftTransport``, over the node protocol.
 package struct WireRaftTransport: RaftTransport {
     private let pool: WirePool
 
-    /// Of one attempt, after which the transfer resumes; a broken connection ends it sooner.
+    /// The limit for one attempt; the next attempt resumes the transfer. A broken connection ends
+    /// an attempt sooner.
     private static let snapshotDeadline = TimeAmount.hours(2)
     private static let resumeDeadline = TimeAmount.seconds(30)
 
@@ -206,7 +212,7 @@ package struct WireRaftTransport: RaftTransport {
         let stream = pool.open(
             .raftSnapshot, to: node, header, deadline: pool.now + Self.snapshotDeadline)
         do {
-            // A receiver that reads slowly holds up nobody who ends.
+            // Cancel the stream with the task, so that a slow receiver cannot delay shutdown.
             try await withTaskCancellationHandler {
                 while let piece = try await next() { try await stream.write(piece) }
                 stream.finish()

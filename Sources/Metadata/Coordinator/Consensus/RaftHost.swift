@@ -8,20 +8,21 @@ import Raft
 import RaftLog
 import Synchronization
 
-/// Runs all Raft groups of one coordinator. Any thread. See <doc:Consensus>.
+/// Runs all Raft groups of one coordinator, one for each range of the catalogue. Thread-safe. See
+/// <doc:Consensus>.
 ///
 /// The groups are confined to one event loop (``HostLoop``). A proposal hops to the loop, from
-/// there to the log's thread and back, and to the group's apply thread, which answers; each hop
-/// carries whatever waits.
+/// there to the log's thread and back, and then to the group's apply thread, which responds. Each
+/// hop carries all queued work as one batch.
 package final class RaftHost: Sendable {
     package struct Configuration: Sendable {
         package struct Group: Sendable {
             package var range: RangeID
-            /// Where this node is a founder of the group; `nil` where it will be added.
+            /// The initial membership if this node is a founder; `nil` if a leader will add it.
             package var firstMembership: Membership?
             /// Opens the state machine; may block.
             package var open: @Sendable () throws -> any CatalogueStore
-            /// Opens one whose file is damaged; `nil` if it has no file.
+            /// Reopens a store whose file is damaged; `nil` if the store has no file.
             var reopen: (@Sendable (StoreOpening) throws -> SQLiteStore)?
 
             package init(
@@ -40,7 +41,7 @@ package final class RaftHost: Sendable {
             package var bytes = 16 << 20
             /// After this long, if anything was applied.
             package var intervalMilliseconds: UInt64 = 60_000
-            /// Entries kept behind what is applied: followers that lack no more need no snapshot.
+            /// Applied entries to keep in the log. A follower within that lag needs no snapshot.
             package var keptEntries = RaftHostLimits.entriesKeptMax
             package init() {}
         }
@@ -49,24 +50,24 @@ package final class RaftHost: Sendable {
         /// Holds `raft-log/` and `snapshots/`; the stores must be on the same file system.
         package var directory: String
         package var groups: [Group]
-        /// Times and windows; the id is ignored.
+        /// Timeouts and flow-control windows. Its `id` is replaced by `me`.
         package var raft: RaftConfiguration
         package var checkpoints = Checkpoints()
         package var readerCount = RaftHostLimits.readerCount
-        /// Whether leaders of ranges spread over the coordinators.
+        /// Whether to spread the ranges' leaders over the coordinators.
         package var isBalancing = true
         package var balanceMilliseconds = RaftHostLimits.balanceMilliseconds
-        /// How often checkpoints and balance are thought of.
+        /// How often the loop checks whether checkpoints or balancing are due.
         package var maintenanceMilliseconds = RaftHostLimits.maintenanceMilliseconds
         package var seed: UInt64
-        /// For tests: instead of `raft-log/`.
+        /// Replaces `raft-log/` in tests.
         package var logDisk: (any LogDisk)?
         package var segmentBytes = RaftLogLimits.segmentBytes
-        /// Whether writes could use up the reserve between two rounds of maintenance.
+        /// Whether writes could use up the reserve of free space between two rounds of maintenance.
         var hasSmallReserve = false
         /// Whether the timer runs less often while no group has another member.
         var slowsDownAlone = false
-        /// Bytes that the disk of `directory` has left; `nil` where it does not say. May block.
+        /// The free bytes on the disk of `directory`; `nil` if unknown. May block.
         package var freeBytes: @Sendable () -> Int?
 
         package init(me: NodeID, directory: String, groups: [Group], seed: UInt64) {
@@ -90,14 +91,15 @@ package final class RaftHost: Sendable {
     let counters: HostCounters
     let receiver: SnapshotReceiver
     let sender: SnapshotSender
+    /// Confirms with another replica that a rejected write's chunk is unreferenced.
     let refusalCheck: Mutex<RefusalCheck?> = Mutex(nil)
     let isSendingReplacement = Atomic(false)
     let me: NodeID
     let directory: String
     package let eventLoop: any EventLoop
-    /// What this node has applied; see ``recordCommitted()``.
+    /// The applied positions, saved on disk by ``recordCommitted()``.
     let mark: HighWaterMark
-    /// Coordinators whose disks have too little room for more objects, and the bytes left there.
+    /// The free bytes of each coordinator whose disk is too full for more objects.
     let cramped = Mutex<[NodeID: UInt64]>([:])
     private let loop: NIOLoopBoundBox<HostLoop?>
     let log: LogLane
@@ -139,11 +141,11 @@ package final class RaftHost: Sendable {
 
     package var metrics: RaftHostMetrics { counters.value }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     /// Runs the groups until cancelled, then closes everything.
     ///
-    /// - Throws: ``RaftHostError`` where it can't go on: the process stops.
+    /// - Throws: ``RaftHostError`` if the groups cannot continue. The process must then stop.
     package func run() async throws {
         var failure: RaftHostError?
         await withTaskGroup(of: Void.self) { group in
@@ -159,10 +161,11 @@ package final class RaftHost: Sendable {
         if let failure { throw failure }
     }
 
-    /// Ends the groups, answers everybody, makes the stores durable and closes them.
+    /// Ends the groups, completes all requests, makes the stores durable and closes them.
     package func close() async { await end(isClosing: true) }
 
-    /// As a power cut would: for tests. What was not synced is lost, if the disk forgets it.
+    /// For tests: stops without closing the stores, like a power cut. Unsynced data is lost if the
+    /// simulated disk drops it.
     package func kill() async { await end(isClosing: false) }
 
     private func end(isClosing: Bool) async {
@@ -188,7 +191,7 @@ package final class RaftHost: Sendable {
 
 // MARK: - Opening
 
-/// What a host is made of.
+/// The components that `open` creates, from which both the host and its loop are built.
 private struct Parts: Sendable {
     var me: NodeID
     var directory: String
@@ -212,9 +215,10 @@ private struct Parts: Sendable {
 }
 
 extension RaftHost {
-    /// Opens log and stores, replays what they lack, and starts the groups.
+    /// Opens the log and the stores and starts the groups, which replay the entries that the stores
+    /// lack.
     ///
-    /// - Throws: ``RaftHostError`` where the node must not start.
+    /// - Throws: ``RaftHostError`` if the node must not start.
     package static func open(
         _ configuration: Configuration, transport: any RaftTransport, clocks: any Clocks,
         eventLoop: any EventLoop, observer: any ConsensusObserver, logger: Logger
@@ -259,7 +263,7 @@ extension RaftHost {
             endOfFailures: endOfFailures)
         try await thread.run { try parts.receiver.clearDirectory() }
         try await start(parts, configuration, transport, observer, logger)
-        // Writes the spare.
+        // On a sole voter, this checkpoint writes the spare copy of the system range.
         if let system = handles[.system], system.store.hasChecksums {
             system.lane.submit(.checkpoint)
         }

@@ -3,8 +3,10 @@ import Core
 import NIOCore
 import Synchronization
 
-/// The threads that answer questions from the state machines.
+/// The threads that run queries on the groups' stores, which keeps blocking reads off the event
+/// loops. Callers ensure linearizability first, by a leader lease or a read index.
 final class ReaderPool: Sendable {
+    /// A round-robin counter over the threads.
     private final class Turn: Sendable {
         private let number = Atomic<Int>(0)
 
@@ -25,7 +27,7 @@ final class ReaderPool: Sendable {
     private let offerInTurn: LookupBatcher<Lookup>.Offer
     private let lookups: LookupBatcher<Lookup>
 
-    /// - Parameter eventLoop: By its clock deadlines pass.
+    /// - Parameter eventLoop: Supplies the clock for deadlines.
     init(count: Int, eventLoop: any EventLoop, inbox: HostInbox) {
         self.eventLoop = eventLoop
         self.inbox = inbox
@@ -48,7 +50,7 @@ final class ReaderPool: Sendable {
         if !isQueued { done(.overloaded) }
     }
 
-    /// The same for the look-up of one object that arrived on `loop`: see ``LookupBatcher``.
+    /// Runs the look-up of one object that arrived on `loop`, batched by ``LookupBatcher``.
     func lookUp(
         _ query: [UInt8], from group: GroupHandle, deadline: NIODeadline, on loop: any EventLoop,
         done: @escaping ConsensusCompletion
@@ -56,7 +58,8 @@ final class ReaderPool: Sendable {
         lookups.add(Lookup(query: query, group: group, deadline: deadline), on: loop, done: done)
     }
 
-    /// One read for each range. It begins after all look-ups have arrived, so each is linearizable.
+    /// Uses one read transaction for each range. It begins after all look-ups have arrived, so each
+    /// is linearizable. Look-ups past their deadline get `overloaded`.
     private static func read(_ batch: [Lookup], now: NIODeadline, inbox: HostInbox)
         -> [ConsensusOutcome]
     {
@@ -95,9 +98,9 @@ final class ReaderPool: Sendable {
         }
     }
 
-    /// Runs what blocks on the disk.
+    /// Runs other blocking disk work on the first reader thread.
     ///
-    /// - Returns: `false` where too much waits: it is left out.
+    /// - Returns: `false` if the queue is full, in which case the job does not run.
     func offer(_ job: @escaping @Sendable () -> Void) -> Bool { threads[0].offer(job) }
 
     func stop() { for thread in threads { thread.stop() } }

@@ -3,19 +3,22 @@ import Core
 import Foundation
 import Messages
 
-/// What the comparison of replicas needs from the runner of Raft groups.
+/// The operations of ``RaftHost`` that ``CatalogueComparison`` and the integrity checks use to
+/// compare, quarantine and rebuild this node's replicas of the catalogue.
 package protocol ReplicaControl: Sendable {
     func health(of range: RangeID) -> ReplicaHealth
 
     /// Whether no other coordinator votes in the range.
     func isOnlyVoter(of range: RangeID) -> Bool
 
-    /// Takes what a reader of ``RunningConsensus/store(of:)`` has found.
+    /// Reports an error that a reader of ``RunningConsensus/store(of:)`` has hit.
     func report(_ error: CatalogueError, of range: RangeID) async
 
-    /// Swaps in the converted file, between two batches of entries.
+    /// Swaps in the file that was converted to page checksums, between two batches of entries.
     func finish(_ conversion: ChecksumConversion, of range: RangeID) async throws
 
+    /// Sets the check that a replica without page checksums runs before it reports a write as
+    /// rejected, after which the proposer deletes the write's chunks.
     func confirmRefusals(by check: @escaping RefusalCheck)
 
     /// The digest that this replica took for a recent `DigestSpan` command.
@@ -24,7 +27,7 @@ package protocol ReplicaControl: Sendable {
     /// Sends the commit index to the followers now, not with the next heartbeat.
     func announceCommit(of range: RangeID) async
 
-    /// Records that a comparison has completed, which answers for earlier read errors.
+    /// Records that a comparison has completed, which clears earlier read errors.
     func comparisonCompleted(of range: RangeID)
 
     /// Counts a comparison that this node has led.
@@ -51,7 +54,7 @@ package protocol ReplicaControl: Sendable {
 /// Whether two replicas agree that a chunk is unreferenced.
 package typealias RefusalCheck = @Sendable (RangeID, _ chunk: Data) async -> Bool
 
-/// What is known against one replica on this node.
+/// The known problems of one replica on this node.
 package struct ReplicaHealth: Hashable, Sendable {
     /// Committed entries wait and are not applied.
     package var isSuspended = false

@@ -13,6 +13,7 @@ package struct ReplicaUsage: Sendable {
 }
 
 extension RaftHost {
+    /// The bytes of the largest local replica, and of all temporary snapshot files.
     package func fileSizes() async throws -> (largestRange: Int, snapshots: Int) {
         try await onReaderThread { [self] in
             let folder: String = directory + "/snapshots"
@@ -35,7 +36,7 @@ extension RaftHost {
 
     /// Reads the local replica, on the reader threads.
     ///
-    /// - Throws: Where the replica is suspended or cannot be read now.
+    /// - Throws: If the replica is damaged or suspended, or cannot be read at the moment.
     package func usage(of range: RangeID) async throws -> ReplicaUsage {
         guard let store = store(of: range) else {
             throw RaftHostError.stopped("the replica of \(range) is suspended")

@@ -1,13 +1,14 @@
 import Core
 
-/// How long the log has waited for room on its disk.
+/// Tracks how long the Raft log has made no progress because its disk is full. ``HostLoop`` stops
+/// the process when that reaches `fullDiskMilliseconds`.
 struct RoomWait: Hashable {
-    /// When it last got anywhere; `nil`: it does not wait.
+    /// When the log filled up or last completed a write; `nil` while the disk is not full.
     private var since: MonotonicTime?
 
     var isWaiting: Bool { since != nil }
 
-    /// A log that gets on, however slowly, is not given up.
+    /// Any completed write restarts the timeout, however slowly the log advances.
     mutating func hear(_ report: LogLane.Report, now: MonotonicTime) {
         if !report.isFull {
             since = nil

@@ -11,8 +11,11 @@ import Synchronization
     import Darwin
 #endif
 
-/// A snapshot's bytes on their way out or in, as a file in the snapshots' directory. All calls
-/// block: on the snapshots' thread.
+/// A snapshot that is being sent or received, as a file in `snapshots/`. All calls block, so they
+/// belong on a snapshot thread.
+///
+/// An incoming file has a trailer after its `size` bytes, from which an interrupted transfer
+/// resumes: the last synced offset (8 bytes) and the CRC-32C up to it (4 bytes), both big-endian.
 final class SnapshotFile: Sendable {
     private struct State {
         var offset = 0
@@ -32,13 +35,13 @@ final class SnapshotFile: Sendable {
         self.file = file
     }
 
-    /// A file that is there.
+    /// Opens a complete snapshot for sending.
     static func open(_ name: String, in directory: String) throws(DiskError) -> SnapshotFile {
         let file = try FileDisk(directory: directory).open(name)
         return SnapshotFile(path: directory + "/" + name, size: try file.size(), file: file)
     }
 
-    /// A file to fill; room for `size` bytes is set aside, so that a full disk is noticed now.
+    /// Creates a file to receive into. Its space is preallocated, so a full disk fails at once.
     static func create(
         _ name: String, size: Int, in directory: String
     ) throws(DiskError) -> SnapshotFile {
@@ -48,8 +51,8 @@ final class SnapshotFile: Sendable {
         return SnapshotFile(path: path, size: size, file: file)
     }
 
-    /// A file that was being filled, at the position that it has recorded behind its `size` bytes.
-    /// A damaged position makes ``finish(checksum:)`` fail.
+    /// Reopens a partly received file at the offset in its trailer. A corrupt trailer makes
+    /// ``finish(checksum:)`` fail.
     ///
     /// - Returns: `nil` if there is no such file or position.
     static func resume(
@@ -66,10 +69,10 @@ final class SnapshotFile: Sendable {
         return resumed
     }
 
-    /// Of the next bytes to read or to append.
+    /// The offset of the next bytes to read or append.
     var offset: Int { state.withLock { $0.offset } }
 
-    /// For reading.
+    /// Only for reading: it does not update the running checksum.
     func seek(to offset: Int) { state.withLock { $0.offset = offset } }
 
     static func remove(_ path: String) { unlink(path) }
@@ -96,7 +99,9 @@ final class SnapshotFile: Sendable {
         return ByteBuffer(bytes: bytes)
     }
 
-    /// - Returns: `false` if that is more than there should be.
+    /// Appends `piece`. After each resumption step, syncs the data and then updates the trailer.
+    ///
+    /// - Returns: `false` if the piece would exceed `size`.
     func append(_ piece: ByteBuffer) throws(DiskError) -> Bool {
         let bytes = Array(piece.readableBytesView)
         let start = state.withLock { $0.offset }
@@ -114,9 +119,9 @@ final class SnapshotFile: Sendable {
         return true
     }
 
-    /// Makes what was appended durable.
+    /// Removes the trailer and syncs the file.
     ///
-    /// - Returns: whether it is complete and has this checksum.
+    /// - Returns: Whether the file is complete and has this checksum.
     func finish(checksum: UInt32) throws(DiskError) -> Bool {
         try file.truncate(to: size)
         try file.sync()

@@ -7,9 +7,9 @@ import RaftLog
 import SQLite
 import Synchronization
 
-/// Why a snapshot was not taken. The sender tries again later.
+/// Why a snapshot was refused. The sender retries later.
 package enum SnapshotRefusal: Error, Hashable, Sendable {
-    /// Another one of the group is under way.
+    /// Another snapshot of the range is being received.
     case busy
     case noSuchRange
     case malformed(String)
@@ -28,9 +28,10 @@ extension SnapshotRefusal: CustomStringConvertible {
     }
 }
 
-/// Stores snapshots that arrive, then tells the loop.
+/// Stores incoming Raft snapshots in files, verifies their checksums, and passes them to the
+/// ``HostLoop``. After an interruption it keeps the partial file, so that the sender can resume.
 final class SnapshotReceiver: Sendable {
-    /// Begins the name of a file that is being filled. It survives a restart.
+    /// The name prefix of a partly received file. Such a file survives a restart.
     private static let partial: String = "partial-"
 
     let kept = KeptFiles<Void>()
@@ -40,7 +41,7 @@ final class SnapshotReceiver: Sendable {
     private let thread: DiskThread
     private let clocks: any Clocks
     private let busy = Mutex<Set<RangeID>>([])
-    /// Replacements that this node has asked for: from whom, and what has arrived.
+    /// Snapshots requested to rebuild a local replica: their source, and the file once received.
     private let requested = Mutex<[RangeID: (source: NodeID, snapshot: ReceivedSnapshot?)]>([:])
     private let count = Atomic<UInt64>(0)
 
@@ -55,7 +56,7 @@ final class SnapshotReceiver: Sendable {
         self.thread = thread
     }
 
-    /// At the start: removes all files of the directory but one partial snapshot for each range.
+    /// At start-up, deletes all files in the directory except one partial snapshot for each range.
     /// Blocks.
     func clearDirectory() throws {
         for name in try FileDisk(directory: directory).list().sorted() {
@@ -73,7 +74,7 @@ final class SnapshotReceiver: Sendable {
         kept.keep(.init(path: path, value: (), expiry: expiry), of: range)
     }
 
-    /// How many bytes of the snapshot are here.
+    /// How many bytes of the snapshot with this header were stored by earlier attempts.
     func offset(of header: ByteBuffer) async throws -> Int {
         let snapshot: ProtoRaftSnapshot = try decode(header)
         if busy.withLock({ $0.contains(RangeID(rawValue: snapshot.range)) }) {
@@ -101,7 +102,7 @@ final class SnapshotReceiver: Sendable {
         try SnapshotFile.resume(Self.name(of: snapshot), size: Int(snapshot.size), in: directory)
     }
 
-    /// Takes the snapshot that `source` sends while `request` runs. The caller removes its file.
+    /// Returns the snapshot that `source` sends while `request` runs. The caller deletes its file.
     func replacement(
         of range: RangeID, from source: NodeID, request: () async throws -> Void
     ) async throws -> ReceivedSnapshot {
@@ -114,7 +115,7 @@ final class SnapshotReceiver: Sendable {
         return snapshot
     }
 
-    /// Returns when all bytes are stored; whether they are wanted is the group's decision.
+    /// Returns when all bytes are stored. The Raft group decides later whether to install them.
     ///
     /// - Parameter next: The next bytes; `nil` at the end.
     func receive(
@@ -129,7 +130,7 @@ final class SnapshotReceiver: Sendable {
         let path = try await store(snapshot, range, next)
         let received = ReceivedSnapshot(
             range: range, from: node, term: term, mark: mark, path: path)
-        // No leader has term zero: it marks a replacement, which the Raft core is not told of.
+        // No leader has term zero. It marks a snapshot for a rebuild, which bypasses the Raft core.
         guard term == .zero else { return inbox.post(.snapshotReceived(received)) }
         let isAwaited = requested.withLock { requested in
             guard let request = requested[range], request.source == node, request.snapshot == nil
@@ -147,7 +148,7 @@ final class SnapshotReceiver: Sendable {
         let file: SnapshotFile = try await thread.run { try self.open(snapshot, of: range) }
         let number = count.wrappingAdd(1, ordering: .relaxed).newValue
         let path = "\(directory)/incoming-\(range.rawValue)-\(number)"
-        // After an error of the connection, what has arrived is intact.
+        // The bytes received so far are worth keeping only if the error came from the connection.
         var isIntact: Bool = false
         do {
             while true {
@@ -175,7 +176,7 @@ final class SnapshotReceiver: Sendable {
         return path
     }
 
-    /// Blocks.
+    /// Resumes the partial file at the header's offset, or creates a new one at offset 0. Blocks.
     private func open(_ snapshot: ProtoRaftSnapshot, of range: RangeID) throws -> SnapshotFile {
         let earlier: String? = kept.take(range)?.path
         if snapshot.offset > 0, let file = try resume(snapshot), file.offset == snapshot.offset {

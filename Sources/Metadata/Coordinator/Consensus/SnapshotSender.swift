@@ -10,16 +10,18 @@ import SQLite
 import Synchronization
 import Wire
 
-/// Writes snapshots of the state machines to files and sends them to followers that lag. After an
-/// interruption it keeps the file, and the next attempt continues where the receiver is.
+/// Writes snapshots of the state machines to files and sends them to followers that need compacted
+/// entries, or that rebuild their replica. After an interruption it keeps the file, and the next
+/// attempt resumes at the receiver's offset.
 final class SnapshotSender: Sendable {
     struct Prepared: Sendable {
         let file: SnapshotFile
         let mark: SnapshotMark
         let checksum: UInt32
-        /// The lane's: a snapshot of content that was replaced since may be of a damaged replica.
+        /// The apply lane's count when the snapshot was taken. If the store has been replaced
+        /// since, this snapshot may be of a damaged replica.
         let installCount: Int
-        /// The most that an attempt has sent.
+        /// The furthest offset that any attempt has reached.
         var sentBytes: Int = 0
     }
 
@@ -52,7 +54,8 @@ final class SnapshotSender: Sendable {
 
     deinit { largeThread.stop() }
 
-    /// Sends what is asked for, a few of either size at a time, until `jobs` ends.
+    /// Runs `jobs` until the stream ends. Small and large snapshots have separate queues, each with
+    /// up to `snapshotSendersMax` concurrent transfers.
     func run(_ jobs: AsyncStream<SnapshotJob>) async {
         let queues = [false, true].map { _ in
             AsyncStream<SnapshotJob>.makeStream(
@@ -84,7 +87,7 @@ final class SnapshotSender: Sendable {
         }
     }
 
-    /// A thread that is too busy to tell gets no more work.
+    /// Also `true` if the thread is too busy to measure the store, so that it gets no more work.
     private func isLarge(_ range: RangeID) async -> Bool {
         let bytes: Int? = try? await thread.run { self.handles[range]?.store.byteCount ?? 0 }
         return bytes ?? .max > RaftHostLimits.smallSnapshotBytesMax
@@ -98,7 +101,7 @@ final class SnapshotSender: Sendable {
         var isDelivered = false
         var isDamaged = false
         do {
-            // What had not begun when the host ended is still handed out.
+            // The stream still yields its buffered jobs after the host has ended.
             try Task.checkCancellation()
             let snapshot: Prepared = if let prepared { prepared } else { try await prepare(handle) }
             prepared = snapshot
@@ -113,11 +116,12 @@ final class SnapshotSender: Sendable {
                 inbox.report(error, of: job.range)
             }
         }
-        // Before the pause: it may be what fills the disk.
+        // Release the file before the retry pause, because it may be what fills the disk.
         if let prepared {
             await release(
                 prepared, of: job.range, isDelivered: isDelivered, expiry: earlier?.expiry)
         }
+        // Term zero marks a snapshot for a rebuild, which the Raft core does not track.
         if job.term == .zero { return isDelivered }
         if !isDelivered {
             let pause =
@@ -129,6 +133,7 @@ final class SnapshotSender: Sendable {
         return isDelivered
     }
 
+    /// Returns the file of an interrupted transfer if it is still usable, and otherwise deletes it.
     private func takeKept(
         for job: SnapshotJob, _ handle: GroupHandle
     ) async -> KeptFiles<Prepared>.Entry? {
@@ -143,7 +148,9 @@ final class SnapshotSender: Sendable {
         return nil
     }
 
-    /// - Parameter expiry: Of a file that was kept before. Only progress postpones it.
+    /// Deletes the file, or keeps it for resumption if a large transfer has failed.
+    ///
+    /// - Parameter expiry: The file's expiry if it was kept before. Only progress postpones it.
     private func release(
         _ snapshot: Prepared, of range: RangeID, isDelivered: Bool, expiry: UInt64?
     ) async {
@@ -173,7 +180,7 @@ final class SnapshotSender: Sendable {
         do { try FileSync.removeGradually(path) } catch { SnapshotFile.remove(path) }
     }
 
-    /// Runs here once the thread has stopped.
+    /// Runs `body` on the snapshot thread, or inline if that thread has stopped.
     private func onThread(_ body: @escaping @Sendable () -> Void) async {
         do { try await thread.run(body) } catch { body() }
     }
