@@ -2,19 +2,21 @@ import Core
 import Messages
 import Synchronization
 
-/// What `cluster.status` says about the space for this coordinator's catalogue.
+/// Supplies the part of `cluster.status` about the disk of this coordinator's catalogue: its free
+/// space, its reserve and how fast it fills.
 final class CatalogueDiskReport: Sendable {
     private let context: CoordinatorContext
     private let trend: Mutex<FreeSpaceTrend> = Mutex(FreeSpaceTrend())
 
     init(_ context: CoordinatorContext) { self.context = context }
 
-    /// To be called at least every few minutes.
+    /// Samples the free space. Must be called at least every few minutes.
     func record(freeBytes: Int) {
         trend.withLock { $0.add(freeBytes: freeBytes, at: context.clocks.monotonic) }
     }
 
-    /// Adds nothing while the disk cannot be examined: the status has its other parts.
+    /// Adds nothing if the disk cannot be examined, so that the rest of the status is still
+    /// returned. Temporary snapshot files count as free space.
     func describe(in reply: inout ProtoStatusReply) async {
         guard let room = context.consensus.room,
             let files = try? await context.consensus.fileSizes()
@@ -28,10 +30,10 @@ final class CatalogueDiskReport: Sendable {
     }
 }
 
-/// How fast a disk fills, from samples of the last day. Pure.
+/// Estimates how fast a disk fills, from the last day's samples of its free space.
 struct FreeSpaceTrend: Sendable {
     private static let intervalMilliseconds: UInt64 = 300_000
-    /// An hour, and a day.
+    /// At least an hour of samples is needed, and at most a day's are kept.
     private static let sampleCounts: ClosedRange<Int> = 12...288
 
     private var samples: [(milliseconds: UInt64, freeBytes: Int)] = []
@@ -44,8 +46,8 @@ struct FreeSpaceTrend: Sendable {
         samples = samples.suffix(Self.sampleCounts.upperBound)
     }
 
-    /// Compares the most free space in the first third with that in the last, so that temporary
-    /// files do not count. 0 if it does not fall, or there are too few samples.
+    /// Bytes of free space lost per day; 0 if it does not fall or there are too few samples.
+    /// Compares the maxima of the first and last third, so that temporary files do not count.
     var lossPerDay: UInt64 {
         guard samples.count >= Self.sampleCounts.lowerBound else { return 0 }
         let third: Int = samples.count / 3

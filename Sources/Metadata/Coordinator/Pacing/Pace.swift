@@ -1,9 +1,11 @@
 import Core
 
-/// Decides how often a coordinator polls for background work.
+/// Decides how often a coordinator polls for background work: quickly while a cluster forms, and
+/// rarely while it is idle. ``PacedClocks`` applies the mode to the background tasks.
 struct Pace {
     enum Mode {
-        /// In a one-process cluster: the steps to the first map wait for each other's polls.
+        /// A single-process cluster has no cluster map yet. Each step towards the first map waits
+        /// for another task's poll, so the polls are sped up.
         case forming
         case normal
         /// Nothing has changed lately, so only the passing of time can create work.

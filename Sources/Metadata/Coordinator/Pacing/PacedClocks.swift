@@ -1,8 +1,9 @@
 import Core
 import Synchronization
 
-/// The clocks of a coordinator's background tasks, whose ticks follow a ``Pace/Mode``. Time and
-/// `sleep` are unchanged.
+/// The clocks of a coordinator's background tasks. `tick(every:)` follows the ``Pace/Mode``: it is
+/// faster while the cluster forms, and while idle it waits for a change or for `idleMilliseconds`.
+/// The time and `sleep` are unchanged.
 final class PacedClocks: Clocks {
     /// The longest that an idle task waits, whatever its period.
     static let idleMilliseconds: UInt64 = 10_000

@@ -3,7 +3,8 @@ import Foundation
 import NIOCore
 
 extension Duties {
-    /// Everything that a leader needs to serve.
+    /// The probes for the ``StallMonitor``: one for each component that a leader needs to serve
+    /// requests.
     func stallProbes(eventLoops: any EventLoopGroup) -> [StallProbe] {
         let loops = eventLoops.makeIterator().enumerated().map { number, loop in
             StallProbe.ping("event loop \(number)", send: { loop.execute($0) })
@@ -27,11 +28,12 @@ extension Duties {
         var log = StallProbe("disk of the Raft log", roundsMax: StallLimits.backgroundRounds) {
             context.consensus.logProgress
         }
-        // ``SlowLog`` does that, once a majority has shown that its disks work.
+        // ``SlowLog`` moves leadership instead, once a majority has shown that its disks work.
         log.movesLeadership = false
         return [descriptors, log] + loops + threads + taskProbes
     }
 
+    /// Probes of the actors and tasks that run on Swift's shared thread pool.
     private var taskProbes: [StallProbe] {
         let watches = StallProbe.ping(
             "watch service", completed: { services.watch.reviewedCount },

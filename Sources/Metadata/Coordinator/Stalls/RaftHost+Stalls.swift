@@ -2,13 +2,15 @@ import Core
 import NIOCore
 
 extension Consensus {
-    /// The deadline of a commit that begins now, and gets `timeout` on fast disks.
+    /// The deadline for a commit that begins now: `timeout`, plus an allowance for slow log syncs.
     func commitDeadline(_ timeout: TimeAmount) -> NIODeadline {
         let extra: UInt64 = (self as? any RunningConsensus)?.syncTime.allowanceMilliseconds ?? 0
         return now + timeout + .milliseconds(Int64(extra))
     }
 }
 
+/// The part of ``RunningConsensus`` through which the ``StallMonitor`` observes the host's threads
+/// and moves leadership away from a stalled node.
 extension RaftHost {
     package var threads: [(thread: DiskThread, range: RangeID?)] {
         var all: [(thread: DiskThread, range: RangeID?)] = readers.threads.map { ($0, nil) }
@@ -28,6 +30,8 @@ extension RaftHost {
         clocks.monotonic.milliseconds < log.slowUntil.load(ordering: .relaxed)
     }
 
+    /// Marks exactly these ranges as stalled, and offers those that this node leads to other
+    /// voters.
     package func avoidLeading(_ ranges: Set<RangeID>) {
         let request = HostRequest(
             range: .system, bytes: [], deadline: .distantFuture, begun: now, done: { _ in })

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The limits of stall detection.
+/// The limits of stall detection. See ``StallMonitor``.
 enum StallLimits {
     /// Between two rounds of probes.
     static let interval = TimeAmount.seconds(1)
@@ -12,11 +12,13 @@ enum StallLimits {
     static let backgroundRounds = 6
     /// Rounds without progress after which the node is not ready: requests have timed out by then.
     static let unreadyRounds: Int = 11
-    /// From a round to the refusal of waiting calls: time for a transfer to complete.
+    /// The delay from a round that finds a stall to the refusal of waiting calls, which gives a
+    /// leadership transfer time to complete.
     static let refusalDelay = TimeAmount.milliseconds(250)
-    /// Calls tracked at once. Further ones end by their deadlines.
+    /// Calls tracked at once. Further calls are not refused early, and end at their deadlines.
     static let callsMax = 16_384
-    /// Between transfers once every voter has declined one: each pauses writes for a second.
+    /// The pause after every voter has declined a transfer. Each attempt blocks writes for a
+    /// second.
     static let transferPauseMilliseconds: UInt64 = 15_000
     /// A stalled node campaigns after this long without a leader.
     static let leaderlessMilliseconds: UInt64 = 5_000

@@ -4,7 +4,8 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Moves leadership away from a coordinator that sends Raft heartbeats but cannot serve.
+/// Moves leadership away from a coordinator that sends Raft heartbeats but cannot serve, as when a
+/// thread hangs. Once a second (a *round*), it samples a ``StallProbe`` for each component.
 ///
 /// It runs on the event loop of the Raft groups and needs no other thread. If that loop stalls,
 /// the heartbeats stop too, and the other voters hold an election.
@@ -12,6 +13,7 @@ final class StallMonitor: Sendable {
     private let consensus: any RunningConsensus
     private let logger: Logger
     private let probes = Mutex<[StallProbe]>([])
+    /// The components that were stalled in the last round.
     private let names = Mutex<[String]>([])
     private let calls = Mutex<[ServerCall]>([])
 
@@ -27,7 +29,7 @@ final class StallMonitor: Sendable {
             + "check its disk, CPU and open file limit, or restart it"
     }
 
-    /// The ``problem``, once it has lasted longer than requests wait.
+    /// The ``problem``, once it has outlasted request timeouts and makes the node not ready.
     var unreadiness: String? {
         probes.withLock { $0.contains(where: \.makesUnready) } ? problem : nil
     }
@@ -43,8 +45,8 @@ final class StallMonitor: Sendable {
         ) { _ in self.round() }
     }
 
-    /// A call for the system leader. If a stall holds it up, it is refused once this node does not
-    /// lead, so that the caller finds the new leader before its deadline.
+    /// Tracks a call to the system range's leader. During a stall it is refused once this node no
+    /// longer leads, so that the caller finds the new leader before its deadline.
     func track(_ call: ServerCall) {
         calls.withLock { if $0.count < StallLimits.callsMax { $0.append(call) } }
     }

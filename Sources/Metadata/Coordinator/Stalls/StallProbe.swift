@@ -1,19 +1,20 @@
 import Core
 import Synchronization
 
-/// Observes one component that a leader needs, and decides whether it has stalled.
+/// Observes one component that a leader needs, and decides whether it has stalled. The
+/// ``StallMonitor`` samples it once per round, that is, once a second.
 ///
-/// It counts rounds without progress, not time. A backlog that moves is no stall, and a pause of
-/// the whole process counts as one round.
+/// It counts rounds without progress, not time. A backlog that moves is therefore not a stall, and
+/// a pause of the whole process counts as one round.
 struct StallProbe: Sendable {
     typealias Done = @Sendable () -> Void
 
     let name: String
     /// The only group that needs the component; `nil` if all do.
     let range: RangeID?
-    /// Otherwise a stall is only reported.
+    /// If `false`, a stall is only reported.
     var movesLeadership: Bool = true
-    /// Whether the component answers queries.
+    /// Whether the component is a reader thread, which runs queries.
     var isReader: Bool = false
     private let roundsMax: Int
     private let progress: @Sendable () -> UInt64?
@@ -54,7 +55,7 @@ struct StallProbe: Sendable {
     var isStalled: Bool { rounds >= roundsMax + extraRounds }
     var makesUnready: Bool { rounds >= StallLimits.unreadyRounds + extraRounds }
 
-    /// One round.
+    /// Takes this round's sample.
     ///
     /// - Parameter slowRounds: Rounds that slow syncs may add to a step of the component.
     mutating func sample(slowRounds: Int = 0) {

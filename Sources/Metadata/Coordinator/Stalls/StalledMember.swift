@@ -1,9 +1,10 @@
 import Core
 
-/// Decides on the leadership of one group while this node is stalled. Pure.
+/// Decides on the leadership of one Raft group while this node is stalled (see ``StallMonitor``).
+/// Times are monotonic milliseconds.
 ///
-/// A stalled leader may still serve in part, which is better than no leader. So it gives up its
-/// leadership only to a voter that takes it, and campaigns only when no other voter has won.
+/// A stalled leader may still serve in part, which is better than no leader. So it steps down only
+/// for a voter that accepts a transfer, and campaigns only if no other voter has won an election.
 struct StalledMember {
     /// When the stall was detected, or this node last led.
     private var since: UInt64
@@ -12,13 +13,16 @@ struct StalledMember {
 
     init(now: UInt64) { since = now }
 
+    /// A leader may keep leading. Any other node may campaign only after a time without a leader.
     mutating func mayLead(isLeader: Bool, leaderHeardAt: UInt64?, now: UInt64) -> Bool {
         if isLeader { since = now }
         return isLeader
             || now >= max(since, leaderHeardAt ?? 0) + StallLimits.leaderlessMilliseconds
     }
 
-    /// The voter to transfer to now. Each gets a turn, because a stalled one declines.
+    /// The next voter to try a transfer to. They are tried in turn, because a stalled one declines.
+    ///
+    /// - Returns: `nil` if all have been tried, until `transferPauseMilliseconds` have passed.
     mutating func successor(among candidates: [NodeID], now: UInt64) -> NodeID? {
         if now >= triedAt + StallLimits.transferPauseMilliseconds { tried = [] }
         guard let next = candidates.first(where: { !tried.contains($0) }) else { return nil }

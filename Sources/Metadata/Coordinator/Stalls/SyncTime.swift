@@ -1,11 +1,13 @@
-/// Measures how long a sync of the Raft log takes. Pure; times in milliseconds.
+/// Measures how long a sync of the Raft log takes, so that commit deadlines and stall limits can
+/// allow for a slow disk. ``HostLoop`` feeds it. Times are monotonic milliseconds.
 package struct SyncTime: Sendable {
-    /// From this on, `status` names the disk and leaderships are not balanced.
+    /// From this duration on, `status` reports the disk and leadership balancing pauses.
     private static let slowMilliseconds: UInt64 = 500
     /// A commit may wait for two syncs of the log, and for three of a checkpoint.
     private static let syncsPerCommit: UInt64 = 5
     private static let allowanceMillisecondsMax: UInt64 = 30_000
 
+    /// The mean duration of the syncs of the last batch.
     private var latest: UInt64 = 0
     private var completedAt: UInt64 = 0
     private var syncCount: UInt64?
@@ -16,7 +18,7 @@ package struct SyncTime: Sendable {
 
     /// The log has finished a batch.
     ///
-    /// - Parameter total: Its syncs since it was opened.
+    /// - Parameter total: The number of syncs since the log was opened.
     mutating func complete(total: UInt64, now: UInt64) {
         let count: UInt64 = syncCount.map { total - min($0, total) } ?? 1
         syncCount = total
