@@ -1,7 +1,9 @@
 import Core
 
-/// The CRC-32C of each block of a payload that arrives in pieces, and of the whole. Pure.
+/// Computes the CRC-32C of each block of a payload that arrives in pieces, and of the whole
+/// payload.
 struct BlockChecksums {
+    /// The factor that advances a CRC over one block, used to combine the blocks' CRCs.
     private static let blockShift: UInt64 = PolynomialField.crc32c.power(
         bytes: Limits.sealedBlockBytes)
 
@@ -13,7 +15,8 @@ struct BlockChecksums {
 
     var blocks: [UInt32] { partialBytes == 0 ? complete : complete + [partial.value] }
 
-    /// Derived from the blocks' checksums, so a match with the sender's vouches for those too.
+    /// The CRC-32C of the whole payload. It is combined from the blocks' checksums, so a match with
+    /// the sender's checksum confirms those too.
     var whole: UInt32 {
         if complete.isEmpty { return partial.value }
         let field = PolynomialField.crc32c

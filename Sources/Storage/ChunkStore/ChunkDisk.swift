@@ -1,26 +1,26 @@
 import Core
 
-/// The only door to the disk, but for the index, which is SQLite's. Synchronous; called on disk
-/// threads. ``FileDisk`` makes system calls; the tests have one that keeps bytes in memory, tears
-/// writes and loses everything that was not synced.
+/// The interface to a directory of files. All disk I/O of the chunk store goes through it, except
+/// that of the SQLite index. Calls block, and belong on disk threads. ``FileDisk`` uses system
+/// calls; the simulated disk keeps bytes in memory, tears writes and loses unsynced data.
 package protocol ChunkDisk: Sendable {
-    /// Names of the files in the directory; without those that are not ours.
+    /// The names of the files in the directory. Callers ignore names that they do not recognize.
     func list() throws(DiskError) -> [String]
-    /// Opens a file that is there.
+    /// Opens an existing file.
     func open(_ name: String) throws(DiskError) -> any ChunkFile
-    /// Makes a file of `bytes` zeros, with its space where that is possible. Its name and size are
-    /// durable when this returns. A file of the name that is there already is replaced.
+    /// Creates a file of `bytes` zeros, preallocated where possible, and replaces any file of that
+    /// name. Its name and size are durable when this returns.
     func create(_ name: String, bytes: Int) throws(DiskError) -> any ChunkFile
-    /// Removes the file, for good when this returns. Readers that have it open go on.
+    /// Removes the file durably. Readers that have it open can continue.
     func remove(_ name: String) throws(DiskError)
-    /// Of the file that has this name now; `nil` if none has.
+    /// The status of the file that currently has this name; `nil` if there is none.
     func status(_ name: String) throws(DiskError) -> FileStatus?
-    /// Bytes that the file system can still give.
+    /// The free space of the file system.
     func freeBytes() throws(DiskError) -> Int
     /// Whether no file can be created, whatever the free bytes.
     func lacksInodes() -> Bool
-    /// As on btrfs and ZFS. Segments are not preallocated there, and a hole frees space only once
-    /// all that was written together is gone.
+    /// True on btrfs and ZFS. Segments are not preallocated there, and a hole frees space only once
+    /// everything that was written together with it is freed.
     var isCopyOnWrite: Bool { get }
 }
 
@@ -29,16 +29,17 @@ extension ChunkDisk {
     package var isCopyOnWrite: Bool { false }
 }
 
-/// One open file; closed when nobody holds it.
+/// An open file, which is closed when its last reference is released.
 package protocol ChunkFile: AnyObject, Sendable {
     func size() throws(DiskError) -> Int
     /// As in ``FileStatus/identity``.
     func identity() throws(DiskError) -> UInt64
     /// Writes the pieces one after another from `offset` on.
     func write(_ pieces: [UnsafeRawBufferPointer], at offset: Int) throws(DiskError)
-    /// - Returns: Bytes read; fewer than wanted only at the end of the file.
+    /// - Returns: The number of bytes read, which is short only at the end of the file.
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(DiskError) -> Int
-    /// The same for what needs no waiting; `false` otherwise, with the buffer's content undefined.
+    /// Reads only from the page cache. Returns `false`, with the buffer's content undefined, if the
+    /// read would block.
     func readCached(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Bool
     /// Makes a later overwrite of a range that reads as zeros cheaper to sync.
     func prefill(_ range: Range<Int>) throws(DiskError)
@@ -48,22 +49,22 @@ package protocol ChunkFile: AnyObject, Sendable {
     func load(_ range: Range<Int>) -> Int32?
     /// Everything written is on stable storage when this returns.
     func sync() throws(DiskError)
-    /// Writes whole pages from memory that begins at a page: past the page cache where the file
-    /// system can, and from then on read from the disk.
+    /// Writes whole pages from page-aligned memory, with direct I/O if the file system supports it.
+    /// Later reads of those pages then come from the disk.
     func writePages(_ pages: UnsafeRawBufferPointer, at offset: Int) throws(DiskError)
     /// Frees the space of the range, which reads as zeros from then on.
     func punch(_ range: Range<Int>) throws(DiskError)
     func truncate(to bytes: Int) throws(DiskError)
-    /// Where bytes begin that are not a hole, at or after `offset`; `nil` if there are none.
+    /// The first offset at or after `offset` that is not in a hole; `nil` if there is none.
     func nextData(from offset: Int) throws(DiskError) -> Int?
 }
 
-/// Why the disk did not do it.
+/// Why a disk operation failed.
 package enum DiskError: Error, Equatable {
     /// No space left, or the quota is used up. Nothing else is wrong.
     case full
     case notFound(String)
-    /// Everything else; after a failed write or sync nothing may be acknowledged any more.
+    /// Any other error. After a failed write or sync, nothing more may be acknowledged.
     case failed(String)
 }
 
@@ -83,8 +84,9 @@ extension ChunkFile {
     /// Only a file of the operating system has a descriptor.
     package func load(_ range: Range<Int>) -> Int32? { nil }
 
-    /// Writes what reads there once more, for a later ``sync()``. What a former process failed to
-    /// sync reads as if it were on the disk, and no sync writes it any more: it counts as written.
+    /// Reads the range and writes it back, so that the next ``sync()`` covers it. After an earlier
+    /// process's sync has failed, the kernel marks its pages clean: they read as if they were on
+    /// disk, but no later sync writes them.
     func writeAgain(_ range: Range<Int>) throws(DiskError) {
         if Mutation.isOn(.chunksNotConfirmed) { return }
         let step = ChunkStoreLimits.writeWindowBytes
@@ -92,8 +94,8 @@ extension ChunkFile {
             do throws(DiskError) {
                 try write(try read(start..<min(start + step, range.upperBound)), at: start)
             } catch {
-                // Only file systems that write elsewhere need room for that, and they drop by
-                // themselves what they could not write.
+                // Only copy-on-write file systems need free space to overwrite, and they discard
+                // the pages that they failed to write.
                 guard error == .full else { throw error }
                 return
             }
@@ -107,7 +109,7 @@ extension ChunkFile {
         try result.get()
     }
 
-    /// - Returns: What is there of the range.
+    /// - Returns: The bytes of the range, cut short at the end of the file.
     func read(_ range: Range<Int>) throws(DiskError) -> [UInt8] {
         var failure: DiskError?
         let bytes = [UInt8](unsafeUninitializedCapacity: range.count) { buffer, count in

@@ -1,8 +1,9 @@
 import Core
 import SQLite
 
-/// A gap is the part of a segment from which chunks were missing at some start. Its file may only
-/// have been incomplete, as during a copy, so every later start looks there again.
+/// A gap is the part of a segment file in which recovery once found indexed chunks missing. The
+/// file may only have been incomplete, for example while it was being copied, so every later start
+/// scans the gap again and recovers the chunks that have reappeared.
 ///
 /// The table exists only after such a loss, and earlier releases ignore it.
 extension ChunkIndex {
@@ -23,7 +24,7 @@ extension ChunkIndex {
         }
     }
 
-    /// Each with the offset of its first missing chunk.
+    /// All gaps, each with the offset of its first missing chunk.
     func gaps() throws -> [SegmentMark] {
         try pool.read { db in
             guard try db.integer("SELECT 1 FROM sqlite_schema WHERE name = 'segment_gaps'") != nil

@@ -1,13 +1,13 @@
 @_spi(ChunkPartition) import Core
 import SQLite
 
-/// Chunks that live in a segment by the index, or by how much they change.
+/// The totals of one segment's live chunks according to the index, or a change to those totals.
 struct SegmentUsage: Hashable, Sendable {
     var chunkCount = 0
-    /// Of extents.
+    /// The size of their extents.
     var bytes = 0
-    /// Behind the last one. In the sums that the index keeps also behind all extents that were
-    /// given by the time of its position.
+    /// The end of the last extent. In the stored totals, this also covers all extents that were
+    /// allocated by the time of the index's tombstone log position.
     var end = 0
 
     mutating func add(_ extent: Extent) {
@@ -22,9 +22,9 @@ struct SegmentUsage: Hashable, Sendable {
     }
 }
 
-/// Chunks that the index has, counted, or by how much that changes.
+/// The index's totals by segment and by partition, or a change to those totals.
 struct ChunkSums: Hashable, Sendable {
-    /// Also of segments that are gone.
+    /// May include segments whose files were removed.
     var segments: [UInt32: SegmentUsage] = [:]
     var partitions: [PartitionID: Int] = [:]
 
@@ -42,7 +42,7 @@ struct ChunkSums: Hashable, Sendable {
         segments[segment, default: SegmentUsage()].end = max(segments[segment]?.end ?? 0, end)
     }
 
-    /// Each chunk is counted twice: one number that rots is noticed.
+    /// Each chunk is counted by segment and by partition, so a single corrupt count is detected.
     var agree: Bool {
         let counts = segments.values.map(\.chunkCount)
         return (counts + partitions.values).allSatisfy { $0 >= 0 }
@@ -50,11 +50,12 @@ struct ChunkSums: Hashable, Sendable {
     }
 }
 
-/// Sums over the chunks, changed with their rows in one transaction: a start need not go through
-/// hundreds of millions of them.
+/// Totals over the chunks, updated in the same transaction as their rows, so that a start need not
+/// count hundreds of millions of rows.
 ///
-/// Programs of the version before know the rows and not the sums. Triggers, which they run as well,
-/// take the sums' trust away with every change; who changes the sums too gives it back.
+/// An older binary updates the rows but not the totals. To detect that, triggers in the database
+/// delete the single row of the table `trust` on every change, and only code that also updates the
+/// totals inserts it again.
 extension ChunkIndex {
     private static let schema = """
         CREATE TABLE IF NOT EXISTS segment_sums (
@@ -71,10 +72,11 @@ extension ChunkIndex {
             BEGIN DELETE FROM trust; END;
         """
 
-    /// Makes sums where there are none that can be trusted: goes through all chunks.
+    /// Ensures that the totals are valid, recounting all rows if they cannot be trusted.
     ///
-    /// - Returns: Whether they could be. Else the ends of segments are those of what lives there,
-    ///   and old tombstones may name places behind them, until a batch has all ends.
+    /// - Returns: Whether the stored totals could be trusted. If not, each segment's end covers
+    ///   only its live chunks, and old tombstone records may refer to extents beyond it, until a
+    ///   batch with `hasAllEnds` is written.
     func prepareSums() throws -> Bool {
         let isTrusted = try pool.write { db in
             try db.execute(Self.schema)
@@ -90,8 +92,8 @@ extension ChunkIndex {
         return false
     }
 
-    /// The numbers must agree, and each segment with a mark have its own: where the number of a
-    /// segment has rotted, its chunks are counted for another, and the segment would go with them.
+    /// The counts must agree, and each segment with a mark must have totals. If a segment's number
+    /// is corrupt, its chunks count for another segment, and it would be removed as empty.
     private func areSumsSound() throws -> Bool {
         let sums = try sums()
         return try sums.agree && marks().segments.allSatisfy { sums.segments[$0.segment] != nil }
@@ -128,11 +130,11 @@ extension ChunkIndex {
         }
     }
 
-    /// Counts what is stored, row by row: a second for five million.
+    /// Counts the stored chunks row by row, in about a second per five million.
     func count() throws -> ChunkSums { try pool.read { db in try Self.count(in: db) } }
 
-    /// Added up here: SQLite would sort all rows for it, in a temporary file of 18 bytes for each,
-    /// and a node with many chunks could not start where there is little room for such files.
+    /// Sums in Swift, because SQLite would sort all rows in a temporary file of 18 bytes per row. A
+    /// node with many chunks could then not start if there is little space for temporary files.
     private static func count(in db: SQLiteConnection) throws -> ChunkSums {
         var sums = ChunkSums()
         try eachStored(in: db, countQuery) { sums.add($0, in: $1) }
@@ -145,7 +147,7 @@ extension ChunkIndex {
         let row = try db.prepare(query)
         while try row.step() {
             guard case .stored(let location) = try entry(row) else { continue }
-            // Its partition is all that is asked for.
+            // Only the partition is needed, which the high half of the id contains.
             body(ChunkID(high: unsigned(try integer(row, 4)), low: 0), location.extent)
         }
     }
@@ -171,11 +173,11 @@ extension ChunkIndex {
         }
     }
 
-    /// Forgets every chunk of segments that are not there any more. Goes through all chunks if they
-    /// have any.
+    /// Removes missing segments and all their chunks from the index. If any of them has chunks,
+    /// this scans all rows.
     ///
-    /// - Parameter willLose: Called first, with each of them that has any.
-    /// - Returns: How many.
+    /// - Parameter willLose: Called before the removal, for each segment that has chunks.
+    /// - Returns: The number of chunks removed.
     func forget(segments: [UInt32], willLose: (UInt32) -> Void = { _ in }) throws -> Int {
         guard !segments.isEmpty else { return 0 }
         let list: String = Self.list(segments)

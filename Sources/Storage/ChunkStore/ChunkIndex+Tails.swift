@@ -1,8 +1,9 @@
 import Core
 import SQLite
 
-/// The tail of a segment is the chunk that was written furthest into it. A file that was truncated
-/// and extended again, or overwritten by an older copy, has its size but not its tail.
+/// The tail of a segment is the chunk that was written furthest into it. The index stores it to
+/// detect damage: a file that was truncated and extended again, or overwritten by an older copy,
+/// has the right size but lacks its tail.
 ///
 /// Release 0.1.0 ignores the table, so a tail counts only while the chunk's row agrees with it.
 extension ChunkIndex {
@@ -31,7 +32,7 @@ extension ChunkIndex {
         }
     }
 
-    /// Without the segments whose tail has been deleted.
+    /// The tail of each segment, except those whose tail chunk has been deleted.
     func tails() throws -> [UInt32: ChunkLocation] {
         try pool.read { db in
             let query = try db.prepare(
@@ -45,7 +46,7 @@ extension ChunkIndex {
         }
     }
 
-    /// The chunks of each of the segments, by offset. Goes through all rows.
+    /// The chunks of each of the segments, sorted by offset. Scans all rows.
     func chunks(
         inSegments numbers: [UInt32]
     ) throws -> [UInt32: [(chunk: ChunkID, location: ChunkLocation)]] {
@@ -67,7 +68,8 @@ extension ChunkIndex {
         }
     }
 
-    /// The file ends at `bytes`, and no chunk lies beyond that any more.
+    /// Records that a damaged segment's file ends at `bytes`, and clears its tail. The rows of the
+    /// chunks beyond that must already be removed.
     func shorten(segment: UInt32, to bytes: Int) throws {
         try pool.write { db in
             try db.statement("UPDATE segment_sums SET behind = min(behind, ?) WHERE number = ?")

@@ -2,12 +2,12 @@ import Core
 import Foundation
 import SQLite
 
-/// What the index says of a chunk.
+/// The state of a chunk in the index or in the recent changes.
 enum ChunkEntry: Hashable, Sendable {
     case stored(ChunkLocation)
-    /// Milliseconds since 1970.
+    /// A tombstone, with the time of the delete in milliseconds since 1970.
     case deleted(Int64)
-    /// Dropped here, without a tombstone. Only among changes: the index then has no row.
+    /// Removed from this node without a tombstone. Occurs only as a change, which deletes the row.
     case dropped
 
     var location: ChunkLocation? {
@@ -16,28 +16,34 @@ enum ChunkEntry: Hashable, Sendable {
     }
 }
 
-/// What one write of the index brings. Everything in it was durable in the segments before.
+/// The changes of one index transaction. All are already durable in the segments or the tombstone
+/// log.
 struct IndexBatch: Sendable {
     var entries: [(ChunkID, ChunkEntry)] = []
     /// For each segment: everything below this offset is in the index.
     var marks: [SegmentMark] = []
-    /// For each segment: behind all extents that were given by now.
+    /// For each segment: the end of the space allocated so far.
     var ends: [UInt32: Int] = [:]
     var removedSegments: [UInt32] = []
+    /// The new position in the tombstone log; `nil` leaves it unchanged.
     var tombstones: TombstonePosition?
-    /// `ends` has all segments: from now on the index's sums can be trusted.
+    /// `ends` covers every segment, so the index's totals can be trusted after this batch.
     var hasAllEnds = false
 }
 
+/// An offset in a segment: the point from which recovery scans it, or the start of a gap.
 struct SegmentMark: Hashable, Sendable {
     let segment: UInt32
     let identity: StorageIdentity
     let offset: Int
 }
 
-/// SQLite's table from chunk to place. It follows the segments and tombstone files, which are the
-/// truth: lost or behind, it is brought up from them. WAL, synchronous NORMAL: after a power loss
-/// it is a consistent state of some time ago, with the marks that belong to that state.
+/// The SQLite table that maps each chunk id to its location in a segment file. A row with segment 0
+/// is a tombstone, and its `offset` is the time of the delete.
+///
+/// The segments and tombstone files are the source of truth, and recovery updates or rebuilds the
+/// index from them. It uses WAL with `synchronous = NORMAL`: after a power loss it holds an
+/// earlier, consistent state, with the marks and position that say where recovery must resume.
 final class ChunkIndex: Sendable {
     private static let version = 1
     /// For a fragment, the column `header` also holds its slot plus one, in this unit. Rows of
@@ -45,9 +51,10 @@ final class ChunkIndex: Sendable {
     private static let slotUnit = 1 << 16
     let pool: SQLitePool
 
-    /// ``prepareSums()`` comes before all that writes.
+    /// Call ``prepareSums()`` before any write.
     ///
-    /// - Throws: An error of SQLite; the caller makes a new index.
+    /// - Throws: A SQLite error or `IndexOfOtherVersion`. If the file is at fault, the caller
+    ///   creates a new index.
     init(path: String, defersWrites: Bool) throws {
         pool = try SQLitePool(
             path: path,
@@ -56,7 +63,7 @@ final class ChunkIndex: Sendable {
         try pool.write { db in
             let version = try db.integer("PRAGMA user_version") ?? 0
             if version == Self.version { return }
-            // Another version's index is made anew from the segments.
+            // An index of another version is rebuilt from the segments.
             guard version == 0 else { throw IndexOfOtherVersion() }
             try db.execute(
                 """
@@ -87,7 +94,7 @@ final class ChunkIndex: Sendable {
     }
 
     func entries(of chunks: [ChunkID]) throws -> [ChunkEntry?] {
-        // One transaction: it costs more than a look-up.
+        // One transaction for all, because beginning one costs more than a lookup.
         try pool.read { db in
             try db.transaction { try chunks.map { try Self.entry(of: $0, in: db) } }
         }
@@ -116,7 +123,8 @@ final class ChunkIndex: Sendable {
         return .stored(location)
     }
 
-    /// SQLite notices damage of what holds its pages together, and none of what is in them.
+    /// Reads an integer column and checks its range. SQLite detects corruption of its page
+    /// structure, but not of the stored values.
     static func integer<Value: FixedWidthInteger>(
         _ row: SQLiteStatement, _ column: Int32
     ) throws -> Value {
@@ -126,22 +134,22 @@ final class ChunkIndex: Sendable {
         return value
     }
 
-    /// What SQLite takes for sound is not: the index is made anew.
+    /// Corruption that SQLite itself does not detect. It makes the next start rebuild the index.
     struct ImpossibleRow: Error, CustomStringConvertible {
         let description: String
     }
 
     static func damage(_ what: String) -> any Error { ImpossibleRow(description: what) }
 
-    /// Reads all of it.
+    /// Runs SQLite's quick check, which reads the whole index.
     ///
-    /// - Throws: What SQLite finds wrong.
+    /// - Throws: The first problem that SQLite finds.
     func check() throws {
         let answer = try pool.read { try $0.text("PRAGMA quick_check(1)") } ?? "no answer"
         guard answer == "ok" else { throw SQLiteError.damage(answer) }
     }
 
-    /// Chunks that are stored, in order.
+    /// The stored chunks of a partition, sorted by id, without tombstones.
     func stored(
         in partition: PartitionID, after: ChunkID?, limit: Int
     ) throws -> [ChunkID] {
@@ -211,7 +219,7 @@ final class ChunkIndex: Sendable {
                     try db.prepare("DELETE FROM \(table) WHERE number = ?")
                         .bind(1, Int64(segment)).run()
                 }
-                // Were there any chunks in it, the next start would find them lost.
+                // Keep totals that still count chunks, so that the next start reports them as lost.
                 try db.statement("DELETE FROM segment_sums WHERE number = ? AND chunks = 0")
                     .bind(1, Int64(segment)).run()
             }
@@ -240,9 +248,9 @@ final class ChunkIndex: Sendable {
         try statement.bind(1, signed(chunk.high)).bind(2, signed(chunk.low)).run()
     }
 
-    /// Forgets tombstones that are old enough.
+    /// Deletes the rows of expired tombstones.
     ///
-    /// - Parameter cutoff: Milliseconds since 1970; younger ones stay.
+    /// - Parameter cutoff: Milliseconds since 1970; newer tombstones stay.
     func forgetTombstones(_ chunks: ArraySlice<ChunkID>, before cutoff: Int64) throws {
         try pool.write { db in
             let statement = try db.statement(
@@ -258,13 +266,12 @@ final class ChunkIndex: Sendable {
         }
     }
 
-    /// Everything written so far is on stable storage when this returns: from here on a power loss
-    /// leaves this state or a later one.
+    /// Syncs everything written so far, so that a power loss leaves this state or a later one.
     func makeDurable() throws { try pool.checkpoint() }
 
     // MARK: Order
 
-    /// SQLite's integers are signed: this keeps the order of the unsigned ones.
+    /// Maps an unsigned value to SQLite's signed integers, preserving the order.
     static func signed(_ value: UInt64) -> Int64 { Int64(bitPattern: value ^ 1 << 63) }
     static func unsigned(_ value: Int64) -> UInt64 { UInt64(bitPattern: value) ^ 1 << 63 }
 }

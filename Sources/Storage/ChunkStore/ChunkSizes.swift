@@ -3,13 +3,14 @@ import SQLite
 
 /// Sums over a sample of a store's chunks, from which `dstnode status` estimates usable space.
 package struct ChunkSizes: Equatable, Sendable {
-    /// Bytes of copies that are below, within and above ``StripeLayout/smallChunkBytes``.
+    /// Bytes of replicated chunks whose size is below, within and above
+    /// ``StripeLayout/smallChunkBytes``.
     package var tinyCopyBytes: Double = 0
     package var smallCopyBytes: Double = 0
     package var largeCopyBytes: Double = 0
-    /// The share of their chunks' bytes that the fragments stand for.
+    /// Bytes of fragments, without the share that is parity.
     package var codedBytes: Double = 0
-    /// Of all copies and fragments, without and with headers and the rest of the last page.
+    /// Bytes of all copies and fragments: first the payload alone, then with headers and padding.
     package var payloadBytes: Double = 0
     package var extentBytes: Double = 0
 
@@ -32,7 +33,7 @@ package struct ChunkSizes: Equatable, Sendable {
 }
 
 extension ChunkStore {
-    /// `nil` while the store has too few chunks to judge by.
+    /// The latest sample; `nil` while the store has too few chunks for one.
     package var sizes: ChunkSizes? { state.withLock { $0.sizes } }
 
     /// Samples the index again once an eighth of it has changed. Blocks.
@@ -57,8 +58,8 @@ extension ChunkStore {
 }
 
 extension ChunkIndex {
-    /// Reads the newest chunks of evenly spaced partitions, each weighted by the chunks that it
-    /// stands for. Their number does not grow with the store.
+    /// Reads the newest chunks of evenly spaced partitions, each weighted by the number of chunks
+    /// that it represents. The sample size does not grow with the store.
     ///
     /// - Parameter counts: Chunks by partition.
     /// - Returns: `nil` if none of them is in the index yet.
@@ -82,7 +83,7 @@ extension ChunkIndex {
     private func newest(in partition: PartitionID) throws -> [ChunkLocation] {
         let first = UInt64(partition.idPrefix) << 48
         return try pool.read { db in
-            // The inner limit bounds the tombstones that are passed.
+            // The inner limit bounds the number of tombstone rows that are skipped.
             try db.statement(
                 """
                 SELECT * FROM (

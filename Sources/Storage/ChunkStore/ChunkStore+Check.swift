@@ -7,22 +7,24 @@ package enum ChunkPresence: Sendable, Equatable {
     case corrupt
 }
 
-/// What the last check of the files saw.
+/// The results of the last file check.
 struct FileCheck: Sendable {
     /// The version of each segment when its tail was last read.
     var versions: [UInt32: Int] = [:]
-    /// The index's files by path, since the store was opened.
+    /// The last seen status of each of the index's files, by path.
     var index: [String: FileStatus] = [:]
-    /// Until then, in monotonic milliseconds, the result stands.
+    /// Until this monotonic time, in milliseconds, lookups reuse the result.
     var validUntil: UInt64 = 0
-    /// Until then ``ChunkStore/maintain()`` makes none: a large disk has 20,000 files.
+    /// Until this time ``ChunkStore/maintain()`` skips the check on a store with many files. A
+    /// large disk has 20,000.
     var routineAfter: UInt64 = 0
 }
 
-/// Detects files that were deleted, replaced or truncated under the open store. The store then
-/// stops as after a failed sync, and recovery works out what is lost when it is opened again.
+/// Detects files that were deleted, replaced or truncated while the store is open. The store then
+/// stops acknowledging, as after a failed sync, and recovery determines what is lost when it is
+/// reopened. A segment is checked by its size and by its tail, the chunk written furthest into it.
 extension ChunkStore {
-    /// Which file was changed from outside. The store is to be closed and opened again.
+    /// Describes the file that was changed from outside. If set, close and reopen the store.
     package var fileDamage: String? { state.withLock { $0.fileDamage } }
 
     /// Why copies may be missing here, until ``noteRepaired(_:)``. Survives a restart.
@@ -33,7 +35,8 @@ extension ChunkStore {
         await runMaintenance { $0.damageRecord.raise(reason) }
     }
 
-    /// All that other nodes have was fetched, in a repair that began after `damage` was read.
+    /// Clears `damage` after a repair has fetched all that other nodes have. The repair must have
+    /// begun after `damage` was read.
     package func noteRepaired(_ damage: StoreDamage) async {
         await runMaintenance { store in
             do throws(DiskError) {
@@ -50,7 +53,7 @@ extension ChunkStore {
         try lookUp(chunks).map(\.presence)
     }
 
-    /// The same, with the slot of each fragment that is stored or corrupt.
+    /// Like ``presence(of:)``, with the slot of each fragment that is stored or corrupt.
     package func lookUp(
         _ chunks: [ChunkID]
     ) throws(ChunkStoreError) -> [(presence: ChunkPresence, slot: Int?)] {
@@ -71,15 +74,16 @@ extension ChunkStore {
         }
     }
 
-    /// Blocks.
+    /// Checks the files, unless the last check is recent enough. Blocks.
     ///
-    /// - Throws: Where the index cannot be trusted to describe the files.
+    /// - Throws: If the index cannot be trusted to describe the files.
     func requireIntactFiles() throws(ChunkStoreError) {
         checkFiles(isForced: false)
         if let fileDamage { throw .diskFailed(fileDamage) }
     }
 
-    /// One `stat` per file, and one small read per segment that has changed. Blocks.
+    /// Checks the index and all segments, with one `stat` per file and one small read per segment
+    /// that has changed. Blocks.
     ///
     /// - Parameter isForced: Otherwise checks take at most a tenth of one thread's time.
     func checkFiles(isForced: Bool) {
@@ -102,7 +106,7 @@ extension ChunkStore {
         }
     }
 
-    /// Every time, unless there are many files. Blocks.
+    /// Checks the files on every call, or less often if there are many. Blocks.
     func checkFilesRoutinely() {
         let isLarge: Bool = usage.segmentCount > ChunkStoreLimits.openFilesMax
         if isLarge, clocks.monotonic.milliseconds < fileCheck.withLock({ $0.routineAfter }) {
@@ -111,7 +115,7 @@ extension ChunkStore {
         checkFiles(isForced: true)
     }
 
-    /// The files of the tombstone log that take new records, and the store's own. Blocks.
+    /// Checks the current and spare tombstone files, and the file `store`. Blocks.
     func checkOtherFiles() {
         do throws(DiskError) {
             let found = try tombstoneLog.withLock { log throws(DiskError) in try log.damage() }
@@ -126,14 +130,16 @@ extension ChunkStore {
 
     /// Stops the store if the segment's file no longer holds what was written to it. Blocks.
     ///
-    /// - Parameter version: Of the last check. The tail of an unchanged file is not read again.
+    /// - Parameter version: The file's version at the last check. The tail of an unchanged file is
+    ///   not read again.
     /// - Returns: The version that was checked.
     @discardableResult
     func checkSegment(_ number: UInt32, since version: Int? = nil) throws(DiskError) -> Int? {
         let name = SegmentHeader.fileName(number)
         let open = files.peek(number)
         let status = try disk.status(name)
-        // After the `stat`: the table changes before the store itself shortens or removes a file.
+        // Read the table after the `stat`: the store updates it before truncating or removing a
+        // file.
         guard let segment = state.withLock({ $0.segments[number] }), !segment.isLeaving else {
             return nil
         }
@@ -141,8 +147,9 @@ extension ChunkStore {
         if let change = try FileStatus.change(to: status, of: open, bytes: bytes) {
             stop(for: "\(name) was \(change)")
         } else if status?.version != version, let tail = segment.tail {
-            // A read error is no evidence: reading the chunk reports it. And the table changes
-            // before the hole of a deleted chunk is punched.
+            // A read error does not prove truncation, and a read of the chunk will report it. The
+            // tail is compared again in case it was just deleted: the table changes before the hole
+            // is punched.
             guard (try? files.file(number).lacksEnd(of: tail)) == true,
                 state.withLock({ $0.segments[number]?.tail }) == tail
             else { return status?.version }
@@ -151,7 +158,7 @@ extension ChunkStore {
         return status?.version
     }
 
-    /// The database never shrinks; its log does.
+    /// Checks the index's files. The database never shrinks, but its write-ahead log may.
     func checkIndex(_ seen: inout [String: FileStatus]) throws(DiskError) {
         for path in [indexPath, indexPath + "-wal"] {
             let status = try FileStatus(path: path)
@@ -160,12 +167,13 @@ extension ChunkStore {
             let bytes = path == indexPath ? former.bytes : 0
             if let status, status.identity == former.identity, status.bytes >= bytes { continue }
             let reason = "the index was deleted, replaced or truncated"
-            // Also leaves the note that makes the next opening rebuild it.
+            // `indexFailed` writes the marker that makes the next start rebuild the index.
             stop(for: reason)
             _ = indexFailed(ChunkIndex.damage(reason))
         }
     }
 
+    /// Poisons the store and sets ``fileDamage``, which tells the owner to reopen it.
     func stop(for damage: String) {
         state.withLock { state in
             state.fileDamage = state.fileDamage ?? damage
@@ -176,10 +184,10 @@ extension ChunkStore {
 
 extension FileStatus {
     /// - Parameters:
-    ///   - status: Of the file that has the name now.
-    ///   - open: The file that had it, if it is open.
-    ///   - bytes: The least size that it must have.
-    /// - Returns: What happened to the file, as a participle; `nil` if nothing did.
+    ///   - status: The status of the file that currently has the name.
+    ///   - open: The store's own handle of the file, if it is open.
+    ///   - bytes: The minimum size that the file must have.
+    /// - Returns: "deleted", "replaced" or "truncated"; `nil` if the file is intact.
     static func change(
         to status: FileStatus?, of open: (any ChunkFile)?, bytes: Int
     ) throws(DiskError) -> String? {
@@ -190,8 +198,8 @@ extension FileStatus {
 }
 
 extension ChunkFile {
-    /// Whether the last bytes of the chunk are beyond the end of the file, or zeros in place of
-    /// what was written. Other corruption does not count: most of such a chunk is still readable.
+    /// Whether the chunk's last bytes are past the end of the file, or were replaced by zeros.
+    /// Other corruption does not count, because most of such a chunk is still readable.
     func lacksEnd(of location: ChunkLocation) throws(DiskError) -> Bool {
         let start = location.offset + location.headerBytes
         let end = start + location.payloadBytes

@@ -1,9 +1,11 @@
 import Core
 
+/// Group commit: all writes that queued up during the previous sync share one fdatasync per
+/// segment. Small and large chunks each have their own queue and commit thread.
 extension ChunkStore {
     typealias Outcome = Result<ChunkWriteOutcome, ChunkStoreError>
 
-    /// A write of a group that has got its extent.
+    /// A write of the group, with its allocated extent.
     private struct Placed {
         let pending: PendingCommit
         let extent: Extent
@@ -11,8 +13,9 @@ extension ChunkStore {
         let former: ChunkLocation?
     }
 
-    /// Commits what has gathered: look-ups, one vectored write for each run of neighbours, one sync
-    /// for each segment, then the changes, then the answers. On the kind's commit thread.
+    /// Commits a group, on the commit thread of `kind`. The steps are: look up each chunk, write
+    /// each run of adjacent small chunks with one vectored write, sync each segment once, publish
+    /// the new locations, and acknowledge.
     func commit(_ group: [PendingCommit], kind: SegmentKind) {
         waitForIndex()
         var answers: [(ChunkWriteDone, Outcome)] = []
@@ -60,14 +63,16 @@ extension ChunkStore {
         if isDue { offerMaintenance { $0.flush() } }
     }
 
-    /// - Returns: `nil` if the chunk is here already.
+    /// Looks the chunk up and, for a small write, allocates its extent.
+    ///
+    /// - Returns: `nil` if the chunk is already stored.
     private func place(
         _ pending: PendingCommit, kind: SegmentKind
     ) throws(ChunkStoreError) -> Placed? {
         if let failure { throw .diskFailed(failure) }
         switch pending.source {
         case .streamed(let extent):
-            // Looked up when it began; what came meanwhile is found when it is published.
+            // `beginWrite` did the lookup, and `publish` handles any change since then.
             let former = pending.replaces ? try entry(of: pending.chunk)?.location : nil
             return Placed(pending: pending, extent: extent, former: former)
         case .image(let image):
@@ -82,7 +87,7 @@ extension ChunkStore {
         }
     }
 
-    /// Ends a write that got no extent, or gives its extent back.
+    /// Ends a write that was not placed, releasing its reservation or, if streamed, its extent.
     private func drop(_ pending: PendingCommit) {
         state.withLock { state in
             Self.end(pending.chunk, in: &state)
@@ -100,9 +105,9 @@ extension ChunkStore {
         giveUp(write.extent, of: write.pending.chunk, .header)
     }
 
-    /// Writes the images, neighbours together.
+    /// Writes the buffered small chunks, combining adjacent extents into one write.
     ///
-    /// - Returns: Errors by the index of the write.
+    /// - Returns: The errors, keyed by index in `placed`.
     private func writeImages(_ placed: [Placed]) -> [Int: ChunkStoreError] {
         var failed: [Int: ChunkStoreError] = [:]
         var run: [Int] = []
@@ -154,7 +159,8 @@ extension ChunkStore {
             do {
                 try files.file(segment).sync()
             } catch {
-                // Which of the bytes are on the disk is not known, now or ever.
+                // After a failed sync it is unknown which bytes are on disk, and a retry cannot
+                // tell.
                 if !Mutation.isOn(.chunkSyncRetried) { poison("a sync failed: \(error)") }
                 throw .diskFailed("a sync failed: \(error)")
             }
@@ -168,7 +174,8 @@ extension ChunkStore {
         count { $0.segmentSyncs += UInt64(segments.count) }
     }
 
-    /// Makes the chunks visible.
+    /// Makes the synced chunks visible to readers. A write that lost a race against a delete or
+    /// another write of its chunk becomes a stale copy, as does a copy that was replaced.
     private func publish(_ written: [Placed]) -> [(ChunkWriteDone, Outcome)] {
         let now = clocks.monotonic.milliseconds
         let (answers, isAnyStale) = state.withLock { state in
@@ -217,7 +224,7 @@ extension ChunkStore {
         return answers
     }
 
-    /// Slows writers down while the index can't follow.
+    /// Applies backpressure: flushes the index on the commit thread if it has fallen far behind.
     private func waitForIndex() {
         let isFarBehind = state.withLock { state in
             state.recent.count >= ChunkStoreLimits.recentCountMax && state.failure == nil

@@ -1,15 +1,18 @@
 import Core
 
-/// A delete that waits for its group.
+/// A delete or drop that is queued for the next group commit.
 struct PendingDelete: Sendable {
     let chunks: [ChunkID]
     let kind: TombstoneRecord.Kind
     let done: @Sendable (Result<Void, ChunkStoreError>) -> Void
 }
 
+/// Deletes and drops. Both append records to the tombstone log, with one sync per group, and are
+/// acknowledged before their space is freed. A delete bars the chunk's id from being written again;
+/// a drop only removes this node's copy.
 extension ChunkStore {
-    /// Deletes chunks for good, also such that are not here: none of the ids can be written again.
-    /// Returns at once; `done` is called when the tombstones are on stable storage.
+    /// Deletes chunks permanently, even those that are not stored here: none of the ids can be
+    /// written again. Does not block; `done` is called once the tombstones are on stable storage.
     ///
     /// - Parameter chunks: At most ``ChunkStoreLimits/deleteCountMax``.
     package func delete(
@@ -25,10 +28,10 @@ extension ChunkStore {
         try result.get()
     }
 
-    /// Removes this node's copies without tombstones: the chunks belong to other nodes now, and may
-    /// be written again. Chunks that are not here or were deleted stay as they are, and so does a
-    /// copy that is written meanwhile. When this returns the copies are gone for good; a crash
-    /// before may leave some.
+    /// Removes this node's copies without leaving tombstones, because the chunks have moved to
+    /// other nodes. They may be written here again. Absent and deleted chunks are unaffected, and
+    /// so is a copy that is written concurrently. The removal is durable when this returns; an
+    /// earlier crash may leave some copies.
     ///
     /// - Parameter chunks: At most ``ChunkStoreLimits/deleteCountMax``.
     package func drop(_ chunks: [ChunkID]) async throws(ChunkStoreError) {
@@ -55,7 +58,8 @@ extension ChunkStore {
         }
     }
 
-    /// Writes the tombstones of a group with one sync. On the delete thread.
+    /// Commits a group on the delete thread, with one sync for each part that fits a tombstone
+    /// file.
     func delete(_ group: [PendingDelete]) {
         var group = group[...]
         let most = tombstoneLog.withLock { $0.recordsPerFile }
@@ -78,7 +82,7 @@ extension ChunkStore {
     }
 
     private func bury(_ part: [PendingDelete]) throws(ChunkStoreError) {
-        // Deleted outlasts dropped.
+        // If a chunk is both deleted and dropped, the delete wins.
         var kinds: [ChunkID: TombstoneRecord.Kind] = [:]
         for pending in part {
             for chunk in pending.chunks where kinds[chunk] != .deleted {
@@ -100,8 +104,8 @@ extension ChunkStore {
                     TombstoneRecord(kind: kind, chunk: chunk, milliseconds: wall, place: place))
             }
             do throws(DiskError) {
-                // Other copies of the chunks must go with these: those that are stale already,
-                // and those that have become so meanwhile.
+                // Stale copies of these chunks need records too, or recovery could bring them back:
+                // first those that are already stale, then those that became stale meanwhile.
                 try recordStale(&log)
                 if records.isEmpty { return }
                 try log.append(records)
@@ -114,13 +118,14 @@ extension ChunkStore {
         }
     }
 
+    /// Applies records that are durable to the in-memory state.
     private func apply(_ records: [TombstoneRecord], at end: TombstonePosition) {
         let now = clocks.monotonic.milliseconds
         state.withLock { state in
             for record in records {
                 let chunk = record.chunk
                 let found = record.place?.extent
-                // A write may have put it elsewhere since the look-up.
+                // A concurrent write may have moved the chunk since the lookup.
                 let extent = state.recent[chunk]?.location?.extent ?? found
                 if let found { state.buried.append(found) }
                 switch record.kind {
@@ -132,7 +137,7 @@ extension ChunkStore {
                     state.counters.chunksDeleted += 1
                     if let extent, extent != found { Self.addStale(chunk, extent, in: &state) }
                 case .dropped:
-                    // The drop is of the copy that it names: one that has come since stays.
+                    // A drop applies only to the extent in its record. A newer copy stays.
                     guard extent == found else { continue }
                     state.recent.put(chunk, .dropped, now: now)
                     state.writing[chunk]?.isCommitted = false

@@ -1,9 +1,10 @@
 import Core
 import SQLite
 
-/// The page checksums of the index.
+/// Page checksums of the SQLite index: the one-time conversion of an index that was created without
+/// them, and the verification of its pages.
 extension ChunkStore {
-    /// Free space that a conversion leaves, beyond its copy.
+    /// Free space that a conversion needs in addition to its copy of the index.
     private static let conversionMarginBytes: Int = 4 << 20
 
     static func conversionPath(ofIndex path: String) -> String { path + ".converted" }
@@ -61,7 +62,8 @@ extension ChunkStore {
         try checkIndex(&seen)
     }
 
-    /// Damage stops the store, and its next opening rebuilds the index. Blocks.
+    /// Verifies the checksums of index pages. Damage stops the store, and its next start rebuilds
+    /// the index. Blocks.
     ///
     /// - Returns: Whether the index has further pages.
     package func verifyIndexPages(_ pages: Range<Int>) throws(ChunkStoreError) -> Bool {

@@ -1,9 +1,11 @@
 import Core
 
+/// Periodic background work on the maintenance thread: flushing the index, sealing segments and
+/// expiring tombstones.
 extension ChunkStore {
-    /// What is to be done now and then: call it about every second. Brings the index up to date,
-    /// seals full segments, syncs holes, keeps a tombstone file ahead, lets old ones go, looks how
-    /// much room the disk has, checks the files.
+    /// Runs one round of maintenance; call it about once a second. It checks the files, measures
+    /// free space, punches and syncs holes, flushes the index, seals full segments, creates the
+    /// spare tombstone file, expires old ones and rewrites sparse segments.
     package func maintain() async {
         await runMaintenance { store in
             store.checkFilesRoutinely()
@@ -26,19 +28,20 @@ extension ChunkStore {
             store.expireTombstones()
             store.restoreHoles()
             store.rewriteSegments()
-            // A failure since the check may have the same cause.
+            // A failure during this round may be due to a file that was changed from outside.
             if store.failure != nil { store.checkFiles(isForced: true) }
         }
     }
 
-    /// Of a store that was opened on a full disk.
+    /// Commits the index changes that were kept in memory because the store was opened on a full
+    /// disk.
     private func resumeIndexWrites(freeBytes: Int) {
         guard failure == nil else { return }
         do { try index.pool.resumeWrites(freeBytes: freeBytes) } catch { _ = indexFailed(error) }
     }
 
-    /// Brings the index up to date, unless the disk failed: then the next start does it from what
-    /// is there. Blocks.
+    /// Writes the recent changes to the index. Does nothing in a poisoned store, whose next start
+    /// recovers them from the segments and the tombstone log. Blocks.
     package func flush() {
         tombstoneLog.withLock { log in
             guard failure == nil, !state.withLock({ $0.isIndexFrozen }) else { return }
@@ -53,10 +56,11 @@ extension ChunkStore {
             {
                 return
             }
-            // In order of the key: neighbours share pages.
+            // Sorted by key, because neighbouring rows share SQLite pages.
             batch.entries = recent.map { ($0.key, $0.value) }.sorted { $0.0 < $1.0 }
             do {
-                // The marks pass them, or their rows go: a record must name them before.
+                // Stale copies need drop records before the batch removes their rows, or advances
+                // the marks (the offsets at which recovery starts to scan) past them.
                 try recordStale(&log)
                 try index.write(batch)
                 state.withLock { state in
@@ -69,7 +73,7 @@ extension ChunkStore {
                     state.segments.restoreChanges(batch.marks, removed: batch.removedSegments)
                     if Mutation.isOn(.failedIndexForgets) { state.recent.thaw() }
                 }
-                // A full disk passes; until then the changes stay in memory, up to a bound.
+                // A full disk is temporary. Meanwhile the changes stay in memory, up to a limit.
                 if let error = error as? DiskError {
                     if error != .full { poison("stale copies could not be recorded: \(error)") }
                 } else if !Recovery.isFull(error) {
@@ -79,22 +83,22 @@ extension ChunkStore {
         }
     }
 
-    /// Seals full segments in which no write is under way: gives back what was not used and notes
-    /// that each header in it belongs to a whole chunk.
+    /// Seals the full segments that have no write in flight. Sealing truncates the unused space,
+    /// and tells recovery that every extent in the segment was completely synced.
     func sealRetired() {
         let ready = state.withLock { state in
             state.segments.retired.filter { state.segments[$0]?.reserved.isEmpty ?? false }
         }
         for number in ready where failure == nil {
-            // Its last chunk may go meanwhile, and who punches its hole would remove the file.
+            // Under the lock, because a delete of the last chunk would otherwise remove the file.
             holes.withLock { _ in seal(number) }
         }
     }
 
-    /// While ``holes`` are held.
+    /// The caller holds ``holes``.
     private func seal(_ number: UInt32) {
         if removeIfDead(number) { return }
-        // Setting its size would hide that it was truncated.
+        // Check first, because setting the size below would hide a truncation from outside.
         do { try checkSegment(number) } catch { poison("a check failed: \(error)") }
         guard failure == nil, let segment = state.withLock({ $0.segments[number] }) else { return }
         let header = SegmentHeader(
@@ -103,10 +107,10 @@ extension ChunkStore {
         do {
             let file = try files.file(number)
             try file.sync()
-            // All of its page: where that can't be read, a part of it can't be written.
+            // Write the whole page: a partial write to an unreadable page would fail.
             let rest = ChunkStoreLimits.segmentHeaderBytes - SegmentHeader.byteCount
             try file.write(header.encoded() + [UInt8](repeating: 0, count: rest), at: 0)
-            // The seal first: a short file without one was truncated from outside.
+            // Sync the seal before truncating: recovery treats a short, unsealed file as damaged.
             try file.sync()
             try file.truncate(to: segment.next)
             try file.sync()
@@ -116,8 +120,8 @@ extension ChunkStore {
         }
     }
 
-    /// Keeps the tombstone file in use and the one after it there. A full disk passes; until then
-    /// deletes go into what is there.
+    /// Ensures that the current and the spare tombstone file exist. On a full disk this is retried
+    /// in the next round, and deletes use the existing files meanwhile.
     private func prepareTombstones() {
         guard failure == nil else { return }
         do {
@@ -132,40 +136,40 @@ extension ChunkStore {
         let cutoff = clocks.wall.milliseconds - ChunkStoreLimits.tombstoneMilliseconds
         let last = TombstonePosition(file: .max, offset: 0)
         guard expiredFile(before: cutoff, last) != nil else { return }
-        // What was punched must be so for good, and the index must not fall back behind, before the
-        // tombstone goes.
+        // Before a tombstone is removed, its hole must be durable, and so must an index whose
+        // position is past it.
         syncHoles()
         flush()
         guard failure == nil else { return }
         let position = state.withLock { $0.indexed }
-        // One at a time: more than any node fills in a second.
+        // One file per round is enough: no node fills a file per second.
         guard let number = expiredFile(before: cutoff, position),
             let chunks = readTombstones(inFile: number)
         else { return }
         do {
             try expire(number, chunks, before: cutoff)
         } catch {
-            // They go the next time.
+            // The next round tries again.
             count { $0.expiryFailures += 1 }
         }
     }
 
-    /// The oldest file of tombstones before `position` that are all older than `cutoff`.
+    /// The oldest tombstone file before `position` whose records are all older than `cutoff`.
     private func expiredFile(before cutoff: Int64, _ position: TombstonePosition) -> UInt32? {
         while let file = tombstoneLog.withLock({ $0.expired(before: cutoff, position) }) {
             if file.isKnown { return file.number }
-            // A bad disk takes long to say no, and the index waits: the others are for the next
-            // time.
+            // A failing disk is slow to return errors and would delay index flushes, so leave the
+            // other files to the next round.
             if readTombstones(inFile: file.number) == nil { return nil }
         }
         return nil
     }
 
-    /// Reads a file that is not in use, without the lock: deletes, and writes in the end, wait for
-    /// it.
+    /// Reads a tombstone file that is no longer appended to. Works on a copy of the log, because
+    /// holding the lock would block deletes and, eventually, writes.
     ///
-    /// - Returns: The chunks that it says are deleted; `nil` where it can't be read. Then it stays,
-    ///   and is not tried again before the next start.
+    /// - Returns: The deleted chunks in the file; `nil` if it is unreadable. Such a file is kept,
+    ///   and is not tried again until the next start.
     private func readTombstones(inFile number: UInt32) -> [ChunkID]? {
         let log = tombstoneLog.withLock { $0 }
         let records = try? log.records(inFile: number)
@@ -175,7 +179,7 @@ extension ChunkStore {
     }
 
     private func expire(_ number: UInt32, _ chunks: [ChunkID], before cutoff: Int64) throws {
-        // Deletes, and writes in the end, wait for the lock: they come in between.
+        // Release the lock between batches, so that deletes and index flushes can proceed.
         let most = ChunkStoreLimits.recoveryBatchCount
         for start in stride(from: 0, to: chunks.count, by: most) {
             let some = chunks[start..<min(start + most, chunks.count)]

@@ -1,14 +1,15 @@
-/// Zeros ahead of the small chunks. The first write to preallocated space changes the file system's
-/// metadata, so its sync also commits the journal. Overwriting zeros takes one flush of the device.
+/// Writes zeros ahead of small chunks to make their syncs cheaper. The first write to preallocated
+/// space changes file system metadata, so its sync also commits the journal. A write over zeros
+/// needs only one device flush.
 extension ChunkStore {
-    /// How far the active segment of small chunks has been written.
+    /// How far the active segment of small chunks has been filled with zeros.
     struct Prefilled {
         var segment: UInt32 = 0
         var end: Int = 0
     }
 
-    /// Before the sync of a group, which commits the journal for the zeros too. A large group
-    /// shares that cost among its writes, and gets none. Blocks.
+    /// Called before a group's sync, which then commits the journal for the zeros too. Does nothing
+    /// for a large group, whose writes already share the journal's cost. Blocks.
     func prefill(after group: [Extent]) throws(ChunkStoreError) {
         guard let last = group.last,
             group.reduce(0, { $0 + $1.bytes }) <= ChunkStoreLimits.prefilledGroupBytesMax
@@ -17,7 +18,8 @@ extension ChunkStore {
             guard prefilled.segment != last.segment || prefilled.end < last.range.upperBound,
                 let segment = state.withLock({ $0.segments[last.segment] })
             else { return }
-            // Whatever begins at `next` is taken under this lock, or by this thread.
+            // The zeros cannot overwrite a chunk: small extents are allocated only under this lock
+            // or by this thread.
             let end = min(segment.next + ChunkStoreLimits.prefillBytes, segment.bytes)
             prefilled = Prefilled(segment: last.segment, end: end)
             do throws(DiskError) {

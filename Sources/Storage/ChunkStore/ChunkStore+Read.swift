@@ -1,24 +1,25 @@
 import Core
 
-/// An open chunk: its header was read and verified. Blocks are read and verified one range at a
-/// time. Stays readable until the chunk is deleted.
+/// An open chunk whose header has been verified. It reads ranges of blocks and verifies each block
+/// against its CRC-32C. It stays usable until the chunk is deleted.
 package struct ChunkReader: Sendable {
     let store: ChunkStore
     let header: ExtentHeader
     let location: ChunkLocation
     let file: any ChunkFile
-    /// For a caller that verifies the blocks' tags, and reads a wrong block again without this.
+    /// Skips the CRC check. For a caller that verifies the blocks' authentication tags instead, and
+    /// reads a bad block again with checksums.
     package var skipsChecksums = false
 
     package var chunk: ChunkID { header.chunk }
-    /// Sealed bytes of the whole copy or fragment.
+    /// The encrypted size of the whole copy or fragment.
     package var bytes: Int { header.payloadBytes }
     package var owner: [UInt8] { header.owner }
     /// `nil` exactly if the chunk is replicated.
     package var fragment: FragmentInfo? { header.fragment }
     package var blockCount: Int { header.checksums.count }
 
-    /// Bytes of a range of blocks; the last block may be short.
+    /// The payload bytes that a range of blocks covers; the last block may be short.
     package func byteRange(of blocks: Range<Int>) -> Range<Int> {
         precondition(blocks.lowerBound >= 0 && blocks.upperBound <= blockCount)
         let size = Limits.sealedBlockBytes
@@ -27,8 +28,8 @@ package struct ChunkReader: Sendable {
 
     /// Reads blocks and verifies each. Blocks the thread.
     ///
-    /// - Parameter buffer: Of the size of ``byteRange(of:)``; its content is undefined after an
-    ///   error.
+    /// - Parameter buffer: Must have the size of ``byteRange(of:)``. Its content is undefined after
+    ///   an error.
     package func read(
         _ blocks: Range<Int>, into buffer: UnsafeMutableRawBufferPointer
     ) throws(ChunkStoreError) {
@@ -63,9 +64,9 @@ package struct ChunkReader: Sendable {
         store.count { $0.bytesRead += UInt64(range.count) }
     }
 
-    /// The same for what is in memory already; never waits for the disk.
+    /// Reads and verifies blocks only if they are in the page cache. Never blocks.
     ///
-    /// - Returns: `false` where reading would wait, or where something is wrong: read it properly.
+    /// - Returns: `false` if the read would block or has failed; use ``read(_:into:)`` then.
     package func readCached(
         _ blocks: Range<Int>, into buffer: UnsafeMutableRawBufferPointer
     ) -> Bool {
@@ -81,7 +82,8 @@ package struct ChunkReader: Sendable {
 
     /// Brings blocks into the page cache, to be sent from there unverified. Blocks the thread.
     ///
-    /// - Returns: Where they are in which file; `nil` if they must be read to learn what is wrong.
+    /// - Returns: Their file and byte range; `nil` on any failure, which a normal read then
+    ///   reports.
     package func load(
         _ blocks: Range<Int>
     ) -> (file: any ChunkFile, descriptor: Int32, range: Range<Int>)? {
@@ -92,7 +94,7 @@ package struct ChunkReader: Sendable {
         return (file, descriptor, range)
     }
 
-    /// The same as ``read(_:into:)``, in an array.
+    /// Like ``read(_:into:)``, returning an array.
     package func read(_ blocks: Range<Int>) throws(ChunkStoreError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: byteRange(of: blocks).count)
         let result = bytes.withUnsafeMutableBytes { raw in
@@ -121,7 +123,7 @@ extension ChunkStore {
     /// Opens a chunk for reading. Blocks.
     ///
     /// - Throws: ``ChunkStoreError/notFound(_:)``, ``ChunkStoreError/deleted(_:)``,
-    ///   ``ChunkStoreError/corrupt(_:)`` for a header that is not what was written.
+    ///   ``ChunkStoreError/corrupt(_:)`` if the header is corrupt.
     package func open(_ chunk: ChunkID) throws(ChunkStoreError) -> ChunkReader {
         if let location = known(chunk), let reader = try? reader(chunk, at: location) {
             return reader
@@ -144,7 +146,7 @@ extension ChunkStore {
         }
     }
 
-    /// Opens a chunk if that takes no waiting for the disk: may be called on an event loop.
+    /// Opens a chunk only if that needs no disk I/O, so it may be called on an event loop.
     package func openCached(_ chunk: ChunkID) -> ChunkReader? {
         guard let location = known(chunk), let file = files.openFile(location.segment) else {
             return nil
@@ -160,7 +162,7 @@ extension ChunkStore {
         return ChunkReader(store: self, header: header, location: location, file: file)
     }
 
-    /// The place by what is in memory; perhaps stale.
+    /// The chunk's location according to the recent changes or the cache; it may be stale.
     private func known(_ chunk: ChunkID) -> ChunkLocation? {
         state.withLock { state in
             if let recent = state.recent[chunk] { return recent.location }
@@ -187,8 +189,8 @@ extension ChunkStore {
         return ChunkReader(store: self, header: header, location: location, file: file)
     }
 
-    /// Something else stands where the chunk should be: it was deleted or replaced meanwhile, or it
-    /// is corrupt. Blocks.
+    /// Chooses the error for unexpected bytes at `location`. The chunk may have been deleted or
+    /// replaced meanwhile; if it is still listed there, it is recorded as corrupt. Blocks.
     func isCorrupt(_ chunk: ChunkID, at location: ChunkLocation) -> ChunkStoreError {
         do throws(ChunkStoreError) {
             switch try entry(of: chunk) {
@@ -208,33 +210,36 @@ extension ChunkStore {
         }
     }
 
-    /// The whole chunk was read and is good: whatever was wrong with it has passed, as errors of a
-    /// disk may.
+    /// Clears the chunk's corrupt status after all of it was read correctly. Disk errors can be
+    /// transient.
     package func noteGood(_ chunk: ChunkID) {
         state.withLock { $0.corrupt.remove(chunk) }
     }
 
-    /// No other node has a good copy of these corrupt ones: they leave ``problems``.
+    /// Records that no other node has a good copy of these corrupt chunks, which removes them from
+    /// ``problems``.
     package func noteIrreparable(_ chunks: [ChunkID]) {
         state.withLock { state in
             for chunk in chunks { state.corrupt.markIrreparable(chunk) }
         }
     }
 
-    /// Takes over the copies that an earlier process found corrupt. Blocks.
+    /// Marks as corrupt the copies that an earlier process found so, if they are still stored.
+    /// Blocks.
     package func noteCorrupt(_ chunks: [ChunkID]) throws(ChunkStoreError) {
         for chunk in chunks where try contains(chunk) {
             state.withLock { $0.corrupt.insert(chunk) }
         }
     }
 
-    /// The disk can't read there: as good as corrupt for the caller.
+    /// Chooses the error for a failed disk read, which is treated like corruption.
     func isUnreadable(_ chunk: ChunkID, at location: ChunkLocation) -> ChunkStoreError {
         isCorrupt(chunk, at: location)
     }
 }
 
 extension ExtentHeader {
+    /// Whether this is the header of `chunk` at `location`.
     func fits(_ chunk: ChunkID, _ location: ChunkLocation) -> Bool {
         self.chunk == chunk && offset == location.offset && payloadBytes == location.payloadBytes
             && headerBytes == location.headerBytes && fragment?.slot == location.slot

@@ -1,23 +1,24 @@
 import Core
 
-/// An extent that holds a copy, or part of one, and no chunk: it was replaced, or its write came to
-/// nothing. Left alone, a scan would take it for the chunk. So a drop record names it before the
-/// index loses sight of it.
+/// An extent that has a chunk's header but is not the chunk's current copy, because it was replaced
+/// or its write failed. A recovery scan would mistake it for the chunk, so a drop record for it
+/// must be durable before the index forgets the extent.
 struct StaleCopy: Hashable, Sendable {
     let chunk: ChunkID
     let extent: Extent
 }
 
-/// Holes on their way to stable storage.
+/// Tracks punched holes until they are on stable storage.
 struct Holes: Sendable {
-    /// Segments with holes that were not synced since.
+    /// Segments with holes that have not been synced.
     var unsynced: Set<UInt32> = []
     var unsyncedCount = 0
-    /// When the oldest of them was punched.
+    /// When the oldest unsynced hole was punched.
     var since: UInt64?
-    /// All extents that records before it name are holes, or were removed with their segment.
+    /// The extents of all records before this position are holes, or were removed with their
+    /// segment.
     var punched: TombstonePosition
-    /// An extent could be freed in no way: the next start goes on from where the index is.
+    /// An extent could not be freed, so the index's position must stay, and the next start retries.
     var isStuck = false
     var filled: FilledHoles = FilledHoles()
 
@@ -27,24 +28,25 @@ struct Holes: Sendable {
     }
 }
 
-/// How space returns. The order is what keeps a chunk that went from coming back:
+/// Frees the space of dead extents. This order keeps a removed chunk from reappearing after a
+/// crash:
 ///
-/// 1. a record that names the extent, synced;
-/// 2. the acknowledgement; the hole;
-/// 3. a sync of the segment, now and then;
-/// 4. the index's position passes the record; 30 days later the record's file goes.
+/// 1. Sync a tombstone log record for the extent.
+/// 2. Acknowledge the delete, and punch the hole.
+/// 3. Sync the segment, periodically.
+/// 4. Advance the index's position past the record. The record's file is removed after 30 days.
 ///
-/// Between 1 and 4 opening does it again. Places that a record names are not given again while the
-/// record is there.
+/// After a crash between steps 1 and 4, recovery applies the record again. An extent is never
+/// reallocated while a record refers to it.
 extension ChunkStore {
-    /// Names stale copies in the log, and punches all that is buried. Blocks; on the maintenance
-    /// thread.
+    /// Writes drop records for stale copies, and punches out all dead extents. Blocks; runs on the
+    /// maintenance thread, or on the delete thread if too many extents are waiting.
     func reclaim() {
         guard failure == nil else { return }
         do {
             try tombstoneLog.withLock { log throws(DiskError) in try recordStale(&log) }
         } catch {
-            // A full disk passes; they wait.
+            // On a full disk, the stale copies wait for a later call.
             if error != .full { return poison("stale copies could not be recorded: \(error)") }
         }
         holes.withLock { punch(&$0) }
@@ -76,13 +78,13 @@ extension ChunkStore {
         }
     }
 
-    /// Notes a copy that is not a chunk's any more, or never was.
+    /// Queues a copy that was replaced, or whose write failed, for a drop record.
     static func addStale(_ chunk: ChunkID, _ extent: Extent, in state: inout State) {
         state.stale.append(StaleCopy(chunk: chunk, extent: extent))
         state.segments.addStale(extent)
     }
 
-    /// What a record says of the extent: its segment stays while something is there.
+    /// The extent as a record stores it. Its segment still exists, because it holds a copy.
     static func place(of extent: Extent, in state: borrowing State) -> TombstoneRecord.Place {
         guard let segment = state.segments[extent.segment] else {
             preconditionFailure("a segment with a copy in it stays")
@@ -142,7 +144,7 @@ extension ChunkStore {
         }
     }
 
-    /// Removes the file of a segment where nothing lives. Blocks; while ``holes`` are held.
+    /// Removes a segment's file if it has no live chunks. The caller holds ``holes``. Blocks.
     ///
     /// - Returns: Whether the segment is gone.
     func removeIfDead(_ number: UInt32) -> Bool {
@@ -153,7 +155,8 @@ extension ChunkStore {
         do {
             try disk.remove(SegmentHeader.fileName(number))
         } catch {
-            // With the file there and the index without it, what it held would come back.
+            // If the index forgot the segment while its file remains, recovery would bring its
+            // chunks back.
             poison("a segment could not be removed: \(error)")
             return true
         }
@@ -163,9 +166,10 @@ extension ChunkStore {
 }
 
 extension ChunkFile {
-    /// Frees an extent; where the file system can't, makes its header unreadable at least.
+    /// Punches out an extent. If that fails, zeroes the first page, so that no scan finds the
+    /// header.
     ///
-    /// - Throws: What writing says.
+    /// - Throws: The error of that write.
     func erase(_ range: Range<Int>) throws(DiskError) {
         do {
             try punch(range)

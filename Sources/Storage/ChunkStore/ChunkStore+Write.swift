@@ -1,16 +1,16 @@
 import Core
 
-/// The end of a write: what it came to, on one of the store's threads.
+/// Receives the result of a write, usually on one of the store's threads.
 package typealias ChunkWriteDone = @Sendable (Result<ChunkWriteOutcome, ChunkStoreError>) -> Void
 
 package enum ChunkWriteOutcome: Sendable, Equatable {
-    /// On stable storage, written now.
+    /// This write put the chunk on stable storage.
     case written
-    /// On stable storage since before: nothing was written.
+    /// The chunk was already on stable storage, so this write changed nothing.
     case known
 }
 
-/// A write that waits for its group.
+/// A write that is queued for the next group commit.
 struct PendingCommit: Sendable {
     enum Source: Sendable {
         /// Header and payload in memory; nothing is on the disk yet.
@@ -31,9 +31,9 @@ struct PendingCommit: Sendable {
     }
 }
 
-/// The bytes of a small extent, header first, in memory that stays where it is.
+/// The bytes of a small extent, header first, in memory with a stable address.
 final class ExtentImage: Sendable {
-    // Written in `init` and by `finish` on the commit thread alone; read by the disk.
+    // Written only in `init` and by `finish` on the commit thread, which then writes it to disk.
     private nonisolated(unsafe) let memory: UnsafeMutableRawBufferPointer
     let header: ExtentHeader
 
@@ -50,7 +50,7 @@ final class ExtentImage: Sendable {
 
     deinit { memory.deallocate() }
 
-    /// Completes the header now that the place is known.
+    /// Completes the header once the extent is allocated, and returns the whole image.
     func finish(segment: StorageIdentity, offset: Int) -> UnsafeRawBufferPointer {
         var header = header
         header.segment = segment
@@ -60,15 +60,18 @@ final class ExtentImage: Sendable {
     }
 }
 
+/// The start of the write path. A write registers itself, reserves space and gets an extent (a
+/// range of pages in a segment file). Small chunks are buffered whole; large ones are streamed
+/// through a ``ChunkWrite``. Both end in a group commit, ``commit(_:kind:)``.
 extension ChunkStore {
-    /// Writes a small chunk as a whole: returns at once; `done` is called when it is on stable
-    /// storage or has failed, perhaps before this returns. Never waits for the disk.
+    /// Writes a small chunk in one piece, without blocking. `done` is called once the chunk is on
+    /// stable storage or the write has failed, possibly before this returns.
     ///
     /// - Parameters:
-    ///   - payload: Sealed blocks, 1...``ChunkStoreLimits/smallBytesMax`` bytes; copied.
+    ///   - payload: Encrypted blocks, 1...``ChunkStoreLimits/smallBytesMax`` bytes; copied.
     ///   - owner: At most ``Limits/ownerRecordBytesMax`` bytes, opaque.
     ///   - fragment: Required if the id names an erasure profile.
-    ///   - replacing: Writes although the chunk is here: for a copy that is corrupt.
+    ///   - replacing: Writes even if the chunk is already stored, to replace a corrupt copy.
     ///   - checksum: The CRC-32C that the payload must have.
     package func write(
         _ chunk: ChunkID, owner: [UInt8], payload: UnsafeRawBufferPointer,
@@ -110,7 +113,7 @@ extension ChunkStore {
         }
     }
 
-    /// The same, with the bytes in an array.
+    /// Writes a small chunk from an array, and waits until it is on stable storage.
     package func write(
         _ chunk: ChunkID, owner: [UInt8], payload: [UInt8], replacing: Bool = false
     ) async throws(ChunkStoreError) -> ChunkWriteOutcome {
@@ -124,7 +127,8 @@ extension ChunkStore {
         return try result.get()
     }
 
-    /// Memory that receives a large write's bytes, even before it has its extent. Does not block.
+    /// Creates the buffer for a large write, which can receive bytes before the write has an
+    /// extent. Does not block.
     package func makePages(for chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo?)
         throws(ChunkStoreError) -> ExtentPages
     {
@@ -134,14 +138,14 @@ extension ChunkStore {
             payloadBytes: bytes, pool: pageMemory)
     }
 
-    /// Begins a write whose bytes come in pieces: looks the chunk up and takes an extent. Blocks.
+    /// Begins a streamed write: looks the chunk up and allocates an extent. Blocks.
     ///
     /// - Parameters:
     ///   - fragment: Required if the id names an erasure profile.
     ///   - replacing: Also replaces a fragment of another slot.
     ///   - pages: From ``makePages(for:bytes:owner:fragment:)`` with the same arguments.
-    ///   - isRewrite: It frees more space than it takes, so it may use the reserve.
-    /// - Returns: `nil` if the chunk is here already, whole, with this length and slot.
+    ///   - isRewrite: Part of a ``SegmentRewrite``, which may use the reserved free space.
+    /// - Returns: `nil` if the chunk is already stored with this length and slot.
     package func beginWrite(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil,
         replacing: Bool = false, pages: ExtentPages? = nil, isRewrite: Bool = false
@@ -204,9 +208,11 @@ extension ChunkStore {
             replaces: replacing)
     }
 
-    // MARK: Shared by both
+    // MARK: Shared by small and streamed writes
 
-    /// - Returns: Bytes of the extent's header.
+    /// Validates the arguments of a write.
+    ///
+    /// - Returns: The size of the extent's header.
     private func check(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil
     ) throws(ChunkStoreError) -> Int {
@@ -223,14 +229,15 @@ extension ChunkStore {
             payloadBytes: bytes, ownerBytes: owner.count, isFragment: fragment != nil)
     }
 
-    /// Registers the write and promises its room.
+    /// Registers the write as in flight and reserves its space.
     private func begin(
         _ chunk: ChunkID, slot: Int? = nil, extentBytes: Int, imageBytes: Int,
         isRewrite: Bool = false
     ) throws(ChunkStoreError) {
         try state.withLock { state throws(ChunkStoreError) in
             try checkWritable(state)
-            // After a crash, either of two concurrent writes may be the one that stays.
+            // Different slots must not be written concurrently: after a crash, either might
+            // survive.
             if let other = state.writing[chunk], other.slot != slot { throw .otherSlot(chunk) }
             let waiting = state.waitingImageBytes + imageBytes
             let limit = max(
@@ -246,7 +253,7 @@ extension ChunkStore {
         }
     }
 
-    /// Forgets a write that has ended.
+    /// Unregisters a write that has ended.
     static func end(_ chunk: ChunkID, in state: inout State) {
         guard var writing = state.writing[chunk] else {
             preconditionFailure("a write ends once")
@@ -255,7 +262,9 @@ extension ChunkStore {
         state.writing[chunk] = writing.count == 0 ? nil : writing
     }
 
-    /// - Returns: Whether there is nothing to do.
+    /// Checks a write against the chunk's current entry.
+    ///
+    /// - Returns: `true` if the chunk is already stored and the write has nothing to do.
     func isKnown(
         _ chunk: ChunkID, slot: Int? = nil, bytes: Int, entry: ChunkEntry?, replacing: Bool
     ) throws(ChunkStoreError) -> Bool {
@@ -273,7 +282,8 @@ extension ChunkStore {
         }
     }
 
-    /// Takes an extent that was promised; makes a segment where needed. Blocks.
+    /// Allocates an extent for bytes that are already reserved, creating a segment if needed.
+    /// Blocks.
     func take(_ bytes: Int, kind: SegmentKind, isRewrite: Bool = false) throws(ChunkStoreError)
         -> Extent
     {
@@ -300,7 +310,8 @@ extension ChunkStore {
             noteFreeSpace(try disk.freeBytes())
             free = try state.withLock { state throws(DiskError) in
                 let free: Int = state.diskFreeBytes
-                // Room in other segments is of no use to the index.
+                // The index needs free space of its own: it cannot use what is left inside
+                // segments.
                 if space.allocatableBytes(used: state.segments.liveBytes, diskFree: free)
                     < segmentBytes
                 {
@@ -332,15 +343,18 @@ extension ChunkStore {
         }
     }
 
-    /// What a write that came to nothing may have left in its extent.
+    /// What an abandoned write may have left in its extent.
     enum Remains {
         case nothing
-        /// Bytes that no scan takes for a chunk: a power loss may keep them from being freed.
+        /// Payload without a header, which no scan mistakes for a chunk. It needs no drop record,
+        /// so a power loss may keep it from being freed.
         case payload
+        /// A valid header. The extent is a stale copy and needs a drop record.
         case header
     }
 
-    /// Ends an extent without a chunk in it.
+    /// Releases the extent of a write that stored no chunk, and schedules the cleanup of its
+    /// content.
     func giveUp(_ extent: Extent, of chunk: ChunkID, _ remains: Remains) {
         state.withLock { state in
             state.segments.end(extent, holding: nil)

@@ -2,53 +2,60 @@
 import Foundation
 import Synchronization
 
-/// Chunks on one disk: kept in segment files, found by an index, acknowledged when on stable
+/// Stores a storage node's chunks on one disk. Chunks are appended to large segment files and
+/// located through a SQLite index. A write or delete is acknowledged only once it is on stable
 /// storage.
 ///
-/// Synchronous calls may block and belong on a disk thread: the store's own (``onReadThread(_:)``,
-/// ``onWriteThread(for:_:)``), where they are bounded. ``write(_:owner:payload:replacing:done:)``
-/// and ``delete(_:done:)`` only queue and may be called on an event loop. See the module's page.
+/// Synchronous calls may block, so run them on the store's disk threads, whose queues are bounded
+/// (``onReadThread(_:)``, ``onWriteThread(for:_:)``). ``write(_:owner:payload:replacing:done:)``
+/// and ``delete(_:done:)`` only enqueue, and may be called on an event loop. The module page
+/// defines the terms and invariants.
 package final class ChunkStore: Sendable {
-    /// Writes of one chunk that have begun and not ended.
+    /// The in-flight writes of one chunk.
     struct Writing {
         var count = 0
-        /// Of fragments: the same for all of them.
+        /// The fragment's slot, which all these writes share; `nil` for a replicated chunk.
         var slot: Int?
-        /// A tombstone came meanwhile.
+        /// The chunk was deleted while these writes were in flight, so they must fail.
         var isDeleted = false
-        /// The copy that was here when it began has gone.
+        /// The local copy was dropped while these writes were in flight.
         var isDropped = false
-        /// Another of them has put the chunk there.
+        /// One of these writes has already stored the chunk.
         var isCommitted = false
     }
 
     struct State {
         var segments: SegmentTable
+        /// Durable changes that the index does not have yet.
         var recent = RecentChanges()
         var cache = LocationCache()
         var writing: [ChunkID: Writing] = [:]
-        /// Everything before it is in `recent` or in the index.
+        /// Every tombstone log record before this position is reflected in `recent` or in the
+        /// index.
         var tombstones: TombstonePosition
-        /// Everything before it has holes on stable storage: what the index may have as its
-        /// position, and what it has.
+        /// The extents of all records before this position are durable holes, so the index may
+        /// advance its position to here.
         var reclaimed: TombstonePosition
+        /// The tombstone log position that the index has stored.
         var indexed: TombstonePosition
-        /// Copies that no record names yet, and extents that records name and that are no holes
-        /// yet.
+        /// Replaced or half-written copies that still need a drop record in the tombstone log.
         var stale: [StaleCopy]
+        /// Dead extents that are waiting for their holes to be punched.
         var buried: [Extent] = []
         var isFlushing = false
         /// The index is being copied, and must not change.
         var isIndexFrozen = false
         var isClosed = false
-        /// Why nothing is acknowledged any more.
+        /// Why the store is poisoned and acknowledges nothing more; `nil` while it works.
         var failure: String?
+        /// Memory held by small writes that are waiting for their group commit.
         var waitingImageBytes = 0
-        /// What new segments and the index may take.
+        /// Free space that new segments and the index may use.
         var diskFreeBytes: Int = 0
         var fileSystemFreeBytes: Int = 0
         var lacksInodes: Bool = false
-        /// A ``SegmentRewrite`` has taken a segment from the reserve, and needs it for itself.
+        /// A ``SegmentRewrite`` has created a segment in the space reserved for the index. Other
+        /// writes fail with `full` until the rewrite has freed that space again.
         var isUsingReserve: Bool = false
         var counters: ChunkStoreCounters
         var corrupt = CorruptCopies()
@@ -71,20 +78,23 @@ package final class ChunkStore: Sendable {
     let fileCheck = Mutex(FileCheck())
     /// Held while the index is frozen.
     let indexConversion = Mutex<Void>(())
-    /// Used by the maintenance thread alone.
+    /// Used only by the maintenance thread.
     let rewrite: Mutex<SegmentRewrite> = Mutex(SegmentRewrite())
     let pageMemory = PageMemoryPool()
     let state: Mutex<State>
-    /// Held while a segment is made.
+    /// Held while a segment is created.
     let creation = Mutex<Void>(())
-    /// See ``allowFragments()``.
+    /// Held while zeros are written ahead of small chunks: see ``prefill(after:)``.
     let prefilled = Mutex(Prefilled())
+    /// The highest format version that this process has synced to the file `store`: see
+    /// ``allow(_:)``.
     let raisedVersion = Mutex<UInt16>(0)
-    /// Held while the index is written, and by deletes from look-up to change: so a location is
-    /// never between the recent changes and the index while they look. Owns the tombstone log.
+    /// Owns the tombstone log. Also held while the index is written, and by a delete from its
+    /// lookup to its update, so that no location moves from the recent changes to the index during
+    /// a delete.
     let tombstoneLog: Mutex<TombstoneLog>
-    /// Held while holes are punched and synced, and while a segment is sealed or removed; before
-    /// ``tombstoneLog``'s, never after it.
+    /// Held while holes are punched and synced, and while a segment is sealed or removed. Lock
+    /// order: take it before ``tombstoneLog``, never after.
     let holes: Mutex<Holes>
     let committers: [SegmentKind: CommitQueue<PendingCommit>]
     let deletes: CommitQueue<PendingDelete>
@@ -134,7 +144,7 @@ package final class ChunkStore: Sendable {
         checkFiles(isForced: true)
     }
 
-    /// Takes a measurement of the file system. Blocks.
+    /// Records a measurement of the file system's free space. Blocks.
     func noteFreeSpace(_ bytes: Int) {
         let lacksInodes: Bool = disk.lacksInodes()
         state.withLock { state in
@@ -147,21 +157,21 @@ package final class ChunkStore: Sendable {
 
     // MARK: Threads
 
-    /// Runs `job` where it may wait for the disk.
+    /// Runs `job` on a read thread, where it may block on the disk.
     ///
-    /// - Returns: `false` when too much waits already or the store is closed.
+    /// - Returns: `false` if the thread's queue is full or the store is closed.
     package func onReadThread(_ job: @escaping @Sendable () -> Void) -> Bool {
         let number = nextReader.wrappingAdd(1, ordering: .relaxed).oldValue
         return readThreads[Int(UInt(bitPattern: number) % UInt(readThreads.count))].offer(job)
     }
 
-    /// The same for repair, whose reads must not queue in front of a client's.
+    /// Like ``onReadThread(_:)``, on separate threads so that repair reads do not delay clients.
     package func onRepairThread(_ job: @escaping @Sendable () -> Void) -> Bool {
         let number = UInt(bitPattern: nextRepairer.wrappingAdd(1, ordering: .relaxed).oldValue)
         return repairThreads[Int(number % UInt(repairThreads.count))].offer(job)
     }
 
-    /// The same for the pieces of a large write: jobs for one chunk run in order.
+    /// Like ``onReadThread(_:)``, for the pieces of a large write. Jobs for one chunk run in order.
     package func onWriteThread(
         for chunk: ChunkID, _ job: @escaping @Sendable () -> Void
     ) -> Bool {
@@ -175,7 +185,7 @@ package final class ChunkStore: Sendable {
 
     // MARK: State
 
-    /// As last measured, whatever the capacity and the reserve.
+    /// The last measured free space of the file system, ignoring the capacity and the reserve.
     package var fileSystemFreeBytes: Int { state.withLock { $0.fileSystemFreeBytes } }
 
     package var usage: ChunkStoreUsage {
@@ -183,7 +193,7 @@ package final class ChunkStore: Sendable {
             let taken = state.segments.liveBytes + state.segments.promisedBytes
             let allocatable = space.allocatableBytes(
                 used: state.segments.liveBytes, diskFree: state.diskFreeBytes)
-            // What is left beside whole segments takes nothing.
+            // Free space that is too small for a whole segment cannot be used.
             let newSegments = allocatable / segmentBytes
             let disk = state.segments.roomBytes(newSegments: newSegments, of: segmentBytes)
             let capacityBytes = space.capacityBytes ?? taken + disk
@@ -198,10 +208,10 @@ package final class ChunkStore: Sendable {
 
     package var counters: ChunkStoreCounters { state.withLock { $0.counters } }
 
-    /// Of small chunks that are in memory and wait to be written.
+    /// Memory held by small chunks that are waiting to be written.
     package var waitingBytes: Int { state.withLock { $0.waitingImageBytes } }
 
-    /// What an operator should know; empty when all is well.
+    /// Messages for the operator; empty if the store is healthy.
     package var problems: [String] {
         let (failure, counters, corrupt) = state.withLock { ($0.failure, $0.counters, $0.corrupt) }
         var problems: [String] = []
@@ -229,15 +239,15 @@ package final class ChunkStore: Sendable {
         return problems
     }
 
-    /// The chunks that were found corrupt and were not replaced, removed or found good since, in
-    /// order.
+    /// The chunks that were found corrupt and have not been replaced, removed or read correctly
+    /// since, sorted by id.
     package var corruptChunks: [ChunkID] { state.withLock { $0.corrupt.all }.sorted() }
 
-    /// Those of them that were given to ``noteIrreparable(_:)``.
+    /// The corrupt chunks that were passed to ``noteIrreparable(_:)``.
     package var irreparableChunks: Set<ChunkID> { state.withLock { $0.corrupt.irreparable } }
 
-    /// Whether there is memory for another large write. What repairs copies is bounded elsewhere,
-    /// and does not ask.
+    /// Whether there is buffer memory for another large write. Repair writes skip this check,
+    /// because they are limited elsewhere.
     package var takesLargeWrites: Bool { !pageMemory.isExhausted }
 
     /// Lowers the limits on write buffers, for a process with many stores.
@@ -245,14 +255,15 @@ package final class ChunkStore: Sendable {
         pageMemory.divisor.store(divisor, ordering: .relaxed)
     }
 
-    /// Why the store acknowledges nothing any more; `nil` while it works.
+    /// Why the store is poisoned and acknowledges nothing more; `nil` while it works.
     package var failure: String? { state.withLock { $0.failure } }
 
     func count(_ change: (inout ChunkStoreCounters) -> Void) {
         state.withLock { change(&$0.counters) }
     }
 
-    /// From now on nothing is acknowledged: what the disk holds is not known any more.
+    /// Stops all acknowledgements until the store is reopened. After a failed write or sync, the
+    /// content of the disk is unknown. Reads continue.
     func poison(_ reason: String) {
         state.withLock { if $0.failure == nil { $0.failure = reason } }
     }
@@ -262,9 +273,10 @@ package final class ChunkStore: Sendable {
         if state.isClosed { throw .closed }
     }
 
-    // MARK: Look-up
+    // MARK: Lookup
 
-    /// Where a chunk is, by what is sure: not by the cache. Blocks.
+    /// The authoritative entry of a chunk, from the recent changes or the index. Bypasses the
+    /// location cache, which may be stale. Blocks.
     func entry(of chunk: ChunkID) throws(ChunkStoreError) -> ChunkEntry? {
         var former: ChunkEntry?
         while true {
@@ -275,8 +287,8 @@ package final class ChunkStore: Sendable {
             guard let extent = entry?.location?.extent,
                 !state.withLock({ $0.segments.mayHold(extent) })
             else { return entry }
-            // Its segment may have gone between the two looks, and the chunk with it: then the next
-            // ones find something else.
+            // The chunk and its segment may have been removed between the index read and the check.
+            // A retry then finds a different entry; the same entry twice means a corrupt index.
             if entry == former {
                 throw indexFailed(
                     ChunkIndex.damage("chunk index is corrupt: \(chunk) is in no segment"))
@@ -285,8 +297,8 @@ package final class ChunkStore: Sendable {
         }
     }
 
-    /// What the index throws is never a reason to lie: the store stops, and the next start makes a
-    /// new index if this one can't be read.
+    /// Poisons the store after an index error, rather than risk a wrong response. If the index is
+    /// damaged, also leaves a marker so that the next start checks or rebuilds it.
     func indexFailed(_ error: any Error) -> ChunkStoreError {
         let reason = "the index failed: \(error)"
         if Recovery.isDamage(error) {
@@ -302,14 +314,14 @@ package final class ChunkStore: Sendable {
         try entry(of: chunk)?.location != nil
     }
 
-    /// Whether a tombstone stands for the chunk. Blocks.
+    /// Whether the chunk has a tombstone. Blocks.
     package func isDeleted(_ chunk: ChunkID) throws(ChunkStoreError) -> Bool {
         if case .deleted = try entry(of: chunk) { return true }
         return false
     }
 
-    /// Chunks of a partition that are stored here, in order. What changes meanwhile may or may not
-    /// be among them. Blocks.
+    /// Lists the stored chunks of a partition, sorted by id. Concurrent writes and deletes may or
+    /// may not be reflected. Blocks.
     ///
     /// - Parameter limit: At most ``ChunkStoreLimits/listCountMax``.
     package func list(
@@ -336,7 +348,7 @@ package final class ChunkStore: Sendable {
             }
         }
         var sorted = chunks.sorted()
-        // Beyond the last one of a full page of the index, only the recent ones are known.
+        // The index has more rows, so recent chunks beyond this page would leave gaps in the list.
         if isMore, let last = stored.last { sorted.removeAll { $0 > last } }
         let isTruncated = isMore || sorted.count > limit
         return (Array(sorted.prefix(limit)), isTruncated)
@@ -355,7 +367,7 @@ package final class ChunkStore: Sendable {
 
     // MARK: Close
 
-    /// Refuses new work, ends what has begun, brings the index up to date. Idempotent.
+    /// Refuses new work, finishes the work in flight and flushes the index. Idempotent.
     package func close() async {
         let isFirst = state.withLock { state in
             defer { state.isClosed = true }
@@ -379,8 +391,9 @@ package final class ChunkStore: Sendable {
         _ = try? await maintenanceThread.run { job(self) }
     }
 
+    /// Queues `job` on the maintenance thread without waiting for it.
     func offerMaintenance(_ job: @escaping @Sendable (ChunkStore) -> Void) {
-        // Refused: the next call finds the same work.
+        // If the queue is full, a later call picks up the same work.
         _ = maintenanceThread.offer { [weak self] in if let self { job(self) } }
     }
 }

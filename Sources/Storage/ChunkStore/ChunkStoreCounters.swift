@@ -1,8 +1,8 @@
-/// What the store did since it was opened.
+/// Counts the chunk store's operations and errors since it was opened.
 package struct ChunkStoreCounters: Sendable, Equatable {
     package var chunksWritten: UInt64 = 0
     package var bytesWritten: UInt64 = 0
-    /// Groups of writes committed together, and the fdatasync calls that took.
+    /// The number of group commits, and of the fdatasync calls that they made.
     package var commitGroups: UInt64 = 0
     package var segmentSyncs: UInt64 = 0
     package var chunksDeleted: UInt64 = 0
@@ -13,27 +13,29 @@ package struct ChunkStoreCounters: Sendable, Equatable {
     package var chunksOpened: UInt64 = 0
     package var bytesRead: UInt64 = 0
     package var corruptBlocks: UInt64 = 0
-    /// What opening found: half-written extents given up, chunks whose segment is gone or that were
-    /// corrupt as the index was made anew, damaged records of tombstones.
+    /// Half-written extents that recovery found.
     package var tornExtents: UInt64 = 0
+    /// Chunks that recovery found lost: their segment was missing or truncated, or they were
+    /// unreadable or corrupt when it scanned them.
     package var lostChunks: UInt64 = 0
+    /// Damaged records that recovery found in the tombstone log.
     package var damagedTombstones: UInt64 = 0
     package var indexRebuilds: UInt64 = 0
-    /// Passes over the whole index that damaged segments took then.
+    /// Full scans of the index that recovery needed for damaged segments.
     package var indexPasses: UInt64 = 0
-    /// Pages that the disk did not give then.
+    /// Pages that recovery could not read.
     package var unreadablePages: UInt64 = 0
     package init() {}
 }
 
-/// Room by the store's own account.
+/// The store's space usage according to its own accounting.
 package struct ChunkStoreUsage: Sendable, Equatable {
     package let chunkCount: Int
     /// Bytes of extents that hold chunks.
     package let usedBytes: Int
-    /// Bytes that writes under way may still take.
+    /// Bytes reserved for writes in flight.
     package let promisedBytes: Int
-    /// What new chunks of any size may still take; 0 means full.
+    /// Space that is available to new chunks of any size; 0 means full.
     package let freeBytes: Int
     package let capacityBytes: Int
     package let segmentCount: Int

@@ -1,26 +1,28 @@
 import Core
 
-/// Operating errors of the chunk store: expected, handled by the caller, never a crash.
+/// The expected errors of the chunk store. The caller handles them; none is a reason to crash.
 package enum ChunkStoreError: Error, Equatable {
     /// The chunk is not on this node. The caller tries the next replica.
     case notFound(ChunkID)
-    /// A tombstone stands in the way: the chunk was deleted and can't come back.
+    /// The chunk has a tombstone: it was deleted and cannot be written again.
     case deleted(ChunkID)
     /// A stored block does not match its checksum. The caller reads and repairs from a replica.
     case corrupt(ChunkID)
     /// Another fragment of the chunk is stored here, or is being written.
     case otherSlot(ChunkID)
-    /// No room, by capacity or by the disk. The caller picks another node.
+    /// The capacity is used up or the disk is full. The caller picks another node.
     case full
-    /// The write breaks a limit or its own announcement. A defect of the caller.
+    /// The request exceeds a limit, or its bytes differ from the announced length or checksum.
     case invalid(ChunkID, String)
-    /// Too much waits already. The caller answers `SlowDown`.
+    /// Too many requests are queued. The caller responds with `SlowDown`.
     case overloaded
     /// The store is closed or closing.
     case closed
-    /// The disk failed once, so nothing is acknowledged any more. The node is to be replaced.
+    /// A disk operation failed, so the store acknowledges nothing until it is reopened. The disk
+    /// may need to be replaced.
     case diskFailed(String)
-    /// The directory can't be used: another version, another store, no right to write.
+    /// The directory cannot be used: it has an unsupported version, holds files of another store,
+    /// or is not writable.
     case unusable(String)
 }
 

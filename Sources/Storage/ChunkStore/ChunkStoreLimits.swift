@@ -1,107 +1,117 @@
 import Core
 
-/// Every bound of the chunk store, and how they relate.
+/// The limits of the chunk store, and the relations between them. Where a limit has a `tight`
+/// value, some simulation runs use that instead, to reach the limit often.
 package enum ChunkStoreLimits {
-    /// Extents start and end at multiples of this: what a hole can be punched into.
+    /// The page size. Extents start and end at multiples of it, so that they can be punched out.
     package static let alignment = 4096
     /// The first page of a segment: its header.
     package static let segmentHeaderBytes = 4096
     /// Segments are a 256th of the capacity, within these bounds.
     package static let segmentBytesMin = 16 << 20
     package static let segmentBytesMax = 1 << 30
-    /// Blocks of one chunk, at most.
+    /// The most blocks in one chunk.
     package static let blockCountMax =
         (Limits.sealedChunkBytesMax + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
-    /// Header of an extent: fixed part, checksum table, owner record, a fragment's fields.
+    /// The largest extent header: fixed part, checksum table, owner record and fragment fields.
     package static let extentHeaderBytesMax =
         ExtentHeader.fixedBytes + 4 * blockCountMax + Limits.ownerRecordBytesMax
         + ExtentHeader.fragmentInfoBytes
     package static let extentBytesMax =
         (extentHeaderBytesMax + Limits.sealedChunkBytesMax + alignment - 1) / alignment * alignment
-    /// Chunks up to this size are written as one image, header and payload together, and live in
-    /// segments of their own, so that a small commit never waits for the bytes of a large one.
+    /// Chunks up to this size are written as one in-memory image of header and payload. They have
+    /// their own segments, so that a small commit never waits for the sync of a large chunk.
     package static let smallBytesMax = 4 * Limits.sealedBlockBytes
-    /// Zeros that are written ahead of groups of small chunks up to the second size.
+    /// How many zeros are written ahead of small chunks, to make later syncs cheaper.
     static let prefillBytes = 512 << 10
+    /// Commit groups larger than this write no zeros ahead.
     static let prefilledGroupBytesMax = 192 << 10
-    /// Images that wait for their commit: bytes of memory.
+    /// The most memory for small writes that are waiting for their commit.
     static let waitingImageBytesMax = 64 << 20
-    /// Under a memory limit, they still fit a group of every gateway's small uploads.
+    /// The floor of that limit when memory is divided among stores. It still fits one group with
+    /// the small uploads of every gateway.
     static let waitingImageBytesMin: Int = 16 << 20
-    /// Images that go into one vectored write.
+    /// The most small chunks in one vectored write.
     static var piecesPerWriteMax: Int { ProcessDoors.limit(64, tight: 1) }
     /// A large write goes to the disk in pieces of this size.
     static var writeWindowBytes: Int { ProcessDoors.limit(usualWindowBytes, tight: 16 * alignment) }
     private static let usualWindowBytes: Int =
         ProcessMemory.current.hasSmallBuffers ? 256 << 10 : 1 << 20
-    /// Large writes under way, with two windows each; more are refused, and go elsewhere.
+    /// The most large writes in flight, each with two window buffers. Further writes are refused
+    /// and go to other nodes.
     static let writeWindowsMax = 256
-    /// Windows of ended writes whose memory is kept for the next.
+    /// The most window buffers that are kept for reuse.
     static let writeWindowsKeptMax = 8
-    /// Jobs that may wait for one thread.
+    /// The most jobs queued for one thread.
     package static let jobCountMax = 4096
     package static let readThreadCount = 3
     package static let repairThreadCount = 2
     package static let writeThreadCount = 2
-    /// Changes that the index does not have yet: written to it from here on…
+    /// Recent changes are flushed to the index once they reach this count, `recentBytesFlush` of
+    /// payload, or `recentAgeMilliseconds` of age.
     static var recentCountFlush: Int { ProcessDoors.limit(2048, tight: 1) }
     static let recentBytesFlush = 512 << 20
-    /// …or when this old; writers wait above the maximum.
     static let recentAgeMilliseconds: UInt64 = 2_000
+    /// Writers wait for a flush once there are this many recent changes.
     static let recentCountMax = 65_536
-    /// Locations kept in memory: two generations of this many.
+    /// The size of each of the location cache's two generations.
     static var cachedLocationsPerGeneration: Int { ProcessDoors.limit(usualLocations, tight: 1) }
     private static let usualLocations: Int = ProcessMemory.cache(32_768, atLeast: 4_096)
-    /// Open segment files.
+    /// The most segment files that are kept open.
     static var openFilesMax: Int { ProcessDoors.limit(512, tight: 1) }
-    /// Room left on the disk for the index and tombstones: a 50th of the capacity within these.
+    /// Free space reserved for the index and tombstones: a 50th of the capacity, within these
+    /// bounds.
     static let reserveBytesMin = 8 << 20
     static let reserveBytesMax = 1 << 30
-    /// Numbers of segments and tombstone files: given one by one, so that none comes near the end
-    /// of its 32 bits. Others are no files of ours.
+    /// Valid numbers of segment and tombstone files. They are assigned consecutively, so none comes
+    /// near the 32-bit limit. Files with other numbers are ignored.
     static let fileNumbers: ClosedRange<UInt32> = 1...1 << 31
-    /// One file of tombstones: a header and 64 bytes each.
+    /// The size of a tombstone file, which holds a header and records of 64 bytes.
     static let tombstoneFileBytes = 4 << 20
-    /// Tombstones are kept this long: a node that was away for longer must not rejoin with its
-    /// chunks unasked (it asks the catalogue instead).
+    /// How long tombstones are kept. A node that was down for longer cannot learn of all deletes
+    /// from other nodes' tombstones, and must check its chunks against the catalogue instead.
     package static let tombstoneMilliseconds: Int64 = 30 * 24 * 3600 * 1000
-    /// Ids in one delete.
+    /// The most ids in one delete.
     package static let deleteCountMax = 1_000
-    /// Ids in one page of a list.
+    /// The most ids in one page of a list.
     package static let listCountMax = 10_000
-    /// Holes that were punched and not synced: synced when so many or so old. A power loss within
-    /// makes opening punch them again.
+    /// Punched holes are synced once they reach this count or `unsyncedHolesMilliseconds` of age.
+    /// After a power loss, recovery punches the unsynced ones again.
     static var unsyncedHolesMax: Int { ProcessDoors.limit(16_384, tight: 1) }
     static let unsyncedHolesMilliseconds: UInt64 = 60_000
-    /// Copies that wait for a record that names them: writers get `full` above that, since only a
-    /// full disk keeps records from being written.
+    /// The most stale copies that may wait for a drop record. Beyond it writes fail with `full`,
+    /// because only a full disk keeps records from being written.
     static let staleCopiesMax = 65_536
-    /// Extents that wait for their holes: deletes punch them themselves above that.
+    /// The most extents that may wait for their holes. Beyond it the delete thread punches them
+    /// itself.
     static var buriedMax: Int { ProcessDoors.limit(16_384, tight: 2) }
-    /// Rows in one transaction of recovery: several for each partition, whose rows share a page.
+    /// Rows per transaction in recovery: enough for several per partition, whose rows share a page.
     static var scannedRowsMax: Int { ProcessDoors.limit(recentCountMax, tight: 1) }
-    /// Chunks of damaged segments that one pass over the index collects.
+    /// The number of chunks of damaged segments that one pass over the index collects.
     static var suspectChunksMax: Int { ProcessDoors.limit(262_144, tight: 1) }
-    /// Extents that recovery frees at once, and rows of old tombstones that go in one transaction.
+    /// The batch size for extents that recovery frees, and for expired tombstone rows that one
+    /// transaction deletes.
     static var recoveryBatchCount: Int { ProcessDoors.limit(4_096, tight: 1) }
 
-    /// The sample of chunk sizes: the least chunks to take one of, and its extent.
+    /// Sampling of chunk sizes (``ChunkSizes``): the fewest chunks that a store needs for a sample,
+    /// the most partitions to sample, and the most chunks to read in each.
     static let sampledCountMin = 100
     static let sampledPartitionsMax = 256
     static let sampledPerPartitionMax = 16
 
-    /// How long a check of the files serves look-ups, at least.
+    /// The shortest time for which lookups reuse the result of a file check.
     static let fileCheckMilliseconds: UInt64 = 20
-    /// Checks that nothing asks for take at most one part in so many of the time.
+    /// On a store with many files, routine checks take at most one part in this many of the time.
     static let routineCheckDivisor: UInt64 = 100
-    /// Corrupt copies that are remembered, and those that a problem names.
+    /// The most corrupt copies that are tracked.
     package static let corruptCountMax = 16_384
+    /// The most chunk ids in the message about corrupt copies.
     static let corruptNamesMax = 4
 
-    /// Pages that the disk can't give while a store is opened: with more, it isn't.
+    /// The most unreadable pages that recovery tolerates. With more, the store does not open.
     package static let unreadablePagesMax = 64
 
-    /// Relations between limits. Run once at start-up and once in a test.
+    /// Asserts the relations between limits. Runs at startup and in a test.
     package static func check() {
         precondition(extentHeaderBytesMax <= alignment, "a header is read in one page")
         precondition(

@@ -1,10 +1,11 @@
 import Core
 import Synchronization
 
-/// A chunk on its way in: pieces in order, then commit. One caller at a time; exactly one of
-/// ``commit(_:)`` and ``abort()`` ends it.
+/// A streamed write of one chunk, created by `ChunkStore.beginWrite`. Append the pieces in order,
+/// then end it with either ``commit(_:)`` or ``abort()``. Use it from one caller at a time.
 package final class ChunkWrite: Sendable {
     private struct State {
+        /// The header may be on disk, so a recovery scan could mistake the extent for a chunk.
         var hasHeader = false
         var isEnded = false
     }
@@ -35,14 +36,14 @@ package final class ChunkWrite: Sendable {
 
     /// Writes the next bytes. Blocks.
     ///
-    /// - Throws: ``ChunkStoreError/invalid(_:_:)`` for more bytes than announced; then, as after
-    ///   any error, ``abort()`` follows.
+    /// - Throws: ``ChunkStoreError/invalid(_:_:)`` for more bytes than announced. After any error,
+    ///   the caller must call ``abort()``.
     package func append(_ bytes: UnsafeRawBufferPointer) throws(ChunkStoreError) {
         _ = try pages.append(bytes)
         try flush()
     }
 
-    /// Writes the windows that are full. Blocks.
+    /// Writes the buffers (windows) that are full. Blocks.
     package func flush() throws(ChunkStoreError) {
         try state.withLock { state throws(ChunkStoreError) in
             precondition(!state.isEnded, "a write that has ended takes no bytes")
@@ -59,8 +60,9 @@ package final class ChunkWrite: Sendable {
     /// The CRC-32C of the bytes so far.
     package var checksum: UInt32 { pages.checksums.whole }
 
-    /// Writes the header and waits for the group: `done` is called, on a thread of the store, when
-    /// the chunk is on stable storage or has failed. Blocks for the last bytes.
+    /// Writes the remaining bytes and the header, which blocks, and queues the write for the next
+    /// group commit. `done` is called on a thread of the store once the chunk is on stable storage
+    /// or the write has failed.
     package func commit(_ done: @escaping ChunkWriteDone) {
         let result = state.withLock { state -> Result<Void, ChunkStoreError> in
             precondition(!state.isEnded, "a write ends once")
@@ -96,10 +98,10 @@ package final class ChunkWrite: Sendable {
         }
     }
 
-    /// The same on the store's thread for the chunk, waiting: a slow disk holds no thread that runs
-    /// tasks.
+    /// Runs ``commit(_:)`` on the chunk's write thread and awaits the result, so that a slow disk
+    /// does not block the threads that run tasks.
     ///
-    /// - Throws: Also ``ChunkStoreError/overloaded`` where too much waits for that thread.
+    /// - Throws: Also ``ChunkStoreError/overloaded`` if that thread's queue is full.
     package func commit() async throws(ChunkStoreError) -> ChunkWriteOutcome {
         let result: ChunkStore.Outcome = await withCheckedContinuation { continuation in
             let isTaken = store.onWriteThread(for: chunk) { [self] in
@@ -113,7 +115,7 @@ package final class ChunkWrite: Sendable {
         return try result.get()
     }
 
-    /// Gives the extent back. No effect once ended.
+    /// Abandons the write and releases its extent. Has no effect once the write has ended.
     package func abort() {
         let (isFirst, hasHeader) = state.withLock { state in
             defer { state.isEnded = true }

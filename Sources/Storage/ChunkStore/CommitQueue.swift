@@ -1,8 +1,8 @@
 import Core
 import Synchronization
 
-/// Collects work that one sync can serve: what comes while a group is on its way to the disk is the
-/// next group. One thread, groups in order.
+/// Batches writes or deletes for group commit, so that they share one sync. Items that arrive while
+/// a group is being committed form the next group. One thread commits the groups in order.
 final class CommitQueue<Item: Sendable>: Sendable {
     private struct State {
         var waiting: [Item] = []
@@ -16,11 +16,12 @@ final class CommitQueue<Item: Sendable>: Sendable {
 
     init(name: String) { thread = DiskThread(name: name, jobCountMax: 4) }
 
+    /// Sets the function that commits each group.
     func start(_ commit: @escaping @Sendable ([Item]) -> Void) {
         state.withLock { $0.commit = commit }
     }
 
-    /// - Returns: `false` when ``ChunkStoreLimits/jobCountMax`` wait or the queue is closed.
+    /// - Returns: `false` if the queue is closed or holds ``ChunkStoreLimits/jobCountMax`` items.
     func offer(_ item: Item) -> Bool {
         let (isTaken, isFirst) = state.withLock { state -> (Bool, Bool) in
             if state.isClosed || state.waiting.count >= ChunkStoreLimits.jobCountMax {
@@ -35,7 +36,7 @@ final class CommitQueue<Item: Sendable>: Sendable {
     }
 
     private func schedule() {
-        // Refused only where the queue was closed meanwhile: what was taken is still done.
+        // The thread refuses only if the queue was closed meanwhile. Accepted items must still run.
         if !thread.offer({ [self] in run() }) { run() }
     }
 
@@ -53,7 +54,7 @@ final class CommitQueue<Item: Sendable>: Sendable {
         }
     }
 
-    /// Refuses new items and waits until those that wait are done.
+    /// Refuses new items, and waits until the queued ones are committed.
     func close() async {
         state.withLock { $0.isClosed = true }
         await withCheckedContinuation { continuation in

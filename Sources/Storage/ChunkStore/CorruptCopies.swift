@@ -1,12 +1,14 @@
 import Core
 
 /// The copies that were found corrupt and have not been replaced, removed or read correctly since.
-/// At most ``ChunkStoreLimits/corruptCountMax``; the scrub finds the others again. Pure.
+/// It holds at most ``ChunkStoreLimits/corruptCountMax``; the scrub finds any others again.
 struct CorruptCopies: Sendable {
     private(set) var all: Set<ChunkID> = []
-    /// Those of which no other node has a good copy. The census reports their objects.
+    /// The corrupt chunks of which no other node has a good copy. The census (the scheduled part of
+    /// `dstnode fsck`) reports their objects.
     private(set) var irreparable: Set<ChunkID> = []
 
+    /// When the set is full, evicts an irreparable chunk, or else ignores the new one.
     mutating func insert(_ chunk: ChunkID) {
         guard !all.contains(chunk) else { return }
         if all.count >= ChunkStoreLimits.corruptCountMax {
@@ -24,6 +26,7 @@ struct CorruptCopies: Sendable {
         if all.contains(chunk) { irreparable.insert(chunk) }
     }
 
+    /// A message for the operator about the chunks that await repair; `nil` if there are none.
     var problem: String? {
         let waiting = all.subtracting(irreparable).sorted()
         guard !waiting.isEmpty else { return nil }

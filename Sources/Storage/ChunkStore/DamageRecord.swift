@@ -1,18 +1,19 @@
 import Core
 import Synchronization
 
-/// The store may lack copies that it acknowledged, and they have not been fetched again yet.
+/// Notes that the store may have lost copies that it acknowledged, and that repair has not fetched
+/// them from other nodes yet.
 package struct StoreDamage: Equatable, Sendable {
     /// The first cause that was found.
     package let reason: String
-    /// Rises with every finding: a repair covers only the findings from before it began.
+    /// Increases with every finding, because a repair covers only the damage found before it began.
     package let serial: Int
-    /// Whether a restart would find it.
+    /// Whether the record is on disk and would survive a restart.
     package let isDurable: Bool
 }
 
-/// Keeps ``StoreDamage`` in the file `repair-pending`. It is written before the index forgets the
-/// lost chunks, which removes the evidence.
+/// Persists ``StoreDamage`` in the file `repair-pending`. The file is written before the index
+/// forgets the lost chunks, because that removes the only other evidence of the loss.
 final class DamageRecord: Sendable {
     private let file: StateFile
     /// Held while the file changes. Readers of ``current`` do not wait for it.
@@ -29,7 +30,8 @@ final class DamageRecord: Sendable {
 
     var current: StoreDamage? { damage.withLock { $0 } }
 
-    /// Blocks. On a full disk the record stays in memory, with `isDurable` false.
+    /// Records a finding. On a full disk the record stays in memory, with `isDurable` false.
+    /// Blocks.
     func raise(_ reason: String) {
         serial.withLock { serial in
             serial += 1
@@ -42,7 +44,7 @@ final class DamageRecord: Sendable {
         }
     }
 
-    /// Does nothing if more was found since `repaired`. Blocks.
+    /// Removes the record, unless more damage was found since `repaired` was read. Blocks.
     func clear(_ repaired: StoreDamage) throws(DiskError) {
         try serial.withLock { serial throws(DiskError) in
             guard serial == repaired.serial else { return }

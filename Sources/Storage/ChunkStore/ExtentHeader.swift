@@ -1,27 +1,28 @@
 @_spi(ChunkPartition) import Core
 
-/// What stands before the bytes of a chunk in its segment. Little-endian.
+/// The header of an extent: the pages of a segment file that hold one chunk. It describes the chunk
+/// completely, so the index can be rebuilt by scanning segments. Fields are little-endian.
 ///
 /// ```
 /// extent (whole pages)
-/// ├── fixed part ──┼─ checksums ─┼─ owner ─┼─ payload: sealed blocks ─┼─ unused ─┤
+/// ├── fixed part ──┼─ checksums ─┼─ owner ─┼─ payload: encrypted blocks ─┼─ unused ─┤
 /// ```
 ///
-/// | offset | bytes | field     |                                                     |
-/// |-------:|------:|-----------|-----------------------------------------------------|
-/// |      0 |     4 | checksum  | CRC-32C of bytes 4..<header bytes                   |
-/// |      4 |     4 | mark      | "DSTC"                                              |
-/// |      8 |     2 | version   | 1: a copy; 2: a fragment                            |
-/// |     10 |     2 | kind      | 1: a chunk                                          |
-/// |     12 |     2 | header    | bytes before the payload                            |
-/// |     14 |     2 | owner     | bytes of the owner record                           |
-/// |     16 |    16 | chunk     | id, big-endian                                      |
-/// |     32 |    16 | segment   | identity: leftovers of others are not taken for ours |
-/// |     48 |     8 | offset    | of this extent in the segment                       |
-/// |     56 |     4 | payload   | bytes of the copy or fragment                       |
-/// |     60 |     4 | blocks    | how many, the last may be short                     |
-/// |     64 |   4·n | checksums | CRC-32C of each block of the payload                |
-/// |        |       | owner     | opaque                                              |
+/// | offset | bytes | field     | content                                           |
+/// |-------:|------:|-----------|---------------------------------------------------|
+/// |      0 |     4 | checksum  | CRC-32C of bytes 4..<header bytes                 |
+/// |      4 |     4 | magic     | "DSTC"                                            |
+/// |      8 |     2 | version   | 1: a copy; 2: a fragment                          |
+/// |     10 |     2 | kind      | 1: a chunk                                        |
+/// |     12 |     2 | header    | bytes before the payload                          |
+/// |     14 |     2 | owner     | bytes of the owner record                         |
+/// |     16 |    16 | chunk     | id, big-endian                                    |
+/// |     32 |    16 | segment   | identity, to reject leftovers of other segments   |
+/// |     48 |     8 | offset    | of this extent in the segment                     |
+/// |     56 |     4 | payload   | bytes of the copy or fragment                     |
+/// |     60 |     4 | blocks    | number of blocks; the last may be short           |
+/// |     64 |   4·n | checksums | CRC-32C of each block of the payload              |
+/// |        |       | owner     | encrypted note of the chunk's object; opaque here |
 ///
 /// Version 2 has two more fields after the owner record, of four bytes each: the fragment's slot,
 /// and the bytes of the whole chunk.
@@ -100,7 +101,7 @@ struct ExtentHeader: Equatable, Sendable {
         return writer.bytes
     }
 
-    /// - Parameter bytes: At least the header; what follows is not looked at.
+    /// - Parameter raw: At least the header; any further bytes are ignored.
     static func decode(_ raw: UnsafeRawBufferPointer) throws(HeaderProblem) -> ExtentHeader {
         guard raw.count >= fixedBytes else { throw .blank }
         let checksum: UInt32 = raw.value(at: 0)
@@ -142,14 +143,14 @@ struct ExtentHeader: Equatable, Sendable {
     }
 }
 
-/// Where a chunk is. What the index keeps of it.
+/// The location of a chunk, as the index stores it.
 struct ChunkLocation: Hashable, Sendable {
     let segment: UInt32
-    /// Of the extent.
+    /// The offset of the extent in its segment.
     let offset: Int
     let headerBytes: Int
     let payloadBytes: Int
-    /// `nil` for a copy.
+    /// The fragment's slot; `nil` for a replicated chunk.
     var slot: Int?
 
     var extent: Extent {

@@ -1,18 +1,18 @@
 import Core
 import Synchronization
 
-/// Puts a large extent on the disk front to back, in whole pages and past the page cache; its first
-/// page, which begins with the header, comes last.
+/// The buffer of a large, streamed write. It writes the chunk's extent front to back with direct
+/// I/O, one fixed-size window at a time. The first page, which holds the header, is written last.
 ///
 /// ```
 /// extent   ├ first page: header, payload ┼──── window ────┼──── window ────┼ rest, zeros ┤
 /// written             last                     1st              2nd             3rd
 /// ```
 ///
-/// Chunks are written once and mostly not read soon: kept in the page cache they would cost a copy
-/// each into memory that the kernel must find first, which was most of a large write's time.
+/// Chunks are written once and rarely read soon after. Going through the page cache would copy each
+/// into memory that the kernel must first allocate, which dominates the time of a large write.
 ///
-/// An event loop may fill one window while a disk thread writes the one before.
+/// An event loop may fill one window while a disk thread writes the previous one.
 package final class ExtentPages: Sendable {
     private struct State {
         /// The first page and the window that is being filled; `nil` once released.
@@ -21,6 +21,7 @@ package final class ExtentPages: Sendable {
         var used: Int
         /// The window's offset in the extent.
         var windowStart = PageMemory.pageBytes
+        /// Filled windows that have not been written yet, each with its offset in the extent.
         var full: [(memory: PageMemory, start: Int)] = []
         var checksums = BlockChecksums()
     }
@@ -45,7 +46,7 @@ package final class ExtentPages: Sendable {
 
     /// Copies and checksums the bytes, unless the write has ended. Does not block.
     ///
-    /// - Returns: Whether a window was filled, and waits for ``ChunkWrite/flush()``.
+    /// - Returns: Whether a window was filled and needs a ``ChunkWrite/flush()``.
     package func append(_ bytes: UnsafeRawBufferPointer) throws(ChunkStoreError) -> Bool {
         try state.withLock { state throws(ChunkStoreError) in
             guard state.checksums.byteCount + bytes.count <= payloadBytes else {
@@ -76,7 +77,7 @@ package final class ExtentPages: Sendable {
 
     /// Writes the full windows. Blocks.
     ///
-    /// - Parameter offset: Of the extent in the file.
+    /// - Parameter offset: The extent's offset in the file.
     func flush(to file: any ChunkFile, at offset: Int) throws(DiskError) {
         for (memory, start) in state.withLock({ exchange(&$0.full, with: []) }) {
             defer { pool.give(memory) }
@@ -115,11 +116,11 @@ package final class ExtentPages: Sendable {
     }
 }
 
-/// A page and a window behind it, aligned as writing past the page cache demands.
+/// A buffer for one page followed by one window, aligned for direct I/O.
 final class PageMemory: Sendable {
     static let pageBytes = ChunkStoreLimits.alignment
 
-    // Used by the one who took it from the pool.
+    // Accessed only by the `ExtentPages` that took it from the pool.
     nonisolated(unsafe) let bytes: UnsafeMutableRawBufferPointer
 
     init() {
@@ -135,14 +136,14 @@ final class PageMemory: Sendable {
     }
 }
 
-/// Keeps some memory of writes that have ended: fresh memory costs a page fault every 4 KiB.
+/// Reuses the buffers of finished writes, because fresh memory costs a page fault every 4 KiB.
 final class PageMemoryPool: Sendable {
     private let kept = Mutex<[PageMemory]>([])
     let writeCount = Atomic(0)
     /// Divides the store's limits on write buffers.
     let divisor = Atomic(1)
 
-    /// Whether there are as many writes under way as a node has memory for.
+    /// Whether the number of large writes in flight has reached the memory limit.
     var isExhausted: Bool {
         writeCount.load(ordering: .relaxed) >= share(of: ChunkStoreLimits.writeWindowsMax)
     }

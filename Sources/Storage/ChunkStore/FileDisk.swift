@@ -3,12 +3,13 @@ import Core
 import Foundation
 import Synchronization
 
-/// A directory of the machine's file system.
+/// The ``ChunkDisk`` of a real node: a directory of the local file system, accessed by system
+/// calls.
 package struct FileDisk: ChunkDisk {
     private let directory: String
     package let isCopyOnWrite: Bool
 
-    /// - Throws: ``DiskError`` if the directory is not there and can't be made.
+    /// - Throws: ``DiskError`` if the directory does not exist and cannot be created.
     package init(directory: String) throws(DiskError) {
         self.directory = directory
         guard mkdir(directory, 0o700) == 0 || errno == EEXIST else {
@@ -85,8 +86,8 @@ package struct FileDisk: ChunkDisk {
 private final class SystemChunkFile: ChunkFile {
     private let descriptor: Int32
     private let path: String
-    /// For writing past the page cache: opened when first needed, -1 if the file system has no such
-    /// thing.
+    /// A second descriptor for direct I/O, opened on first use; -1 if the file system does not
+    /// support it.
     private let direct = Mutex<Int32?>(nil)
 
     init(_ descriptor: Int32, path: String) {
@@ -127,7 +128,7 @@ private final class SystemChunkFile: ChunkFile {
                 throw DiskError(errno, "pwrite", path)
             }
             offset += count
-            // A part may have been written: go on after it.
+            // The write may have been partial: skip what was written and continue.
             var done = count
             while first < vectors.count, done >= vectors[first].iov_len {
                 done -= vectors[first].iov_len
@@ -169,7 +170,7 @@ private final class SystemChunkFile: ChunkFile {
     }
 
     func sync() throws(DiskError) {
-        // Never repeated: the kernel reports a lost page once and then forgets it.
+        // Never retried: the kernel reports a failed writeback only once.
         guard dst_sync_data(descriptor) == 0 else {
             throw .failed("fdatasync \(path): \(String(cString: strerror(errno)))")
         }
@@ -180,14 +181,14 @@ private final class SystemChunkFile: ChunkFile {
         Invariant.check(pages.count % ChunkStoreLimits.alignment == 0)
         let done = try writePast(pages, at: offset)
         if done == pages.count { return }
-        // The file system does not do it, or stopped half-way: by the page cache, then.
+        // Direct I/O is unsupported or stopped part way, so write the rest through the page cache.
         try write([pages.part(done..<pages.count)], at: offset + done)
         dst_start_writeback(descriptor, Int64(offset + done), Int64(pages.count - done))
     }
 
-    /// Writes past the page cache.
+    /// Writes with direct I/O, bypassing the page cache.
     ///
-    /// - Returns: Bytes written; fewer than all where that is not possible.
+    /// - Returns: The number of bytes written, which is short if direct I/O is not possible.
     private func writePast(
         _ pages: UnsafeRawBufferPointer, at offset: Int
     ) throws(DiskError) -> Int {
@@ -198,7 +199,7 @@ private final class SystemChunkFile: ChunkFile {
             let count = pwrite(direct, rest.baseAddress, rest.count, off_t(offset + done))
             if count < 0 {
                 if errno == EINTR { continue }
-                // A device with larger sectors than our pages.
+                // The device's sectors are larger than the store's pages.
                 if errno == EINVAL { return done }
                 throw DiskError(errno, "pwrite", path)
             }

@@ -1,13 +1,13 @@
 import Foundation
 
-/// What the file system reports about a file, without reading it.
+/// The result of `stat`. The chunk store uses it to detect files that were changed from outside.
 package struct FileStatus: Equatable, Sendable {
-    /// Tells a file from another that took its name, while the first is open.
+    /// The inode number. While a file is open, no file that replaces it can have the same one.
     package let identity: UInt64
     package let bytes: Int
-    /// Differs after the content has changed.
+    /// The change time (ctime) in nanoseconds, which differs after the content has changed.
     package let version: Int
-    /// What it takes on the disk; 0 if that is unknown.
+    /// The space that the file occupies on disk; 0 if unknown.
     package var allocatedBytes: Int = 0
 
     package init(identity: UInt64, bytes: Int, version: Int) {

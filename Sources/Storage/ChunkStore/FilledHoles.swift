@@ -1,29 +1,33 @@
 import Core
 import Foundation
 
-/// The position of the search for holes that a copy of the directory has filled with zeros.
+/// Deleted chunks leave holes in segment files, and a copy of the data directory may fill them with
+/// zeros, which take up space again. A background search punches them out; this type holds its
+/// progress.
 ///
-/// It punches only pages that read as zeros and lie outside every extent with a valid header, so it
-/// changes no byte of a file. The index only selects the segments that are worth reading.
+/// The search punches only pages that read as zeros and lie outside every extent with a valid
+/// header, so it changes no file content. The index only selects the segments that are worth
+/// reading.
 struct FilledHoles: Sendable {
-    /// Limits of one step, during which the index is not written.
+    /// Limits of one step, which occupies the maintenance thread and so delays index flushes.
     static let stepMilliseconds: UInt64 = 100
     static let stepWindowsMax: Int = 1024
     static let windowBytes: Int = 256 << 10
 
     /// The segments that are left, the current one last; `nil` before the first step.
     var segments: [UInt32]?
-    /// In the current segment; `nil` until it is found worth reading.
+    /// The offset in the current segment; `nil` until that segment is found worth reading.
     var offset: Int?
 
-    /// Tolerates a 64th of the file, for the file system's own blocks and for aborted writes.
+    /// Whether dead extents occupy more than a 64th of the file on disk. That much is tolerated for
+    /// the file system's own blocks and for aborted writes.
     static func isWorthReading(_ segment: SegmentTable.Segment, _ file: FileStatus) -> Bool {
         let dead: Int = segment.mark - ChunkStoreLimits.segmentHeaderBytes - segment.liveBytes
         let unallocated: Int = max(0, file.bytes - file.allocatedBytes)
         return dead - unallocated > file.bytes / 64
     }
 
-    /// - Parameter start: Where `window` is in its segment; not inside a valid extent.
+    /// - Parameter start: The offset of `window` in its segment; must not be inside a valid extent.
     /// - Returns: The runs of pages to punch, and where the next window begins.
     static func find(
         in window: UnsafeRawBufferPointer, at start: Int, of segment: StorageIdentity
@@ -74,7 +78,7 @@ extension ChunkStore {
         }
     }
 
-    /// - Returns: Where to go on; `nil` when the segment is finished.
+    /// - Returns: The offset at which to continue; `nil` if the segment is finished.
     private func punchWindow(of number: UInt32, at offset: Int?) throws(DiskError) -> Int? {
         guard let segment = state.withLock({ $0.segments[number] }) else { return nil }
         guard let offset else {

@@ -2,12 +2,14 @@ import Core
 import Foundation
 import SQLite
 
-/// Whether the index was found damaged while the store ran: a file beside it, for the next start.
+/// Whether the chunk index was found damaged. The verdict is stored as one byte in a file beside
+/// the index, and tells the next start whether to check or rebuild it.
 enum IndexDoubt: UInt8 {
     case none
-    /// SQLite said so, as it does when the disk gives an error.
+    /// SQLite reported damage, which it also does for a transient disk error. Check the index
+    /// first.
     case possible
-    /// It holds what can't be.
+    /// The index has an impossible row or a page with a bad checksum. Rebuild it.
     case certain
 
     init(at path: String) {

@@ -1,4 +1,4 @@
-/// Builds the bytes of a record, little-endian.
+/// Encodes the little-endian headers and records of the chunk store's files.
 struct RecordWriter {
     private(set) var bytes: [UInt8] = []
 
@@ -15,7 +15,7 @@ struct RecordWriter {
         bytes.append(contentsOf: repeatElement(0, count: count - bytes.count))
     }
 
-    /// Puts `value` over what is at `offset`.
+    /// Overwrites the four bytes at `offset`, for a checksum that is computed last.
     mutating func put(_ value: UInt32, at offset: Int) {
         withUnsafeBytes(of: value.littleEndian) {
             bytes.replaceSubrange(offset..<offset + 4, with: $0)
@@ -29,14 +29,14 @@ extension UnsafeRawBufferPointer {
         Value(littleEndian: loadUnaligned(fromByteOffset: offset, as: Value.self))
     }
 
-    /// A part of the bytes.
+    /// The bytes in `range`, indexed from 0.
     func part(_ range: Range<Int>) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: self[range])
     }
 }
 
 extension UnsafeMutableRawBufferPointer {
-    /// A part of the memory.
+    /// The memory in `range`, indexed from 0.
     func part(_ range: Range<Int>) -> UnsafeMutableRawBufferPointer {
         UnsafeMutableRawBufferPointer(rebasing: self[range])
     }

@@ -2,7 +2,9 @@ import Core
 import SQLite
 
 extension ChunkStore {
-    /// The owner records that a closed store has of these chunks. Changes no chunk. Blocks.
+    /// Reads the owner records of these chunks from a store that is not running, for offline
+    /// recovery. An owner record is the encrypted note of the object that a chunk belongs to.
+    /// Chunks that are not found are omitted, and none is modified. Blocks.
     package static func ownerRecords(of chunks: [ChunkID], in directory: String) throws -> [ChunkID:
         [UInt8]]
     {
@@ -18,7 +20,7 @@ extension ChunkStore {
             else { continue }
             records[chunk] = header.owner
         }
-        // After a crash, the index lacks what lies beyond its marks.
+        // After a crash, the index lacks the chunks beyond each segment's mark, so scan for those.
         let wanted: Set<ChunkID> = Set(chunks)
         for name in try disk.list() {
             guard let number = SegmentHeader.number(ofFile: name),

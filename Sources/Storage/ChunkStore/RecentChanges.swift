@@ -1,7 +1,8 @@
 @_spi(ChunkPartition) import Core
 
-/// Changes that are durable in the segments and tombstone files but not in the index yet: looked at
-/// before the index is. One generation takes what is new while the other is written.
+/// Changes that are durable in the segments and tombstone files but not yet in the index, like a
+/// memtable. Lookups consult them before the index. The `active` generation takes new changes while
+/// the `frozen` one is being written to the index.
 struct RecentChanges: Sendable {
     private(set) var active: [ChunkID: ChunkEntry] = [:]
     private(set) var frozen: [ChunkID: ChunkEntry] = [:]
@@ -19,6 +20,7 @@ struct RecentChanges: Sendable {
         if activeSince == nil { activeSince = now }
     }
 
+    /// Whether a new flush to the index is due, by count, size or age.
     func isDue(now: UInt64) -> Bool {
         if !frozen.isEmpty { return false }
         if active.count >= ChunkStoreLimits.recentCountFlush { return true }
@@ -27,8 +29,8 @@ struct RecentChanges: Sendable {
         return now >= activeSince + ChunkStoreLimits.recentAgeMilliseconds
     }
 
-    /// Takes what is to be written now; it stays visible until ``thaw()``. After a failed write the
-    /// former generation is taken again, with what came meanwhile.
+    /// Returns the changes to flush. They stay visible to lookups until ``thaw()``. After a failed
+    /// flush, the old frozen generation is returned again, merged with the newer changes.
     mutating func freeze() -> [ChunkID: ChunkEntry] {
         frozen.merge(active) { _, newer in newer }
         active = [:]
@@ -37,10 +39,10 @@ struct RecentChanges: Sendable {
         return frozen
     }
 
-    /// The frozen generation is in the index.
+    /// Discards the frozen generation, once the index has it.
     mutating func thaw() { frozen = [:] }
 
-    /// What is known of a partition, after `after`.
+    /// The changes in a partition whose ids are greater than `after`.
     func entries(in partition: PartitionID, after: ChunkID?) -> [ChunkID: ChunkEntry] {
         func isWanted(_ chunk: ChunkID) -> Bool {
             chunk.partition == partition && (after.map { chunk > $0 } ?? true)
@@ -50,8 +52,9 @@ struct RecentChanges: Sendable {
     }
 }
 
-/// Where chunks are that were looked up lately: two generations; the older is dropped when the
-/// younger is full. May be stale: a reader that finds something else looks the chunk up again.
+/// Caches the locations of recently read chunks, in two generations: when the young one is full, it
+/// replaces the old one. Entries may be stale, so a reader that finds the wrong header looks the
+/// chunk up again.
 struct LocationCache: Sendable {
     private var young: [ChunkID: ChunkLocation] = [:]
     private var old: [ChunkID: ChunkLocation] = [:]

@@ -1,9 +1,11 @@
 import Core
 
-/// Files that hold less than the index says. No crash or power cut causes that: everything in the
-/// index was synced before, and a segment is shortened only after its seal is durable.
+/// The part of recovery that detects files holding less than the index says. That is always damage
+/// from outside, never a crash or power cut: data is synced before it is indexed, and a segment is
+/// truncated only after its seal is durable. A segment's tail is the chunk that was written
+/// furthest into it.
 extension Recovery {
-    /// Forgets the chunks that are no longer in their segment's file, and closes such segments.
+    /// Unindexes the chunks that are no longer in their segment file, and closes such segments.
     /// Costs one small read per segment, and a pass over the index for each group of damaged ones.
     mutating func forgetTruncated() throws {
         let sums = try index.sums()
@@ -63,14 +65,14 @@ extension Recovery {
         try index.write(IndexBatch(entries: kept))
     }
 
-    /// A chunk that cannot be read now stays: the error may pass, and it may be the last copy.
+    /// An unreadable chunk is not lost: the error may be transient, and it may be the last copy.
     private static func isLost(
         _ chunk: ChunkID, at location: ChunkLocation, _ file: any ChunkFile
     ) -> Bool {
         (try? file.header(at: location)?.chunk != chunk || file.lacksEnd(of: location)) == true
     }
 
-    /// Forgets segments whose files are gone or empty.
+    /// Removes from the index the segments whose files are missing or empty.
     mutating func forgetSegments(_ numbers: [UInt32]) throws {
         var first: UInt32?
         let lost = try index.forget(segments: numbers) { [damage] number in
@@ -83,7 +85,8 @@ extension Recovery {
         counters.lostChunks += UInt64(lost)
     }
 
-    /// The index names a record that the log no longer has. It keeps the tombstones themselves.
+    /// Records damage if the tombstone file ends before the position that the index has stored. The
+    /// tombstones themselves survive in the index.
     func checkTombstones() throws {
         guard position.offset > SegmentHeader.byteCount else { return }
         let name = TombstoneLog.fileName(position.file)

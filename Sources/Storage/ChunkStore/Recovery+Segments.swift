@@ -1,7 +1,9 @@
 import Core
 
-/// From the disk to the index.
+/// The part of recovery that brings the index up to date: it replays the tombstone log, then scans
+/// each segment from its mark, the offset below which the index is known to be complete.
 extension Recovery {
+    /// - Parameter names: The files in the store's directory.
     mutating func recover(_ names: [String]) throws {
         let hasEnds = try index.prepareSums()
         let (marks, position) = try index.marks()
@@ -34,9 +36,9 @@ extension Recovery {
         try makeTombstoneFiles()
     }
 
-    /// Which segment the file is.
+    /// Reads the header of a segment file, and determines where its scan starts.
     ///
-    /// - Returns: `nil` if it holds nothing, not even a header: it was removed.
+    /// - Returns: `nil` if the file had neither a header nor extents, and was removed.
     private mutating func look(
         at number: UInt32, _ mark: SegmentMark?
     ) throws -> FoundSegment? {
@@ -114,6 +116,7 @@ extension Recovery {
         try flushRows()
     }
 
+    /// Whether the record's segment still exists, and not just another one with the same number.
     private func isHere(_ place: TombstoneRecord.Place) -> Bool {
         found[place.extent.segment]?.header.identity == place.identity
     }
@@ -129,7 +132,7 @@ extension Recovery {
             batch[chunk] = .deleted(record.milliseconds)
             if let location, location.extent != named { bury(chunk, location.extent) }
         case (.dropped, nil):
-            // Of version 1: of the copy that the index knows.
+            // A version 1 drop has no extent, and applies to the copy that the index lists.
             if let location {
                 batch[chunk] = .dropped
                 bury(chunk, location.extent)
@@ -145,7 +148,7 @@ extension Recovery {
             }
             if let named { dropped[number, default: []].insert(Self.page(named.offset)) }
         }
-        // Where the index is made anew, the scan finds what is left of them.
+        // In a rebuild, the scan of the segments finds whatever is left of these extents.
         if let named, !isRebuild { bury(chunk, named) }
         try flushIfDue()
     }
@@ -154,12 +157,14 @@ extension Recovery {
         UInt32(offset / ChunkStoreLimits.alignment)
     }
 
+    /// Queues an extent for `flushRows` to free.
     private mutating func bury(_ chunk: ChunkID, _ extent: Extent) {
         guard found[extent.segment] != nil else { return }
         dead.append(StaleCopy(chunk: chunk, extent: extent))
     }
 
-    /// Rows of segments that are not there are of no use: the other copies replace the chunks.
+    /// Removes the index rows of segments whose files are missing. Repair restores their chunks
+    /// from other nodes.
     private mutating func forgetMissing(_ marks: [SegmentMark]) throws {
         let named = Set(try index.sums().segments.keys).union(marks.map(\.segment))
         let missing: [UInt32] = named.filter { found[$0] == nil }.sorted()
@@ -189,7 +194,7 @@ extension Recovery {
         found[number]!.unreadableFrom = unreadableFrom
     }
 
-    /// Takes back the chunks that an earlier start found missing, if they are whole now.
+    /// Indexes again the chunks that an earlier start found missing, if they are intact now.
     private mutating func searchGaps() throws {
         for gap in try index.gaps() {
             let number: UInt32 = gap.segment
@@ -215,6 +220,7 @@ extension Recovery {
         try sync()
     }
 
+    /// Decides what to do with an extent that a scan has found.
     private mutating func take(
         _ found: SegmentScan.Found, in number: UInt32, isSealed: Bool
     ) throws {
@@ -225,11 +231,11 @@ extension Recovery {
         if dropped[number]?.contains(Self.page(header.offset)) ?? false {
             bury(chunk, location.extent)
         } else if !found.isReadable {
-            // It stays where it is: the disk may give it another time, and it may be the last copy.
+            // Keep the extent: a later read may succeed, and it may be the last copy.
             counters.lostChunks += 1
             damage.raise("\(SegmentHeader.fileName(number)) has unreadable pages")
         } else if found.isWhole {
-            // All of a sealed segment was synced.
+            // Only an unsealed segment can hold bytes that were never synced.
             if !isSealed { try files.file(number).writeAgain(location.extent.range) }
             try takeWhole(chunk, at: location)
         } else {
@@ -244,7 +250,8 @@ extension Recovery {
         case nil, .dropped: batch[chunk] = .stored(location)
         case .stored(let former) where former == location: break
         case .stored(let former):
-            // Written again because the former was bad or of another slot: the later one counts.
+            // The chunk was rewritten, because the old copy was corrupt or of another slot. The
+            // later extent wins.
             let isLater =
                 (former.segment, former.offset) < (location.segment, location.offset)
             bury(chunk, isLater ? former.extent : location.extent)
@@ -252,21 +259,23 @@ extension Recovery {
         }
     }
 
+    /// Handles an extent whose payload does not match its checksums.
     private mutating func takeTorn(
         _ chunk: ChunkID, at location: ChunkLocation, isSealed: Bool
     ) throws {
         counters.tornExtents += 1
         let entry = try entry(of: chunk)
-        // One that the index has was whole when it was acknowledged: it is corrupt, not torn, and
-        // stays, so that reading it says so.
+        // An indexed extent was complete when it was acknowledged, so it is corrupt rather than
+        // torn. It stays, so that reads report the corruption.
         if entry == .stored(location) { return }
-        // All of a sealed segment was synced: neither is this one torn. Its copies elsewhere
-        // replace it.
+        // A sealed segment was synced in full, so this is corruption too. Repair restores the chunk
+        // from other nodes.
         if isSealed, entry == nil {
             counters.lostChunks += 1
             damage.raise("\(SegmentHeader.fileName(location.segment)) has corrupt chunks")
         }
-        // Only the header goes: what it claims as its pages may have been given to another since.
+        // Free only the header page: the other pages may since have been allocated to another
+        // chunk.
         bury(
             chunk,
             Extent(
@@ -284,7 +293,8 @@ extension Recovery {
         }
     }
 
-    /// Syncs what was found, then gives it to the index, then frees what is dead by that.
+    /// Syncs the extents that were found, writes their rows to the index, and then frees the
+    /// extents that this has made dead.
     private mutating func flushRows() throws {
         try sync()
         let entries = batch.map { ($0.key, $0.value) }.sorted { $0.0 < $1.0 }
@@ -296,7 +306,8 @@ extension Recovery {
                 unsynced.insert(copy.extent.segment)
             } catch {
                 guard error == .full else { throw error }
-                // The store names it again and goes on trying; its place is not given meanwhile.
+                // The running store writes a new drop record and retries. Until then the extent
+                // must not be allocated again.
                 stale.append(copy)
                 found[copy.extent.segment]!.raise(copy.extent.range.upperBound)
             }
@@ -309,8 +320,8 @@ extension Recovery {
         unsynced = []
     }
 
-    /// Everything found is in the index, everything dead is freed for good: the next opening goes
-    /// on from here.
+    /// Stores the marks and the tombstone log position, from which the next recovery starts. That
+    /// requires all found chunks to be indexed and all dead extents to be durably freed.
     private mutating func writeMarks() throws {
         guard stale.isEmpty else { return }
         let marks = found.sorted { $0.key < $1.key }.map { number, segment in
@@ -325,6 +336,7 @@ extension Recovery {
         position = log.end
     }
 
+    /// Fills the in-memory segment table, and removes the files of dead segments.
     private mutating func addSegments(_ sums: ChunkSums) throws {
         segments.add(sums.partitions)
         let tails = try index.tails()
@@ -334,7 +346,8 @@ extension Recovery {
                 bytes: found.header.bytes, next: found.next)
             segment.isSealed = found.header.isSealed
             segment.tail = tails[number]
-            // Like a write that never ends: neither the mark passes it, nor does its file go.
+            // Treat an unreadable extent as a write that never ends, so that the mark does not pass
+            // it and the file is not removed.
             if let place = found.unreadableFrom { segment.reserved = [place] }
             segment.liveCount = sums.segments[number]?.chunkCount ?? 0
             segment.liveBytes = sums.segments[number]?.bytes ?? 0
@@ -355,12 +368,13 @@ extension Recovery {
         }
     }
 
-    /// So that the first delete needs no room.
+    /// Preallocates the tombstone files, so that deletes need no free space.
     private mutating func makeTombstoneFiles() throws {
         do {
             try log.prepare()
         } catch {
-            // A disk without room takes reads, and deletes as soon as there is some.
+            // On a full disk the store still opens for reads. Deletes work once there is free
+            // space.
             if error != .full { throw error }
         }
     }

@@ -3,25 +3,26 @@ import Core
 import Foundation
 import SQLite
 
-/// Opens a store: reads what is on the disk and brings the index up to it.
+/// Opens a store after a shutdown or crash, and brings its index up to date with the segment files
+/// and the tombstone log, which are the source of truth. The index stores how far it has got: a
+/// mark (an offset) in each segment, and a position in the tombstone log.
 ///
-/// 1. The file `store` names the store and its version.
-/// 2. The index is opened; one that is missing, damaged, behind the tombstones that are left or of
-///    another version is made anew, empty.
-/// 3. Segment files are looked at: which there are, and whose they are.
-/// 4. Tombstones after the index's position are applied: a delete to its chunk, a drop to the one
-///    extent that it names. Files that end before it are not read, where the index's sums can be
-///    trusted.
-/// 5. Each segment is scanned from the index's mark on. Extents that a drop named are passed over.
-///    Those of a segment that was not sealed, and all where the index was made anew, are believed
-///    only if their payload is whole.
-/// 6. What was found is written again and synced before the index has it, since a process that died
-///    may have left it in memory alone, and no sync writes what another failed to write. What is
-///    dead becomes holes, and they are synced before marks and position pass them.
-/// 7. Chunks that their segment's file no longer holds are forgotten, and the damage is recorded.
-///    Those that were forgotten earlier, and are there again, are taken back.
+/// 1. Read the store's identity and format version from the file `store`.
+/// 2. Open the index. Replace it with an empty one if it is missing, damaged, of another version,
+///    or older than the oldest remaining tombstone file.
+/// 3. Read the header of each segment file, and check that it belongs to this store.
+/// 4. Apply the records after the index's position: a delete to its chunk, a drop only to the
+///    extent in the record. Earlier files are skipped if the index's totals can be trusted.
+/// 5. Scan each segment from its mark, skipping dropped extents. In an unsealed segment, and
+///    everywhere during an index rebuild, accept an extent only if its payload matches its
+///    checksums.
+/// 6. Rewrite and sync what was found before indexing it. A crashed process may have left it only
+///    in the page cache, and after a failed sync no later one writes those pages. Punch out dead
+///    extents, and sync the holes before the marks and the position pass them.
+/// 7. Unindex the chunks that their segment file no longer holds, and record the damage. Index
+///    again those that were missing earlier and have reappeared.
 ///
-/// Repeating any part of it changes nothing: recovery may itself be interrupted anywhere.
+/// Every step is idempotent, so recovery itself may be interrupted at any point.
 struct Recovery {
     let identity: StorageIdentity
     let disk: any ChunkDisk
@@ -33,45 +34,48 @@ struct Recovery {
     var log: TombstoneLog
     var segments = SegmentTable()
     var counters = ChunkStoreCounters()
-    /// What the index has as its position in the tombstones.
+    /// The tombstone log position that the index has stored.
     var position = TombstonePosition.start
-    /// What could not be freed: to be named again and freed later.
+    /// Dead extents that could not be freed. The running store records and frees them later.
     var stale: [StaleCopy] = []
     /// The index has no marks and no position: it is new, or was not finished.
     var isRebuild = false
     var found: [UInt32: FoundSegment] = [:]
+    /// Index changes that have not been written yet.
     var batch: [ChunkID: ChunkEntry] = [:]
+    /// Extents to free once `batch` is written.
     var dead: [StaleCopy] = []
-    /// Offsets in pages of extents that drops name, by segment: 8 bytes or so each, of 30 days
-    /// where the index is made anew.
+    /// The page numbers of dropped extents, by segment. Each takes about 8 bytes, and an index
+    /// rebuild collects the drops of 30 days.
     var dropped: [UInt32: Set<UInt32>] = [:]
     let unreadable = UnreadablePages()
-    /// Segments with something that is not synced: chunks and holes.
+    /// Segments with chunks or holes that still need a sync.
     var unsynced: Set<UInt32> = []
 
-    /// A segment file as recovery goes on.
+    /// The state of a segment file during recovery.
     struct FoundSegment {
         var header: SegmentHeader
-        /// Scanned from here on.
+        /// The offset at which the scan starts.
         var mark: Int
-        /// Behind everything that a chunk, a record or the index knows of.
+        /// The end of the allocated space: past every extent known to the scan, the log or the
+        /// index.
         var next: Int
-        /// Where something begins that could not be read: the next opening looks again.
+        /// The offset of the first unreadable extent. The next recovery scans from there again.
         var unreadableFrom: Int?
         /// Its header could not be decoded.
         var hasBadHeader = false
         /// Its file was truncated or overwritten: it takes no more chunks.
         var isDamaged = false
 
-        /// The place was given: nothing is put before it again. A record may name one that can't
-        /// be.
+        /// Marks the space up to `end` as allocated. Clamped, because a record may point past the
+        /// end of the segment.
         mutating func raise(_ end: Int) { next = max(next, min(end, header.bytes)) }
     }
 
     static let storeFile = "store"
 
     /// - Parameter isDiskFull: Keeps the changes to the index in memory.
-    /// - Throws: ``ChunkStoreError/unusable(_:)`` and what the disk says.
+    /// - Throws: ``ChunkStoreError/unusable(_:)``, or an error of the disk or of SQLite.
     init(
         disk: any ChunkDisk, indexPath: String, tombstoneFileBytes: Int?, clocks: any Clocks,
         isDiskFull: Bool = false
@@ -95,7 +99,7 @@ struct Recovery {
         let isUsed = names.contains { SegmentHeader.number(ofFile: $0) != nil }
         if isNew, isUsed { counters.indexRebuilds = 1 }
         if isLost, isUsed {
-            // Without it, nothing tells whether segments are missing too.
+            // Without the old index, there is no way to tell whether segments are missing too.
             damage.raise("the index was lost and has been rebuilt")
         }
         try recover(names)
@@ -106,6 +110,7 @@ struct Recovery {
 
     // MARK: The store and its index
 
+    /// Reads the store's identity from the file `store`, creating that file if necessary.
     private static func identity(
         _ disk: any ChunkDisk, _ names: [String]
     ) throws -> StorageIdentity {
@@ -127,7 +132,8 @@ struct Recovery {
                     "the chunk store has format version \(version); this binary supports "
                         + "1 to \(StoreFile.versions.upperBound)")
             } catch is HeaderProblem {
-                // Cut off while it was made, or damaged: then the other files name the store.
+                // Its creation was interrupted, or it is damaged. Other files have the identity
+                // too.
                 if isUsed, try formerIdentity(disk, names) == nil {
                     throw ChunkStoreError.unusable("the file 'store' is damaged")
                 }
@@ -141,7 +147,7 @@ struct Recovery {
         return store
     }
 
-    /// The store that the other files name, for when the file `store` is deleted or damaged.
+    /// The store's identity according to the other files, for when `store` is deleted or damaged.
     private static func formerIdentity(
         _ disk: any ChunkDisk, _ names: [String]
     ) throws -> StorageIdentity? {
@@ -155,9 +161,11 @@ struct Recovery {
         return nil
     }
 
+    /// The file in which ``IndexDoubt`` records that the index needs a check or rebuild.
     static func markerPath(ofIndex path: String) -> String { path + ".damaged" }
 
-    /// - Returns: The index, whether it is empty for being new, and whether that is for damage.
+    /// - Returns: The index, whether it was newly created, and whether the old one was lost to
+    ///   damage.
     private static func openIndex(
         _ path: String, oldestTombstones: UInt32?, isDiskFull: Bool
     ) throws -> (ChunkIndex, isNew: Bool, isLost: Bool) {
@@ -170,16 +178,17 @@ struct Recovery {
         if doubt != .certain, !isMissing, !SQLiteConnection.hasDamagedLog(at: path) {
             do {
                 let index = try ChunkIndex(path: path, defersWrites: isDiskFull)
-                // A disk that failed for a moment looks the same, and to make it anew takes hours.
+                // A transient disk error looks like damage, and a rebuild takes hours, so check
+                // first.
                 if doubt == .possible { try index.check() }
                 unlink(marker)
                 let position = try index.marks().tombstones
-                // Of a time before tombstones that are gone by now: a copy that somebody put
-                // back.
+                // An index that predates the remaining tombstone files is an old copy that was
+                // restored.
                 let isBehind = position != .start && position.file < oldestTombstones ?? 0
                 if !isBehind { return (index, false, false) }
-                // Opening removes an empty tombstone file, and a power cut may keep the index from
-                // moving past it.
+                // This is not damage if the position is at the start of a file: recovery removes an
+                // empty tombstone file, and a power cut may keep the index from moving past it.
                 isLost = position.offset > SegmentHeader.byteCount
                 index.close()
             } catch {
@@ -189,7 +198,8 @@ struct Recovery {
             }
         }
         for suffix in ["", "-wal", "-shm", "-journal"] { unlink(path + suffix) }
-        // The former one must not come back with a power loss: places are given anew from now on.
+        // The old index must not reappear after a power loss, because the extents that it refers to
+        // may be allocated again.
         let slash = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         try DurableFile.syncDirectory(slash)
         let index = try ChunkIndex(path: path, defersWrites: isDiskFull)
@@ -197,8 +207,8 @@ struct Recovery {
         return (index, true, isLost)
     }
 
-    /// Whether the index file itself is bad, or can't be read where it lies, as opposed to a disk
-    /// without room or rights.
+    /// Whether the error means that the index file is corrupt or unreadable, as opposed to a full
+    /// disk or missing permissions.
     static func isDamage(_ error: any Error) -> Bool {
         if error is ChunkIndex.ImpossibleRow { return true }
         guard let error = error as? SQLiteError else { return false }
@@ -220,7 +230,7 @@ struct Recovery {
 }
 
 extension ChunkStore {
-    /// What a simulation puts in the place of a store's files.
+    /// The disk and file sizes that a simulation uses instead of real files.
     package struct SimulatedStore: Sendable {
         package var disk: any ChunkDisk
         package var segmentBytes: Int
@@ -233,15 +243,14 @@ extension ChunkStore {
         }
     }
 
-    /// Opens the store in `directory`, or makes one there.
+    /// Opens the store in `directory`, or creates one there.
     ///
     /// - Parameters:
-    ///   - capacityBytes: What chunks may take, headers and rounding included. `nil`: whatever the
-    ///     file system has.
+    ///   - capacityBytes: The most that chunks may use, including headers and padding. `nil` means
+    ///     all that the file system has.
     ///   - keptFreeBytes: Free space that chunks leave to other users of the file system.
-    ///   - name: Begins the names of its threads.
-    ///   - simulated: Keeps segments and tombstones instead of files; the index lies in `directory`
-    ///     all the same.
+    ///   - name: The prefix of the store's thread names.
+    ///   - simulated: Replaces the segment and tombstone files. The index is still in `directory`.
     package static func open(
         directory: String, capacityBytes: Int?, keptFreeBytes: Int = 0, name: String = "chunk",
         clocks: any Clocks = SystemClocks(), simulated: SimulatedStore? = nil
@@ -266,7 +275,7 @@ extension ChunkStore {
         }
     }
 
-    /// The same on a given disk. Blocks.
+    /// Opens the store on the given disk. Blocks.
     static func open(
         disk: any ChunkDisk, indexPath: String, capacityBytes: Int?, keptFreeBytes: Int = 0,
         segmentBytes: Int? = nil, tombstoneFileBytes: Int? = nil, name: String = "chunk",
@@ -286,7 +295,8 @@ extension ChunkStore {
         do {
             return try recover()
         } catch {
-            // Most of the index is read only when its chunks are counted.
+            // Recovery can find damage late, when it counts the index's rows. Mark the index and
+            // try once more.
             guard Recovery.isDamage(error) else { throw error }
             try IndexDoubt.note(error, at: Recovery.markerPath(ofIndex: indexPath))
             return try recover()

@@ -1,6 +1,6 @@
 import Core
 
-/// A random name of one store or one segment, so that bytes of another are never taken for ours.
+/// The random id of a store or segment, so that the data of another is never mistaken for its own.
 package struct StorageIdentity: Identifier128 {
     package let high: UInt64
     package let low: UInt64
@@ -10,13 +10,14 @@ package struct StorageIdentity: Identifier128 {
     }
 }
 
-/// What a segment is for. Small commits must not wait for the bytes of large ones.
+/// The size class of a segment's chunks. The classes are kept apart so that a small commit never
+/// waits for the sync of a large chunk.
 package enum SegmentKind: UInt16, Sendable, CaseIterable {
     case small = 1
     case large = 2
 
-    /// The fragments of a chunk differ in size, yet must be of one kind: recovery tells which of
-    /// two extents replaced the other by their order.
+    /// All fragments count as large, although their sizes differ. The extents of one chunk must be
+    /// of one kind, because recovery decides by their order which replaced the other.
     init(of chunk: ChunkID, payloadBytes: Int) {
         self =
             chunk.profile == nil && payloadBytes <= ChunkStoreLimits.smallBytesMax ? .small : .large
@@ -27,25 +28,26 @@ package enum SegmentKind: UInt16, Sendable, CaseIterable {
 enum HeaderProblem: Error, Equatable {
     /// Nothing but zeros: never written, or punched out.
     case blank
-    /// The checksum or the mark is wrong.
+    /// The checksum or the magic number is wrong.
     case damaged
     case unknownVersion(UInt16)
 }
 
-/// The first page of a segment file, and of the file that names the store. Little-endian.
+/// The header of a segment file, the large file in which chunks are stored. Tombstone files and the
+/// file `store`, which identifies the store, begin with it too. Fields are little-endian.
 ///
-/// | offset | bytes | field    |                                        |
-/// |-------:|------:|----------|----------------------------------------|
-/// |      0 |     4 | checksum | CRC-32C of bytes 4..<64                |
-/// |      4 |     4 | mark     | "DSTS"                                 |
-/// |      8 |     2 | version  | 1; see TombstoneLog and StoreFile for 2|
-/// |     10 |     2 | kind     | 1 small, 2 large; 0 in the store file  |
-/// |     12 |     4 | number   | of the segment; 0 in the store file    |
-/// |     16 |    16 | store    | identity, big-endian                   |
-/// |     32 |    16 | segment  | identity; zeros in the store file      |
-/// |     48 |     8 | bytes    | size of the segment at creation        |
-/// |     56 |     1 | sealed   | 1: nothing is added any more           |
-/// |     57 |     7 |          | zeros                                  |
+/// | offset | bytes | field    | content                                               |
+/// |-------:|------:|----------|-------------------------------------------------------|
+/// |      0 |     4 | checksum | CRC-32C of bytes 4..<64                               |
+/// |      4 |     4 | magic    | "DSTS"                                                |
+/// |      8 |     2 | version  | 1; see `TombstoneLog` and `StoreFile` for higher ones |
+/// |     10 |     2 | kind     | 1 small, 2 large; 0 in tombstone files and `store`    |
+/// |     12 |     4 | number   | of the file; 0 in `store`                             |
+/// |     16 |    16 | store    | identity, big-endian                                  |
+/// |     32 |    16 | segment  | identity; zeros in tombstone files and `store`        |
+/// |     48 |     8 | bytes    | size of the file at creation; 0 in `store`            |
+/// |     56 |     1 | sealed   | 1: fully synced, and no longer appended to            |
+/// |     57 |     7 |          | zeros                                                 |
 struct SegmentHeader: Equatable {
     static let version: UInt16 = 1
     static let byteCount = 64
@@ -105,7 +107,7 @@ struct SegmentHeader: Equatable {
         return "segment-" + String(repeating: "0", count: 8 - digits.count) + digits
     }
 
-    /// - Returns: `nil` for other files.
+    /// - Returns: `nil` if `name` is not that of a segment.
     static func number(ofFile name: String) -> UInt32? {
         guard name.utf8.count == 16, let number = UInt32(name.dropFirst(8), radix: 16),
             ChunkStoreLimits.fileNumbers.contains(number), fileName(number) == name

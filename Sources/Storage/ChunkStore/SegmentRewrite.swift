@@ -1,11 +1,12 @@
 import Core
 
-/// Returns the space that holes do not, by moving the chunks out of a mostly empty segment.
+/// Compaction: moves the live chunks out of a mostly empty segment, to reclaim space on file
+/// systems where punching holes does not free it. This type holds the progress between steps.
 ///
-/// Each chunk is written again as a replacement of itself, so the rules for stale copies apply, and
-/// the segment's file is removed with its last chunk.
+/// Each chunk is written again as a replacement of itself. The old extent is freed like any
+/// replaced (stale) copy, and the segment's file is removed with its last chunk.
 struct SegmentRewrite: Sendable {
-    /// Limits of one step, during which the index is not written.
+    /// Limits of one step, which occupies the maintenance thread and so delays index flushes.
     static let stepMilliseconds: UInt64 = 250
     static var stepExtentsMax: Int { ProcessDoors.limit(1_024, tight: 4) }
     static let examinedPerStepMax: Int = 64
@@ -15,7 +16,8 @@ struct SegmentRewrite: Sendable {
     var current: (segment: UInt32, offset: Int)?
     /// The live bytes of the mostly empty segments at the last step.
     private var previous: [UInt32: Int] = [:]
-    /// The same when each was last examined. It is examined again after a change.
+    /// The live bytes of each segment when it was last examined. It is examined again after a
+    /// change.
     private var examined: [UInt32: Int] = [:]
 
     /// The sealed segments that are at most half full and have not changed since the last step,
@@ -36,7 +38,7 @@ struct SegmentRewrite: Sendable {
 extension ChunkStore {
     /// One step of ``SegmentRewrite``. Blocks.
     func rewriteSegments() {
-        // Punching filled holes again is cheaper.
+        // Wait until ``FilledHoles`` has finished, since punching holes again is cheaper.
         guard failure == nil, holes.withLock({ $0.filled.segments?.isEmpty == true }) else {
             return
         }
@@ -55,7 +57,8 @@ extension ChunkStore {
                         }
                         guard rewrite.current == nil else { continue }
                         rewrite.markExamined(number)
-                        // The reserve is back only once the segment's file is removed.
+                        // The rewrite has used the index's reserve of free space, which returns
+                        // only once the segment's file is removed.
                         if state.withLock({ $0.isUsingReserve }) { return }
                     } else {
                         guard let number = candidates.popFirst() else { return }
@@ -77,7 +80,8 @@ extension ChunkStore {
         }
     }
 
-    /// btrfs counts only the referenced bytes of a file, not those that its extents still hold.
+    /// Whether dead extents still occupy half of the segment on disk. Assumed on a copy-on-write
+    /// file system: btrfs reports only a file's referenced bytes, not what its extents still hold.
     private func wastesSpace(_ number: UInt32) throws -> Bool {
         if disk.isCopyOnWrite { return true }
         guard let segment = state.withLock({ $0.segments[number] }),
@@ -86,9 +90,9 @@ extension ChunkStore {
         return (file.allocatedBytes - segment.liveBytes) * 2 >= segment.next
     }
 
-    /// Begins to write the chunk at `offset` elsewhere, if there is one.
+    /// Begins to move the next extent at or after `offset`, if it holds a live chunk.
     ///
-    /// - Returns: Where to go on; `nil` at the end of the segment.
+    /// - Returns: The offset at which to continue; `nil` at the end of the segment.
     private func moveExtent(of number: UInt32, at offset: Int) throws -> Int? {
         guard let segment = state.withLock({ $0.segments[number] }), offset < segment.next else {
             return nil
@@ -98,7 +102,7 @@ extension ChunkStore {
             file: file, name: SegmentHeader.fileName(number), unreadable: UnreadablePages(),
             identity: segment.identity, size: segment.next)
         var place: Int = offset
-        // An erased extent leaves its payload where holes cannot be punched.
+        // Without hole punching, an erased extent keeps its payload. Probe past it page by page.
         for _ in 0..<ChunkStoreLimits.extentBytesMax / ChunkStoreLimits.alignment {
             if let header = try scan.header(at: place) {
                 let location: ChunkLocation = ChunkLocation(of: header, in: number)
@@ -134,7 +138,7 @@ extension ChunkStore {
             // After a failure the old copy stays, and the store reports a failed disk by itself.
             write.commit { _ in }
         } catch .deleted, .notFound, .otherSlot, .corrupt {
-            // It is gone, or repair is about to replace it.
+            // The chunk was removed, or repair is about to replace it.
         }
     }
 }

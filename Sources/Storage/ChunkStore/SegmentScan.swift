@@ -1,27 +1,30 @@
 import Core
 
-/// Finds the extents of a segment from their headers: one behind the other, and page by page where
-/// the chain breaks (a write that never ended, a hole).
+/// Finds the extents (stored chunks) of a segment file by their headers, without the index. Each
+/// header gives the offset of the next. Where that chain breaks, at a hole or an unfinished write,
+/// the scan probes page by page. Recovery and segment rewrites use it.
 struct SegmentScan {
     struct Found {
         let header: ExtentHeader
-        /// Whether the payload matches its checksums, as far as that was looked at.
+        /// Whether the payload matches its checksums; `true` if the scan does not verify payloads.
         let isWhole: Bool
-        /// Whether the disk gave all of it, as far as that was looked at.
+        /// Whether all reads of this extent succeeded.
         let isReadable: Bool
     }
 
     let file: any ChunkFile
     let name: String
     let unreadable: UnreadablePages
-    /// Headers of other segments are leftovers.
+    /// The segment's identity. Headers with another are leftovers and are ignored; `nil` accepts
+    /// any.
     let identity: StorageIdentity?
     let size: Int
 
-    /// - Parameters:
-    ///   - isVerifying: Reads the payloads too: all bytes from `start` on.
-    /// - Returns: The end of the last extent that is whole or can't be read, or `start`; and where
-    ///   the first begins that can't be read.
+    /// Calls `found` for each extent from `start` on.
+    ///
+    /// - Parameter isVerifying: Also reads and verifies the payloads.
+    /// - Returns: The end of the last extent that is intact or unreadable (`start` if there is
+    ///   none), and the offset of the first unreadable one.
     func run(
         from start: Int, isVerifying: Bool, _ found: (Found) throws -> Void
     ) throws -> (end: Int, unreadableFrom: Int?) {
@@ -31,7 +34,7 @@ struct SegmentScan {
         while offset + ExtentHeader.fixedBytes <= size {
             let failuresBefore = unreadable.failureCount
             guard let header = try header(at: offset) else {
-                // Nobody knows how much is there: nothing is put into this segment any more.
+                // The length of an unreadable extent is unknown, so treat the segment as full.
                 if unreadable.failureCount > failuresBefore {
                     end = size
                     unreadableFrom = unreadableFrom ?? offset
@@ -48,13 +51,13 @@ struct SegmentScan {
             try found(Found(header: header, isWhole: isWhole, isReadable: isReadable))
             if !isReadable { unreadableFrom = unreadableFrom ?? offset }
             if isWhole || !isReadable { end = max(end, min(offset + bytes, size)) }
-            // The length of a torn one is not believed.
+            // The length in the header of a torn extent cannot be trusted.
             offset += isWhole ? bytes : ChunkStoreLimits.alignment
         }
         return (end, unreadableFrom)
     }
 
-    /// The identity that the first extent names; `nil` without any.
+    /// The segment identity in the first extent's header; `nil` if there is no extent.
     func firstIdentity() throws -> StorageIdentity? {
         var offset = ChunkStoreLimits.segmentHeaderBytes
         while offset + ExtentHeader.fixedBytes <= size {
@@ -78,6 +81,7 @@ struct SegmentScan {
         return header
     }
 
+    /// The first page after the one at `offset` that is not a hole; `nil` if there is none.
     func nextPlace(after offset: Int) throws -> Int? {
         let next = offset + ChunkStoreLimits.alignment
         guard next < size, let data = try file.nextData(from: next) else { return nil }

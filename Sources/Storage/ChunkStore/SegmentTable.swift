@@ -1,11 +1,15 @@
 @_spi(ChunkPartition) import Core
 import Synchronization
 
-/// Which segments there are, what is taken of them, and how much of that is alive. Pure.
+/// The in-memory space accounting of a chunk store: which segment files exist, how much of each is
+/// allocated, and how much of that holds live chunks. Does no I/O.
+///
+/// One segment of each kind is *active* and receives new extents. When full it is *retired*, and
+/// once its last write has ended it is *sealed*.
 ///
 /// ```
-/// segment  │ header │ extent │ extent │ reserved │ extent │ reserved │ not taken yet …
-///                                     ▲ mark: all before it has ended       ▲ next
+/// segment  │ header │ extent │ extent │ reserved │ extent │ reserved │ unallocated …
+///                                     ▲ mark: first write in flight  ▲ next
 /// ```
 struct SegmentTable: Sendable {
     struct Segment: Sendable {
@@ -20,15 +24,16 @@ struct SegmentTable: Sendable {
         var liveBytes = 0
         /// Offsets of extents that are being written, ascending.
         var reserved: [Int] = []
-        /// Extents without a chunk that no record names yet.
+        /// The number of dead extents that still need a drop record in the tombstone log.
         var staleCount = 0
         /// Its file is being removed.
         var isLeaving = false
-        /// The chunk that was written furthest into it, unless that one is gone.
+        /// The chunk that was written furthest into the file, used to detect truncation; `nil` if
+        /// that chunk was removed.
         var tail: ChunkLocation?
 
-        /// Below it, every extent is alive, dead or given up: a scan need not look there once the
-        /// index has what is alive.
+        /// The offset below which no write is in flight. Once the index has stored it, along with
+        /// the chunks below it, recovery need only scan from here.
         var mark: Int {
             Mutation.isOn(.markPassesReserved) ? next : reserved.first ?? next
         }
@@ -42,26 +47,26 @@ struct SegmentTable: Sendable {
     private var active: [SegmentKind: UInt32] = [:]
     private(set) var liveBytes = 0
     private(set) var liveCount = 0
-    /// Chunks that live here, by partition: none is 0.
+    /// The number of live chunks in each partition. Empty partitions have no entry.
     private(set) var partitionCounts: [PartitionID: Int] = [:]
-    /// How many of them are fragments.
+    /// How many of the live chunks are fragments.
     private(set) var fragmentCount = 0
-    /// Bytes promised to writes that have not ended; with or without an extent.
+    /// Bytes reserved for in-flight writes, whether or not they have an extent yet.
     private(set) var promisedBytes = 0
-    /// Segments whose mark moved, and segments that are gone, since ``takeChanges()``.
+    /// Segments whose mark has moved, and segments that were removed, since ``takeChanges()``.
     private var changed: Set<UInt32> = []
     private var removed: Set<UInt32> = []
-    /// Full segments that wait for their last writes, then for their seal.
+    /// Full segments that are not sealed yet.
     private(set) var retired: Set<UInt32> = []
     private(set) var nextNumber: UInt32 = 1
 
     subscript(number: UInt32) -> Segment? { segments[number] }
 
-    // MARK: Room
+    // MARK: Space
 
-    /// Promises room, so that writers at the same time can't overshoot together.
+    /// Reserves space for a write, so that concurrent writes cannot exceed the capacity together.
     ///
-    /// - Returns: `false` when `capacity` would be passed.
+    /// - Returns: `false` if the reservation would exceed `capacity`.
     mutating func promise(_ bytes: Int, capacity: Int) -> Bool {
         guard liveBytes + promisedBytes + bytes <= capacity else { return false }
         promisedBytes += bytes
@@ -73,9 +78,10 @@ struct SegmentTable: Sendable {
         precondition(promisedBytes >= 0, "a promise is broken once")
     }
 
-    /// Takes the next extent of the active segment; the promise of its bytes stands.
+    /// Allocates the next extent of the active segment. Its bytes stay reserved until the write
+    /// ends.
     ///
-    /// - Returns: `nil` where a new segment is needed; the one in use is retired.
+    /// - Returns: `nil` if a new segment is needed. A full active segment is retired.
     mutating func take(_ bytes: Int, kind: SegmentKind) -> Extent? {
         guard let number = active[kind], var segment = segments[number] else { return nil }
         guard segment.next + bytes <= segment.bytes else {
@@ -90,9 +96,9 @@ struct SegmentTable: Sendable {
         return extent
     }
 
-    /// The write of the extent has ended, and with it its promise.
+    /// Ends the write of an extent, and releases its reservation.
     ///
-    /// - Parameter chunk: The one that is there now, if any is.
+    /// - Parameter chunk: The chunk that the extent holds; `nil` if the write stored none.
     mutating func end(_ extent: Extent, holding chunk: ChunkID?) {
         if chunk != nil || !Mutation.isOn(.abortedKeepsRoom) { promisedBytes -= extent.bytes }
         precondition(promisedBytes >= 0, "an extent ends once")
@@ -112,24 +118,25 @@ struct SegmentTable: Sendable {
         changed.insert(extent.segment)
     }
 
-    /// A chunk was committed there.
+    /// Makes a newly committed chunk the segment's tail, if it lies beyond the current one.
     mutating func raiseTail(to location: ChunkLocation) {
         guard location.offset > segments[location.segment]?.tail?.offset ?? 0 else { return }
         segments[location.segment]?.tail = location
     }
 
-    /// Whether a chunk can be there: what the index says of a place may have rotted.
+    /// Whether a live chunk can be at this extent. A plausibility check, as index rows can be
+    /// corrupt.
     func mayHold(_ extent: Extent) -> Bool {
         guard let segment = segments[extent.segment] else { return false }
         return segment.liveCount > 0 && extent.bytes <= segment.liveBytes
             && extent.range.upperBound <= segment.next
     }
 
-    /// The chunk is not in the extent any more.
+    /// Accounts for a chunk that was deleted, dropped or replaced.
     mutating func release(_ extent: Extent, of chunk: ChunkID) {
         guard var segment = segments[extent.segment] else { return }
         Invariant.check(segment.liveCount > 0 && segment.liveBytes >= extent.bytes, "released once")
-        // Where the index said more than there was of another chunk, less is left for this one.
+        // Clamp, because a corrupt index row may have released too much for another chunk.
         let bytes = min(extent.bytes, segment.liveBytes)
         let count = min(1, segment.liveCount)
         if segment.tail?.offset == extent.offset { segment.tail = nil }
@@ -143,10 +150,10 @@ struct SegmentTable: Sendable {
         if chunk.profile != nil { fragmentCount = max(0, fragmentCount - count) }
     }
 
-    /// A copy without a chunk is in the extent: the segment stays until a record names it.
+    /// Counts a stale copy, which keeps the segment from being removed until it has a drop record.
     mutating func addStale(_ extent: Extent) { segments[extent.segment]?.staleCount += 1 }
 
-    /// A record names the extent.
+    /// Uncounts a stale copy whose drop record is durable.
     mutating func removeStale(_ extent: Extent) {
         guard let count = segments[extent.segment]?.staleCount else { return }
         precondition(count > 0, "a stale copy is named once")
@@ -173,14 +180,13 @@ struct SegmentTable: Sendable {
         skipNumbers(through: number)
     }
 
-    /// What lives in the segments that were added, by partition. The index keeps a number for those
-    /// too that have nothing any more.
+    /// Adds the chunk counts that recovery read from the index, which include empty partitions.
     mutating func add(_ counts: [PartitionID: Int]) {
         partitionCounts.merge(counts.filter { $0.value > 0 }, uniquingKeysWith: +)
         fragmentCount = partitionCounts.reduce(0) { $0 + ($1.key.profile == nil ? 0 : $1.value) }
     }
 
-    /// New extents of its kind go into the segment from now on.
+    /// Directs new extents of the segment's kind to it, and retires the previous active segment.
     mutating func activate(_ number: UInt32) {
         guard let kind = segments[number]?.kind else { return }
         if let former = active[kind], former != number { retire(former) }
@@ -201,8 +207,10 @@ struct SegmentTable: Sendable {
         retired.remove(number)
     }
 
-    /// - Returns: Whether nothing lives there and nothing will: its file is to be removed, then
-    ///   ``removed(_:)`` called. `true` once.
+    /// Begins the removal of a segment that has no live chunks and will get none.
+    ///
+    /// - Returns: `true`, at most once, if the caller must remove the file and call
+    ///   ``removed(_:)``.
     mutating func leaveIfDead(_ number: UInt32) -> Bool {
         guard let segment = segments[number], segment.isDead, !segment.isLeaving else {
             return false
@@ -211,7 +219,7 @@ struct SegmentTable: Sendable {
         return true
     }
 
-    /// The file is gone for good: the index may forget the segment.
+    /// Records that the file is durably removed, so that the index may forget the segment.
     mutating func removed(_ number: UInt32) {
         segments[number] = nil
         retired.remove(number)
@@ -219,7 +227,7 @@ struct SegmentTable: Sendable {
         removed.insert(number)
     }
 
-    /// What the index does not know of segments yet.
+    /// Returns and clears the segment changes that the index does not have yet.
     mutating func takeChanges() -> (
         marks: [SegmentMark], ends: [UInt32: Int], removed: [UInt32]
     ) {
@@ -236,19 +244,19 @@ struct SegmentTable: Sendable {
         return (marks, Dictionary(uniqueKeysWithValues: ends), Array(removed))
     }
 
-    /// A write of the index failed: all is to be written again.
+    /// Undoes ``takeChanges()`` after a failed index write, so that the changes are written again.
     mutating func restoreChanges(_ marks: [SegmentMark], removed: [UInt32]) {
         for mark in marks where segments[mark.segment] != nil { changed.insert(mark.segment) }
         self.removed.formUnion(removed)
     }
 
-    /// What the active segments have not given to an extent yet.
+    /// The space in the active segments that is not allocated to an extent yet.
     var unwrittenBytes: Int {
         active.values.compactMap { segments[$0] }.reduce(0) { $0 + $1.bytes - $1.next }
     }
 
-    /// Room for new extents where the disk can give so many more segments. Where it can give none,
-    /// one kind of chunks may have room still and the other none: the least counts.
+    /// The space for new extents, if the disk fits `count` more segments. If it fits none, only one
+    /// kind of chunk may still have space, so the smaller remainder counts.
     func roomBytes(newSegments count: Int, of bytes: Int) -> Int {
         let left = SegmentKind.allCases.map { kind -> Int in
             guard let number = active[kind], let segment = segments[number] else { return 0 }
@@ -258,8 +266,7 @@ struct SegmentTable: Sendable {
     }
 }
 
-/// The files of segments, opened when needed, with a bound on how many are open. Who holds a file
-/// keeps it open beyond that.
+/// A bounded LRU cache of open segment files. An evicted file stays open while a caller holds it.
 final class SegmentFiles: Sendable {
     private struct Open {
         let file: any ChunkFile
@@ -285,7 +292,7 @@ final class SegmentFiles: Sendable {
         }
     }
 
-    /// The same, without counting as a use.
+    /// Like ``openFile(_:)``, without affecting the eviction order.
     func peek(_ number: UInt32) -> (any ChunkFile)? { state.withLock { $0.files[number]?.file } }
 
     func file(_ number: UInt32) throws(DiskError) -> any ChunkFile {

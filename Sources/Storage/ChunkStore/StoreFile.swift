@@ -1,12 +1,13 @@
 import Core
 
-/// The file `store`: a ``SegmentHeader`` with the store's identity and format version.
+/// The file `store`: a ``SegmentHeader`` with the store's identity and format version. The version
+/// is raised only when the store first needs it, so that older binaries can open it until then.
 enum StoreFile {
     /// The store may hold fragments. A binary that knows only version 1 would skip their extents
     /// and reuse the space, so it must not open the store.
     static let fragmentVersion: UInt16 = 2
-    /// The same for fragments of small chunks, which a binary that knows only version 2 would take
-    /// for damaged.
+    /// The store may hold fragments of small chunks, which a binary that knows only version 2 would
+    /// treat as damaged.
     static let smallChunkVersion: UInt16 = 3
     static let versions = SegmentHeader.version...smallChunkVersion
 
@@ -26,7 +27,7 @@ enum StoreFile {
         try file.sync()
     }
 
-    /// 0 if the header is unreadable. Blocks.
+    /// The file's format version; 0 if its header is invalid. Blocks.
     static func version(in file: any ChunkFile) throws(DiskError) -> UInt16 {
         let bytes = try file.read(0..<SegmentHeader.byteCount)
         return (try? SegmentHeader.decode(bytes, versions: versions))?.version ?? 0
@@ -34,8 +35,9 @@ enum StoreFile {
 }
 
 extension ChunkStore {
-    /// Precedes each write of a fragment. The version is written once per opening, whatever the
-    /// file seems to hold: an earlier process may have failed to sync it. Blocks.
+    /// Raises the store's version as far as the fragment requires; called before each fragment
+    /// write. Each version is written once per start, whatever the file seems to hold, because an
+    /// earlier process may have failed to sync it. Blocks.
     func allow(_ fragment: FragmentInfo) throws(ChunkStoreError) {
         let needed =
             StripeLayout.isSmall(chunkBytes: fragment.chunkBytes)
@@ -54,7 +56,8 @@ extension ChunkStore {
 }
 
 extension Recovery {
-    /// A file `store` that was deleted is created again before the store's content is known.
+    /// Raises the version of a store that holds fragments. A deleted `store` file is recreated with
+    /// version 1, before recovery knows the store's content.
     func restoreVersion() throws(DiskError) {
         guard segments.fragmentCount > 0 else { return }
         if try StoreFile.version(in: disk.open(Self.storeFile)) < StoreFile.fragmentVersion {

@@ -1,8 +1,8 @@
 import Core
 import Foundation
 
-/// A place in the tombstone files. The index has one: what earlier records say is in it, and the
-/// holes of the extents that they name are on stable storage.
+/// An offset in the tombstone log. The index stores one as its checkpoint: it reflects all earlier
+/// records, and the holes of their extents are on stable storage.
 struct TombstonePosition: Hashable, Sendable, Comparable {
     var file: UInt32
     var offset: Int
@@ -14,24 +14,25 @@ struct TombstonePosition: Hashable, Sendable, Comparable {
     }
 }
 
-/// The durable list of what was deleted: files of fixed size, filled one after another. Each begins
-/// with a ``SegmentHeader`` of kind 0, then come ``TombstoneRecord``s. One empty file is kept
-/// ahead, so that a disk without room takes deletes still: at least as many as fill a file. Used
-/// from one thread at a time.
+/// The durable log of deleted chunks and dropped copies, which keeps recovery from bringing them
+/// back. It consists of fixed-size files that are filled in turn. Each begins with a
+/// ``SegmentHeader`` of kind 0, followed by ``TombstoneRecord``s. One empty spare file is
+/// preallocated, so that a full disk still accepts at least a file's worth of deletes. Not
+/// thread-safe.
 struct TombstoneLog {
-    /// Of the files. Version 1 had shorter records; such files are read and not added to.
+    /// The file format version. Files of version 1 have shorter records; they are read but not
+    /// appended to.
     static let version: UInt16 = 2
 
     private let disk: any ChunkDisk
     private let store: StorageIdentity
     private let fileBytes: Int
     private var file: (any ChunkFile)?
-    /// The next file, empty.
+    /// The preallocated next file.
     private var spare: (number: UInt32, file: any ChunkFile)?
     /// Where the next record goes.
     private(set) var end: TombstonePosition
-    /// Files that are there, but the spare, with the time of their newest record where that is
-    /// known; oldest first.
+    /// All files except the spare, oldest first, each with the time of its newest record if known.
     private var files: [(number: UInt32, newest: Int64?)] = []
 
     static func fileName(_ number: UInt32) -> String {
@@ -53,12 +54,12 @@ struct TombstoneLog {
         end = .start
     }
 
-    /// Records that fit one file, hence one group.
+    /// The number of records that fit one file, which is also the limit for one append.
     var recordsPerFile: Int { (fileBytes - SegmentHeader.byteCount) / TombstoneRecord.byteCount }
 
-    // MARK: Adding
+    // MARK: Appending
 
-    /// Appends and syncs: what the records say is so for good when this returns.
+    /// Appends the records and syncs them, so that they are durable when this returns.
     ///
     /// - Parameter records: At most ``recordsPerFile``.
     /// - Throws: ``DiskError/full`` before anything was written; other errors poison the store.
@@ -77,7 +78,8 @@ struct TombstoneLog {
         files[files.count - 1].newest = times.max()
     }
 
-    /// What was done from outside to the file in use or to the spare; `nil` if nothing was.
+    /// Describes how the current or spare file was deleted, replaced or truncated from outside;
+    /// `nil` if both are intact.
     func damage() throws(DiskError) -> String? {
         if let file, let damage = try damage(of: file, number: end.file) { return damage }
         guard let spare else { return nil }
@@ -90,9 +92,10 @@ struct TombstoneLog {
             .map { "the tombstone file \(name) was \($0)" }
     }
 
-    /// Makes the file in use and the one after it, where they are not there.
+    /// Creates the current and the spare file if they do not exist.
     ///
-    /// - Throws: ``DiskError/full``: what is there serves on; call it again.
+    /// - Throws: ``DiskError/full``: the existing files remain usable, and the call may be
+    ///   repeated.
     mutating func prepare() throws(DiskError) {
         if file == nil { try rotate() }
         if spare == nil {
@@ -121,26 +124,27 @@ struct TombstoneLog {
 
     // MARK: Opening
 
-    /// A file as it was found.
+    /// A file that was read during recovery.
     private struct Found {
         let number: UInt32
         let file: any ChunkFile
-        /// Whether records may be added.
+        /// Whether records may be appended.
         let isOpen: Bool
         var newest: Int64 = 0
-        /// After its last record; `nil` if nothing was ever written there.
+        /// The offset after its last record; `nil` if it has none.
         var end: Int?
     }
 
-    /// Reads what is on disk and goes on after it.
+    /// Reads the existing files, and positions the log after their last record.
     ///
     /// - Parameters:
-    ///   - position: The index has what comes before.
-    ///   - isAllNeeded: Reads files too that end before the position: 30 days of them.
-    ///   - unreadable: Reads the files. A record that is lost gives its chunk back to the sweep.
-    ///   - found: Takes each record in order, and whether it is after the position; what it gets
-    ///     is on stable storage.
-    /// - Returns: Records that are damaged although others follow them.
+    ///   - position: The index reflects all records before it.
+    ///   - isAllNeeded: Also reads the files before `position`, which cover 30 days.
+    ///   - unreadable: Reads past bad pages. If a record is lost, the sweep of unreferenced chunks
+    ///     deletes its chunk again.
+    ///   - found: Receives each record in order, and whether it is after `position`. The record is
+    ///     on stable storage by then.
+    /// - Returns: The number of damaged records that are followed by valid ones.
     /// - Throws: ``RecoveryProblem`` for a file of another version.
     mutating func recover(
         numbers: [UInt32], from position: TombstonePosition, isAllNeeded: Bool,
@@ -160,7 +164,7 @@ struct TombstoneLog {
                 0..<min(size, max(fileBytes, ChunkStoreLimits.tombstoneFileBytes)), of: file,
                 named: Self.fileName(number))
             let isWhole = unreadable.failureCount == failuresBefore
-            // A process that died may have left it in memory alone.
+            // A crashed process may have left these records only in the page cache.
             if number >= position.file {
                 let start = number == position.file ? position.offset : 0
                 let end = Self.usedBytes(bytes)
@@ -171,7 +175,7 @@ struct TombstoneLog {
                 }
                 try file.sync()
             }
-            // Nothing is added beside what can't be read: a part of such a page can't be written.
+            // Do not append to a file with unreadable pages: a partial write to such a page fails.
             let isOpen = try isOurs(bytes, number) && size >= fileBytes && isWhole
             var one = Found(number: number, file: file, isOpen: isOpen)
             damaged += try Self.read(bytes, of: &one, after: position, found: found)
@@ -181,7 +185,8 @@ struct TombstoneLog {
         return damaged
     }
 
-    /// Leaves alone what could not be read, which is blank in `bytes`.
+    /// Rewrites the pages from `start` to `end`, except the unreadable ones, which are zeros in
+    /// `bytes`.
     private static func writeAgain(
         _ bytes: [UInt8], in file: any ChunkFile, from start: Int, to end: Int
     ) throws(DiskError) {
@@ -192,7 +197,7 @@ struct TombstoneLog {
         }
     }
 
-    /// - Returns: Whether the header is good and of the version that is written now.
+    /// - Returns: Whether the header is valid, belongs to this file and has the current version.
     private func isOurs(_ bytes: [UInt8], _ number: UInt32) throws -> Bool {
         do throws(HeaderProblem) {
             let header = try SegmentHeader.decode(bytes, versions: 1...Self.version)
@@ -201,13 +206,14 @@ struct TombstoneLog {
         } catch .unknownVersion(let version) {
             throw RecoveryProblem.unknownVersion(file: Self.fileName(number), version: version)
         } catch {
-            // Its creation was cut off, or it is damaged: the records speak for themselves by
-            // their checksums.
+            // The file's creation was interrupted, or its header is damaged. The records are still
+            // usable, because each has its own checksum.
             return false
         }
     }
 
-    /// The last file with records is the one in use; one after it is the spare.
+    /// Makes the last file with records the current one, and an empty file after it the spare.
+    /// Other empty files after it are removed.
     private mutating func goOn(
         after all: [Found], _ position: TombstonePosition
     ) throws(DiskError) {
@@ -218,8 +224,8 @@ struct TombstoneLog {
             end = TombstonePosition(file: last.number, offset: last.end!)
             file = last.isOpen ? last.file : nil
         }
-        // Records of files that were lost, or that are damaged, were in the index: new ones must
-        // come after them.
+        // The index is ahead of the log if records were lost or damaged. New records must come
+        // after its position, or the next recovery would skip them.
         if end < position {
             if end.file != position.file { file = nil }
             end = position
@@ -231,10 +237,14 @@ struct TombstoneLog {
                 try disk.remove(Self.fileName(one.number))
             }
         }
-        // What made the first file may have died before its first record.
+        // A crash may have come between the creation of the first file and its first record.
         if file == nil, spare != nil { try rotate() }
     }
 
+    /// Passes each valid record to `found`, and whether it is after `position`.
+    ///
+    /// - Returns: The number of invalid 32-byte units before a valid record. Those at the end of
+    ///   the file may be an unfinished append, and do not count as damage.
     private static func read(
         _ bytes: [UInt8], of file: inout Found, after position: TombstonePosition,
         found: (TombstoneRecord, Bool) throws -> Void
@@ -272,15 +282,16 @@ struct TombstoneLog {
         return damaged
     }
 
-    /// - Returns: Where blank pages begin that go on to the end.
+    /// - Returns: The offset at which the trailing blank pages begin.
     private static func usedBytes(_ bytes: [UInt8]) -> Int {
         let pages = stride(from: 0, to: bytes.count, by: ChunkStoreLimits.alignment)
         let last = pages.reversed().first { blankBytes(bytes, at: $0) == 0 }
         return last.map { min($0 + ChunkStoreLimits.alignment, bytes.count) } ?? 0
     }
 
-    /// - Returns: Bytes of the page that begins there, if all are zeros: most of a file is, and to
-    ///   look at each record's place takes long.
+    /// Lets callers skip blank pages, which make up most of a file and are slow to parse.
+    ///
+    /// - Returns: The page size if a page of zeros begins at `offset`; otherwise 0.
     private static func blankBytes(_ bytes: [UInt8], at offset: Int) -> Int {
         let page = ChunkStoreLimits.alignment
         guard offset % page == 0, offset + page <= bytes.count else { return 0 }
@@ -293,31 +304,31 @@ struct TombstoneLog {
     // MARK: Expiry
 
     /// The oldest file whose records are all older than `cutoff` and before `position`; never the
-    /// one in use.
+    /// current file.
     ///
-    /// - Returns: With `isKnown` `false` a file of which that is not known: read it,
-    ///   ``note(_:ofFile:)`` what it says, and ask again.
+    /// - Returns: If `isKnown` is `false`, the file's age is unknown. Read the file, pass the
+    ///   result to ``note(_:ofFile:)``, and call this again.
     func expired(
         before cutoff: Int64, _ position: TombstonePosition
     ) -> (number: UInt32, isKnown: Bool)? {
         for (number, newest) in files.dropLast() where number < position.file {
             guard let newest else { return (number, false) }
             if newest < cutoff { return (number, true) }
-            // Others are younger still, but for those that follow a time when the clock was ahead.
+            // Later files are newer still, unless this one was written while the clock was ahead.
             if newest <= cutoff + ChunkStoreLimits.tombstoneMilliseconds { return nil }
         }
         return nil
     }
 
-    /// - Parameter newest: When the last record of the file was made; `nil` where it can't be read:
-    ///   it is passed over until the next start.
+    /// - Parameter newest: The time of the file's newest record; `nil` if the file is unreadable,
+    ///   in which case it is skipped until the next start.
     mutating func note(_ newest: Int64?, ofFile number: UInt32) {
         guard let place = files.firstIndex(where: { $0.number == number }) else { return }
         files[place].newest = newest ?? .max
     }
 
-    /// When the last record of a file was made, and which chunks the file says are deleted. Of a
-    /// file that is not in use a copy of the log may read it, at any time.
+    /// Reads the time of a file's newest record, and its deleted chunks. For any file but the
+    /// current one, this may be called on a copy of the log, without a lock.
     func records(inFile number: UInt32) throws -> (newest: Int64, deleted: [ChunkID]) {
         let file = try disk.open(Self.fileName(number))
         let bytes = try UnreadablePages().read(
@@ -337,7 +348,7 @@ struct TombstoneLog {
     }
 }
 
-/// Why a store can't be opened.
+/// Why a store cannot be opened.
 enum RecoveryProblem: Error, Equatable {
     case unknownVersion(file: String, version: UInt16)
 }

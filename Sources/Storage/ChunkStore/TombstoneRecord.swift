@@ -1,33 +1,34 @@
 import Core
 
-/// A chunk that was deleted for good, or a copy that is gone from this node alone. Little-endian.
+/// A record of the ``TombstoneLog``: a chunk was deleted permanently, or one copy was dropped from
+/// this node. Fields are little-endian.
 ///
-/// | offset | bytes | field    |                                                   |
-/// |-------:|------:|----------|---------------------------------------------------|
-/// |      0 |     4 | checksum | CRC-32C of bytes 4..<64                           |
-/// |      4 |     4 | mark     | "DST2" deleted, "DSD2" dropped                    |
-/// |      8 |     8 | time     | milliseconds since 1970, UTC                      |
-/// |     16 |    16 | chunk    | id, big-endian                                    |
-/// |     32 |     8 | offset   | of the extent that held it; 0 where none did      |
-/// |     40 |     4 | number   | of its segment                                    |
-/// |     44 |     4 | bytes    | of the extent                                     |
-/// |     48 |    16 | segment  | identity: numbers may come again, these never do  |
+/// | offset | bytes | field    | content                                          |
+/// |-------:|------:|----------|--------------------------------------------------|
+/// |      0 |     4 | checksum | CRC-32C of bytes 4..<64                          |
+/// |      4 |     4 | magic    | "DST2" deleted, "DSD2" dropped                   |
+/// |      8 |     8 | time     | milliseconds since 1970, UTC                     |
+/// |     16 |    16 | chunk    | id, big-endian                                   |
+/// |     32 |     8 | offset   | of the extent that held the chunk; 0 if none did |
+/// |     40 |     4 | number   | of the extent's segment                          |
+/// |     44 |     4 | bytes    | size of the extent                               |
+/// |     48 |    16 | segment  | identity, which unlike a number is never reused  |
 ///
-/// Version 1 ended after the chunk: 32 bytes, marks "DSTT" and "DSTD", no extent. It is still read;
-/// a drop of version 1 takes whatever copy the index knows.
+/// A version 1 record is 32 bytes: it ends after the chunk id, and has the magic "DSTT" or "DSTD".
+/// It is still read. Since it has no extent, its drop applies to whichever copy the index lists.
 struct TombstoneRecord: Equatable, Sendable {
     static let byteCount = 64
     static let byteCountOfVersion1 = 32
 
     enum Kind: Sendable {
-        /// The chunk can't come back.
+        /// The chunk must not be written again.
         case deleted
-        /// One extent holds the chunk no more: its copy belongs elsewhere now, was replaced, or
-        /// never came to be. Another extent may hold it.
+        /// One extent no longer holds the chunk: the copy has moved to another node, was replaced,
+        /// or its write failed. Another extent may still hold the chunk.
         case dropped
     }
 
-    /// The extent that held the chunk, and whose segment that was.
+    /// The extent that held the chunk, and the identity of its segment.
     struct Place: Hashable, Sendable {
         let extent: Extent
         let identity: StorageIdentity
@@ -55,7 +56,7 @@ struct TombstoneRecord: Equatable, Sendable {
         writer.put(checksum, at: start)
     }
 
-    /// - Parameter raw: What is left of the file from the record on; at least 32 bytes.
+    /// - Parameter raw: The rest of the file, starting at the record; at least 32 bytes.
     /// - Returns: The record and its length.
     static func decode(
         _ raw: UnsafeRawBufferPointer

@@ -1,8 +1,9 @@
 import Core
 
-/// Reads for recovery: a page that the disk can't give counts as zeros, which no checksum takes for
-/// anything. So a bad sector costs what was in it, which other nodes have, and not all that the
-/// store holds. More than a few, and it is the disk that fails.
+/// Lets recovery read past bad sectors. An unreadable page is returned as zeros, which never pass
+/// as a valid header or record. A bad sector then loses only its own content, which other nodes
+/// have, instead of the whole store. Beyond ``ChunkStoreLimits/unreadablePagesMax`` pages, the disk
+/// counts as failed.
 final class UnreadablePages {
     private struct Page: Hashable {
         let file: String
@@ -10,14 +11,14 @@ final class UnreadablePages {
     }
 
     private var pages: Set<Page> = []
-    /// How often one was met: a scan comes by the same page several times.
+    /// The number of failed page reads. A scan may read the same page several times.
     private(set) var failureCount = 0
 
     var count: Int { pages.count }
 
-    /// - Parameter name: Tells the file from others, however often it is opened.
-    /// - Returns: What is there of the range.
-    /// - Throws: What the disk says, where too much can't be read.
+    /// - Parameter name: Identifies the file, even if it is opened more than once.
+    /// - Returns: The bytes of the range, cut short at the end of the file.
+    /// - Throws: The disk's error, if too many pages are unreadable.
     func read(
         _ range: Range<Int>, of file: any ChunkFile, named name: String
     ) throws(DiskError) -> [UInt8] {
