@@ -50,8 +50,7 @@ extension ChunkStore {
                 answers.append((write.pending.done, .failure(error)))
             }
         }
-        let ended = Mutation.isOn(.failedImageKeepsRoom) ? placed.map(\.pending) : group
-        let imageBytes = ended.reduce(0) { sum, pending in
+        let imageBytes = group.reduce(0) { sum, pending in
             if case .image = pending.source { sum + pending.extentBytes } else { sum }
         }
         let isDue = state.withLock { state in
@@ -117,9 +116,7 @@ extension ChunkStore {
             do {
                 try write(run.map { placed[$0] }, at: placed[first].extent)
             } catch {
-                for index in run where index == first || !Mutation.isOn(.oneFailureOfMany) {
-                    failed[index] = error
-                }
+                for index in run { failed[index] = error }
             }
         }
         for (index, write) in placed.enumerated() {
@@ -154,14 +151,13 @@ extension ChunkStore {
 
     private func sync(_ segments: Set<UInt32>) throws(ChunkStoreError) {
         if Mutation.isOn(.ackBeforeChunkSync) { return }
-        for segment in segments
-        where !Mutation.isOn(.syncOneSegment) || segment == segments.min() {
+        for segment in segments {
             do {
                 try files.file(segment).sync()
             } catch {
                 // After a failed sync it is unknown which bytes are on disk, and a retry cannot
                 // tell.
-                if !Mutation.isOn(.chunkSyncRetried) { poison("a sync failed: \(error)") }
+                poison("a sync failed: \(error)")
                 throw .diskFailed("a sync failed: \(error)")
             }
         }
@@ -197,9 +193,7 @@ extension ChunkStore {
                     let former = recent == nil && !writing.isDropped ? write.former : nil
                     if let former = recent?.location ?? former {
                         state.segments.release(former.extent, of: pending.chunk)
-                        let gone =
-                            Mutation.isOn(.replaceBuriesNew) ? write.extent : former.extent
-                        Self.addStale(pending.chunk, gone, in: &state)
+                        Self.addStale(pending.chunk, former.extent, in: &state)
                     }
                     let location = ChunkLocation(
                         segment: write.extent.segment, offset: write.extent.offset,

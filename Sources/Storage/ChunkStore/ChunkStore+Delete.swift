@@ -131,9 +131,7 @@ extension ChunkStore {
                 switch record.kind {
                 case .deleted:
                     state.recent.put(chunk, .deleted(record.milliseconds), now: now)
-                    if state.writing[chunk] != nil, !Mutation.isOn(.deleteMissesWrite) {
-                        state.writing[chunk]?.isDeleted = true
-                    }
+                    state.writing[chunk]?.isDeleted = true
                     state.counters.chunksDeleted += 1
                     if let extent, extent != found { Self.addStale(chunk, extent, in: &state) }
                 case .dropped:

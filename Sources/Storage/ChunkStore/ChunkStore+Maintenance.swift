@@ -10,7 +10,7 @@ extension ChunkStore {
         await runMaintenance { store in
             store.checkFilesRoutinely()
             store.checkOtherFiles()
-            if let free = try? store.disk.freeBytes(), !Mutation.isOn(.roomNeverSeen) {
+            if let free = try? store.disk.freeBytes() {
                 store.noteFreeSpace(free)
                 store.resumeIndexWrites(freeBytes: free)
             }
@@ -71,7 +71,6 @@ extension ChunkStore {
             } catch {
                 state.withLock { state in
                     state.segments.restoreChanges(batch.marks, removed: batch.removedSegments)
-                    if Mutation.isOn(.failedIndexForgets) { state.recent.thaw() }
                 }
                 // A full disk is temporary. Meanwhile the changes stay in memory, up to a limit.
                 if let error = error as? DiskError {

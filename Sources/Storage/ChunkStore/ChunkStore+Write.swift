@@ -170,11 +170,6 @@ extension ChunkStore {
         {
             return nil
         }
-        if Mutation.isOn(.writingIsKnown),
-            state.withLock({ ($0.writing[chunk]?.count ?? 0) > 1 })
-        {
-            return nil
-        }
         if let fragment { try allow(fragment) }
         let kind = SegmentKind(of: chunk, payloadBytes: bytes)
         let extent =

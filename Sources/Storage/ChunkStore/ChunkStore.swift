@@ -333,8 +333,7 @@ package final class ChunkStore: Sendable {
         let goneCount = recent.values.count { $0.location == nil }
         let stored: [ChunkID]
         do {
-            let ahead = Mutation.isOn(.listEndsAtDeleted) ? 1 : goneCount + 1
-            stored = try index.stored(in: partition, after: after, limit: limit + ahead)
+            stored = try index.stored(in: partition, after: after, limit: limit + goneCount + 1)
         } catch {
             throw indexFailed(error)
         }
@@ -343,7 +342,7 @@ package final class ChunkStore: Sendable {
         for (chunk, entry) in recent {
             if entry.location == nil {
                 chunks.remove(chunk)
-            } else if !Mutation.isOn(.listMissesRecent) {
+            } else {
                 chunks.insert(chunk)
             }
         }

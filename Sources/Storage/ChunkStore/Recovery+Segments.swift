@@ -20,7 +20,7 @@ extension Recovery {
         try sync()
         try forgetTruncated()
         try searchGaps()
-        let sums = try Mutation.isOn(.reuseNamedPlaces) ? index.count() : index.sums()
+        let sums = try index.sums()
         for (number, used) in sums.segments {
             guard let segment = found[number] else { continue }
             let isPossible =
@@ -98,14 +98,10 @@ extension Recovery {
                     numbers: names.compactMap { TombstoneLog.number(ofFile: $0) },
                     from: position, isAllNeeded: isAllNeeded, unreadable
                 ) { record, isNew in
-                    if let place = record.place, isHere(place),
-                        !Mutation.isOn(.reuseNamedPlaces)
-                    {
+                    if let place = record.place, isHere(place) {
                         found[place.extent.segment]!.raise(place.extent.range.upperBound)
                     }
-                    if isNew, !Mutation.isOn(.recoveryForgetsDeletes) {
-                        try apply(record, markOf)
-                    }
+                    if isNew { try apply(record, markOf) }
                 })
         } catch RecoveryProblem.unknownVersion(let file, let version) {
             throw ChunkStoreError.unusable(
@@ -140,10 +136,7 @@ extension Recovery {
         case (.dropped, let place?):
             let number = place.extent.segment
             let identity = found[number]?.header.identity ?? markOf[number]?.identity
-            let isNamed =
-                location?.extent == place.extent
-                || Mutation.isOn(.recoveryDropTakesNewer) && location != nil
-            if isNamed, identity == place.identity {
+            if location?.extent == place.extent, identity == place.identity {
                 batch[chunk] = .dropped
             }
             if let named { dropped[number, default: []].insert(Self.page(named.offset)) }

@@ -34,13 +34,8 @@ struct SegmentTable: Sendable {
 
         /// The offset below which no write is in flight. Once the index has stored it, along with
         /// the chunks below it, recovery need only scan from here.
-        var mark: Int {
-            Mutation.isOn(.markPassesReserved) ? next : reserved.first ?? next
-        }
-        var isDead: Bool {
-            liveCount == 0 && staleCount == 0 && !isActive
-                && (reserved.isEmpty || Mutation.isOn(.segmentGoesUnderWrite))
-        }
+        var mark: Int { reserved.first ?? next }
+        var isDead: Bool { liveCount == 0 && staleCount == 0 && !isActive && reserved.isEmpty }
     }
 
     private(set) var segments: [UInt32: Segment] = [:]
@@ -100,7 +95,7 @@ struct SegmentTable: Sendable {
     ///
     /// - Parameter chunk: The chunk that the extent holds; `nil` if the write stored none.
     mutating func end(_ extent: Extent, holding chunk: ChunkID?) {
-        if chunk != nil || !Mutation.isOn(.abortedKeepsRoom) { promisedBytes -= extent.bytes }
+        promisedBytes -= extent.bytes
         precondition(promisedBytes >= 0, "an extent ends once")
         guard var segment = segments[extent.segment],
             let place = segment.reserved.firstIndex(of: extent.offset)
