@@ -65,7 +65,8 @@ extension ChunkIndex {
     /// - Returns: `nil` if none of them is in the index yet.
     func sample(_ counts: [PartitionID: Int]) throws -> ChunkSizes? {
         let step = max(1, counts.values.reduce(0, +) / ChunkStoreLimits.sampledPartitionsMax)
-        var (sizes, passed) = (ChunkSizes(), 0)
+        var sizes = ChunkSizes()
+        var passed = 0
         for (partition, count) in counts.sorted(by: { $0.key < $1.key }) {
             let hits = (passed + count) / step - passed / step
             passed += count

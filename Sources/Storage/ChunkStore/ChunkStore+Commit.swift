@@ -75,7 +75,8 @@ extension ChunkStore {
             let former = pending.replaces ? try entry(of: pending.chunk)?.location : nil
             return Placed(pending: pending, extent: extent, former: former)
         case .image(let image):
-            let (entry, fragment) = (try entry(of: pending.chunk), image.header.fragment)
+            let entry = try entry(of: pending.chunk)
+            let fragment = image.header.fragment
             let isKnown = try isKnown(
                 pending.chunk, slot: fragment?.slot, bytes: pending.payloadBytes, entry: entry,
                 replacing: pending.replaces)

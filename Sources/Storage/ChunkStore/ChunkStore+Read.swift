@@ -87,7 +87,8 @@ package struct ChunkReader: Sendable {
     package func load(
         _ blocks: Range<Int>
     ) -> (file: any ChunkFile, descriptor: Int32, range: Range<Int>)? {
-        let (bytes, start) = (byteRange(of: blocks), location.offset + location.headerBytes)
+        let bytes = byteRange(of: blocks)
+        let start = location.offset + location.headerBytes
         let range = start + bytes.lowerBound..<start + bytes.upperBound
         guard let descriptor = file.load(range) else { return nil }
         store.count { $0.bytesRead += UInt64(range.count) }

@@ -72,7 +72,8 @@ package final class ExtentPages: Sendable {
         next.bytes.copyMemory(from: memory.pages(0..<PageMemory.pageBytes))
         state.full.append((memory, state.windowStart))
         state.windowStart += state.used - PageMemory.pageBytes
-        (state.memory, state.used) = (next, PageMemory.pageBytes)
+        state.memory = next
+        state.used = PageMemory.pageBytes
     }
 
     /// Writes the full windows. Blocks.

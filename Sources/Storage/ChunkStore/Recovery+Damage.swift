@@ -10,7 +10,8 @@ extension Recovery {
     mutating func forgetTruncated() throws {
         let sums = try index.sums()
         let tails = try index.tails()
-        var (suspects, chunkCount): ([UInt32], Int) = ([], 0)
+        var suspects: [UInt32] = []
+        var chunkCount = 0
         for (number, segment) in found.sorted(by: { $0.key < $1.key }) {
             let file = try files.file(number)
             let size = try file.size()
@@ -26,7 +27,8 @@ extension Recovery {
             chunkCount &+= sums.segments[number]?.chunkCount ?? 0
             guard chunkCount >= ChunkStoreLimits.suspectChunksMax else { continue }
             try forgetLost(in: suspects)
-            (suspects, chunkCount) = ([], 0)
+            suspects = []
+            chunkCount = 0
         }
         if !suspects.isEmpty { try forgetLost(in: suspects) }
     }
