@@ -3,7 +3,8 @@ import Foundation
 import Logging
 import RaftLog
 
-/// A preallocated file without content, deleted when the coordinator starts on a full disk.
+/// A preallocated, empty file that a coordinator deletes when it finds its disk full at startup, so
+/// that it has enough space to open its log and catalogue.
 ///
 /// It is not deleted while the node runs: whatever is filling the disk would take that space too.
 package struct Ballast: Sendable {
@@ -28,7 +29,8 @@ package struct Ballast: Sendable {
         return stat(disk.directory + "/" + Self.name, &status) == 0 ? Int(status.st_size) : nil
     }
 
-    /// To be called before the log and the catalogue are opened. Blocks.
+    /// Deletes the file if less than its size is free. Call this before the log and the catalogue
+    /// are opened. Blocks.
     package func releaseIfFull() throws(DiskError) {
         guard size != nil, freeBytes < bytes else { return }
         try disk.remove(Self.name)

@@ -1,13 +1,13 @@
 import Foundation
 import RaftLog
 
-/// The sizes of a coordinator's logs and reserves, which are proportional to its file system
-/// between 1 and 16 GiB. Chosen at each start.
+/// The sizes of a coordinator's logs and space reserves. They are chosen at each start, and scale
+/// with the size of the file system between 1 and 16 GiB.
 package struct CatalogueBudget: Hashable, Sendable {
     private static let segmentsPerDisk = 256
     private static let segmentStepBytes = 64 << 10
 
-    /// Of the Raft log. All other sizes follow from it.
+    /// The size of a Raft log segment. All other sizes are derived from it.
     let segmentBytes: Int
 
     /// - Parameter diskBytes: `nil` or 0 if the file system does not report its size.
@@ -18,7 +18,7 @@ package struct CatalogueBudget: Hashable, Sendable {
             RaftLogLimits.segmentBytes)
     }
 
-    /// For the file system of `directory`. Blocks.
+    /// Sizes the budget for the file system that holds `directory`. Blocks.
     package init(directory: String) {
         let attributes = try? FileManager.default.attributesOfFileSystem(forPath: directory)
         self.init(diskBytes: (attributes?[.systemSize] as? NSNumber)?.intValue)
@@ -32,9 +32,10 @@ package struct CatalogueBudget: Hashable, Sendable {
     /// One segment of the Raft log, and space for SQLite's files.
     var ballastBytes: Int { segmentBytes + min(2 * segmentBytes, 16 << 20) }
 
-    /// Of each data range's SQLite file.
+    /// The size limit of each data range's SQLite write-ahead log.
     var writeAheadBytesMax: Int { 2 * segmentBytes }
 
+    /// The default checkpoint thresholds, scaled down with the segment size.
     var checkpoints: RaftHost.Configuration.Checkpoints {
         var policy = RaftHost.Configuration.Checkpoints()
         policy.bytes = policy.bytes * segmentBytes / RaftLogLimits.segmentBytes

@@ -9,8 +9,9 @@ import ServiceLifecycle
 import Synchronization
 import Wire
 
-/// One coordinator: forms or joins the cluster, runs its Raft groups, and, where it leads, keeps
-/// the cluster in order. Runs until the surrounding service group stops.
+/// The top-level service of a coordinator node. It forms or joins the cluster, runs the catalogue's
+/// Raft groups (one per range), serves requests (`CoordinatorServices`) and runs the background
+/// jobs of the ranges that it leads (`Duties`). It runs until its service group stops.
 package final class Coordinator: Service {
     package struct Configuration: Sendable {
         package var me: FormationProposal.Member
@@ -18,19 +19,22 @@ package final class Coordinator: Service {
         package var directory: String
         package var policy: FormationCore.Policy
         package var settings: NodeSettings
-        /// ERASURE_CODING, if it is set: `status` notes a difference from the cluster's.
+        /// The `ERASURE_CODING` setting, if any. `dstnode status` notes when it differs from the
+        /// cluster's profile.
         package var erasureCoding: ErasureSetting?
-        /// What secrets of access keys are sealed with; given to gateways that join by a token.
+        /// The keys that encrypt the secrets of access keys. Gateways that join with a token
+        /// receive them.
         package var sealKeys: [[UInt8]] = []
-        /// What the program knows of the catalogue's rules; the groups' stores are opened with the
-        /// same.
+        /// The feature versions that this binary supports. The ranges' stores must be opened with
+        /// the same value.
         package var rules = CatalogueRules.current
         /// The event loops that serve this node. `nil` turns stall detection off: a simulation runs
         /// all nodes on one thread.
         package var eventLoops: (any EventLoopGroup)?
         /// Whether a storage node and a gateway run in the same process.
         package var isAllInOne = false
-        /// Of its record in the catalogue; empty without DATA_PATHS.
+        /// The machine name and disk path in this node's catalogue record. Both are empty without
+        /// `DATA_PATHS`.
         package var machine = ""
         package var disk = ""
 
@@ -46,26 +50,27 @@ package final class Coordinator: Service {
         }
     }
 
-    /// What the coordinator stands on.
+    /// The networking, clocks and callbacks that the hosting process or the simulation provides.
     package struct Foundation: Sendable {
         package var pool: WirePool
         package var server: WireServer
-        /// Where nodes without CLUSTER_SECRET ask for certificates.
+        /// The server from which nodes without `CLUSTER_SECRET` request certificates.
         package var enrolment: EnrolmentServer
         package var certificates: NodeCertificates
         package var addresses: AddressBook
         package var clocks: any Clocks
         package var logger: Logger
-        /// Addresses of coordinators, by discovery.
+        /// Returns the coordinator addresses that discovery currently finds.
         package var seeds: @Sendable () async -> [String]
-        /// What is wrong now with discovery or the certificate: told with every heartbeat.
+        /// Returns the current problems with discovery or the certificate. Every heartbeat reports
+        /// them.
         package var problems: @Sendable () -> [String] = { [] }
-        /// Whether disks of this process are still starting. The first map waits for them.
+        /// Whether disks of this process are still starting. The first cluster map waits for them.
         package var awaitsDisks: @Sendable () -> Bool = { false }
         /// Called when the cluster has become idle.
         package var becameIdle: @Sendable () -> Void = {}
-        /// Told once the cluster is known, before anything is served: it goes into `node.json`, and
-        /// handshakes name it from then on.
+        /// Called once the cluster id is known, before any request is served. The id is stored in
+        /// `node.json` and sent in all later handshakes.
         package var clusterIsKnown: @Sendable (ClusterID) throws -> Void
         package var openConsensus:
             @Sendable (FormationProposal, any ConsensusObserver) async throws ->
@@ -98,7 +103,7 @@ package final class Coordinator: Service {
     private let formation: Formation
     let follower: ClusterFollower
     let probes: CoordinatorProbes
-    /// When nothing but a pending promotion first kept this node from being ready.
+    /// When a pending promotion to voter first became the only reason for not being ready.
     private let promotionAwaitedSince = Mutex<MonotonicTime?>(nil)
     let running = Mutex<(any RunningConsensus)?>(nil)
     private let heartbeats = Mutex<Heartbeats?>(nil)
@@ -107,10 +112,10 @@ package final class Coordinator: Service {
     private let backlog = RepairBacklog()
     private let obstacles = MoveObstacles()
     package let lifecycle = LifecycleProgress()
-    /// Its machine is about to go.
+    /// Set once this node's machine is about to be terminated.
     private let isDeparting = Atomic(false)
 
-    /// - Throws: ``FormationError`` where the formation record can't be read.
+    /// - Throws: ``FormationError`` if the formation record cannot be read.
     package init(_ configuration: Configuration, on base: Foundation) throws {
         CoordinatorLimits.check()
         self.configuration = configuration
@@ -119,7 +124,8 @@ package final class Coordinator: Service {
             me: configuration.me, policy: configuration.policy,
             directory: configuration.directory, pool: base.pool, clocks: base.clocks,
             logger: base.logger, discover: base.seeds)
-        // It may lead itself, and where it is alone nobody else names it.
+        // Add this node's own address: it may be the leader itself, and discovery may not return it
+        // when it is the only coordinator.
         let seeds = base.seeds
         let own = configuration.me.address
         follower = ClusterFollower(
@@ -133,10 +139,10 @@ package final class Coordinator: Service {
         base.server.setRoutes(formationRoutes)
     }
 
-    /// Whether this coordinator can serve: it belongs to a cluster, hears the system range's
-    /// leader, and does its part in each group (``GroupReadiness``).
+    /// The readiness check. A coordinator is ready when it belongs to a cluster, is in contact with
+    /// the system range's leader, and has caught up in each Raft group (``GroupReadiness``).
     ///
-    /// - Returns: Why not, for operators; `nil` where it is ready.
+    /// - Returns: The reason why it is not ready, for operators, or `nil` if it is ready.
     package func unreadiness() async -> String? {
         guard let consensus = running.withLock({ $0 }) else {
             guard await formation.formed == nil else { return "it is still loading its data" }
@@ -154,7 +160,8 @@ package final class Coordinator: Service {
             me: configuration.me.node, coordinators: probes.coordinators(of: follower.state),
             expectedCount: configuration.policy.expectedCount)
         var pending: RangeID?
-        // The other ranges serve, and no other node could serve these.
+        // Skip a damaged or suspended range of which this node is the only voter: the other ranges
+        // can still serve, and no other node could serve this one.
         for range in consensus.ranges
         where consensus.health(of: range).isTrusted || !consensus.isOnlyVoter(of: range) {
             let group = await consensus.state(of: range)
@@ -174,8 +181,11 @@ package final class Coordinator: Service {
         return now.milliseconds < since.milliseconds + GroupReadiness.promotionWaitMilliseconds
     }
 
-    /// Its machine is about to go: tells the cluster, for good, and hands its leaderships over.
-    /// Called again while ``keepsIt`` says that it leads: an election may have given some back.
+    /// Prepares for the termination of this machine. From here on, every heartbeat announces the
+    /// departure, and this node hands over its leaderships.
+    ///
+    /// Call it again while ``keepsIt`` reports that this node leads: it may have won an election
+    /// since.
     package func depart() async {
         isDeparting.store(true, ordering: .relaxed)
         let departure = Departure(
@@ -183,7 +193,8 @@ package final class Coordinator: Service {
         await running.withLock { $0 }?.handOver(.departure(staying: departure.staying))
     }
 
-    /// What others would wait for, or lose, if this node went now; `nil` where it may go.
+    /// Returns why terminating this node now would stall the cluster or lose data, or `nil` if it
+    /// is safe.
     package func keepsIt() async -> String? {
         guard let consensus = running.withLock({ $0 }) else {
             return await formation.formed == nil ? nil : "it is still loading its data"
@@ -193,11 +204,12 @@ package final class Coordinator: Service {
             .obstacle(consensus)
     }
 
-    /// It is about to be let go: from now on no other coordinator that leaves counts on it.
+    /// Sends the shutdown notice just before termination, so that other departing coordinators stop
+    /// counting this one towards a quorum.
     package func sayGoodbye() async { await heartbeats.withLock { $0 }?.leave() }
 
-    /// Nodes by role and state; told by the coordinator that leads the system range alone, so that
-    /// each node is counted once.
+    /// The number of nodes by role and state, for metrics. Empty unless this node leads the system
+    /// range, so that each node is counted once.
     package var nodeCounts: [NodeCount] {
         guard let consensus = running.withLock({ $0 }), consensus.isLeader(.system) else {
             return []
@@ -211,23 +223,25 @@ package final class Coordinator: Service {
         return PartitionCounts(follower.state)
     }
 
-    /// The cluster's state as the system leader last sent it; `nil` while that is out of date.
+    /// The cluster state as last received from the system range's leader, or `nil` while it is
+    /// stale.
     package var clusterState: ClusterState? { follower.isFresh ? follower.state : nil }
 
-    /// Of every data range, by this node's replicas; empty while that is not known.
+    /// The census totals of every data range, from this node's replicas. Empty while they are
+    /// unknown.
     package var censusTotals: [ProtoCensusStatus] { census.withLock { $0 }?.totals ?? [] }
 
     package var moveCounts: MoveCounts { backlog.moveCounts }
 
-    /// Copies of chunks that are missing and wait for repair, of the ranges that this node leads:
-    /// the sum over all coordinators is the cluster's.
+    /// The number of missing chunk copies that await repair in the ranges that this node leads. The
+    /// sum over all coordinators is the cluster's total.
     package var missingCopies: UInt64 {
         guard let consensus = running.withLock({ $0 }) else { return 0 }
         return backlog.copies(where: consensus.isLeader)
     }
 
-    /// Whether the disk is read: all that needs no other node. Waiting for peers to form a cluster
-    /// with is not reading the disk.
+    /// Whether this node has finished loading its data from disk, which needs no other node. A node
+    /// that is still waiting to form or join a cluster has nothing to load.
     package func isOpen() async -> Bool {
         if running.withLock({ $0 != nil }) { return true }
         return await formation.formed == nil
@@ -299,8 +313,8 @@ package final class Coordinator: Service {
             group.addTask { try await supersession.run() }
             duties.start(in: &group)
             group.addTask {
-                // Ends the group from here on a graceful stop: what leads is handed over first, so
-                // that it is the next leader who hears the goodbye.
+                // A graceful shutdown ends the task group from here. Hand over leadership first, so
+                // that the shutdown notice reaches the next leader.
                 try? await gracefulShutdown()
                 await consensus.handOver(.stop)
                 await heartbeats.leave()
@@ -347,7 +361,7 @@ package final class Coordinator: Service {
         }
     }
 
-    /// Before the node says in any handshake that it belongs to the cluster.
+    /// Must run before any handshake in which this node claims to belong to the cluster.
     private func adoptIncarnation(of proposal: FormationProposal?) {
         base.pool.incarnation.raise(to: proposal?.incarnation ?? 0)
         base.server.incarnation.raise(to: proposal?.incarnation ?? 0)
@@ -368,30 +382,31 @@ package final class Coordinator: Service {
     }
 }
 
-/// A runner of Raft groups with its life.
+/// ``Consensus`` plus the lifecycle, space and stall reporting that a ``Coordinator`` needs from
+/// the host of its Raft groups.
 package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     /// Runs the groups until cancelled.
     ///
-    /// - Throws: Where it can't go on, an fsync error above all: the process stops.
+    /// - Throws: If it cannot continue, above all after an fsync error. The process then exits.
     func run() async throws
-    /// Serves proposals, questions and the groups' own messages.
+    /// Adds the handlers for proposals, queries and Raft messages.
     func addRoutes(to routes: inout WireRoutes)
-    /// Hands all leaderships to others; best effort, bounded in time.
+    /// Transfers all leaderships to other nodes. Best effort, and bounded in time.
     func handOver(_ reason: HandOverReason) async
     /// The applied index while this node holds the range's read lease, else `nil`.
     func leasedIndex(of range: RangeID) -> UInt64?
     /// This node's replica of a range, for snapshots; `nil` if it has none.
     func store(of range: RangeID) -> (any CatalogueStore)?
-    /// What its disk has left; `nil` where that is not known.
+    /// The free space on this node's disk, or `nil` if it is unknown.
     var room: HostRoom.Left? { get }
-    /// The bytes of its largest replica, and of the temporary files of snapshots.
+    /// The size in bytes of the largest replica, and of all temporary snapshot files.
     func fileSizes() async throws -> (largestRange: Int, snapshots: Int)
-    /// Says which coordinators have too little room for more objects, and the bytes left there.
+    /// Records which coordinators have too little space for more objects, with their free bytes.
     func setCramped(_ freeBytes: [NodeID: UInt64])
-    /// The leader and the voters of each group, without asking the event loop.
+    /// The leader and the voters of each group, read without going through the event loop.
     var memberships: [(leader: NodeID?, voters: [NodeID])] { get }
 
-    /// Where the groups run.
+    /// The event loop that runs the groups.
     var eventLoop: any EventLoop { get }
     /// The threads that read and apply, each with its group if it serves only one.
     var threads: [(thread: DiskThread, range: RangeID?)] { get }
@@ -402,7 +417,8 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     var syncTime: SyncTime { get }
     /// Whether leadership was transferred recently because of the log's disk.
     var isLogSlow: Bool { get }
-    /// Leaves these groups to other voters, and no others. To be repeated every second.
+    /// Replaces the set of ranges whose leadership this node leaves to other voters. Call it every
+    /// second.
     func avoidLeading(_ ranges: Set<RangeID>)
 }
 

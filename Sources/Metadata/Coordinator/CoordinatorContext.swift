@@ -5,26 +5,29 @@ import Messages
 import NIOCore
 import Wire
 
-/// What the services and background work of a running coordinator share.
+/// The dependencies shared by the services and background jobs of a running coordinator.
 struct CoordinatorContext: Sendable {
     let me: NodeID
     /// The node's data directory.
     let directory: String
     let consensus: any RunningConsensus
+    /// This node's view of the system range: nodes, buckets and the cluster map.
     let mirror: SystemMirror
+    /// Watches the system range's leader, which also reports each node's liveness.
     let follower: ClusterFollower
     let pool: WirePool
     let clocks: any Clocks
     let logger: Logger
 
-    /// Reaches the leader of any range.
+    /// A client that routes each request to the leader of its range.
     var client: CatalogueClient {
         CatalogueClient(pool: pool, clocks: clocks) { [mirror] in
             mirror.state.nodes(of: .coordinator).filter { $0.membership != .left }.map(\.id)
         }
     }
 
-    /// An answer of the system range on which something may be deleted.
+    /// Queries the system range and has a second replica (a witness) confirm the response. Use it
+    /// when the result decides whether data is deleted.
     func confirmedAnswer(to query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
         try await client.query(
             query, of: .system, deadline: pool.now + NewestMap.callDeadline, isConfirmed: true)

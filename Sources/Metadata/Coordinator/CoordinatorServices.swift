@@ -4,7 +4,8 @@ import Messages
 import NodeSettings
 import Wire
 
-/// The requests that a running coordinator answers, besides formation and those of its groups.
+/// Creates the request handlers of a running coordinator and routes RPCs to them. Formation and the
+/// Raft groups add their own routes.
 struct CoordinatorServices: Sendable {
     let upgrade: UpgradeController
     let rollback: RollbackDetector
@@ -90,7 +91,7 @@ struct CoordinatorServices: Sendable {
         UnreferencedService(context).addRoutes(to: &routes)
     }
 
-    /// The background work of the services.
+    /// Starts the services' background loops.
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
         group.addTask { try await heartbeats.run() }
         group.addTask { try await upgrade.run() }
@@ -139,7 +140,7 @@ struct CoordinatorServices: Sendable {
     }
 }
 
-/// Answers `cluster.control`: decisions of an operator that only the system leader can carry out.
+/// Serves `cluster.control`: operator commands that only the system range's leader can carry out.
 struct ControlService: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror

@@ -7,8 +7,8 @@ import NodeSettings
 import Synchronization
 import Wire
 
-/// What a coordinator does by itself, besides answering: each duty is a loop that acts only where
-/// this node leads.
+/// Starts a coordinator's background jobs, such as moving partitions, changing voters and
+/// collecting garbage. Each job is a loop that acts only on the ranges that this node leads.
 struct Duties: Sendable {
     let configuration: Coordinator.Configuration
     let base: Coordinator.Foundation
@@ -24,10 +24,11 @@ struct Duties: Sendable {
     let services: CoordinatorServices
     let context: CoordinatorContext
     let lifecycle: LifecycleProgress
+    /// Clocks whose polling intervals adapt to the cluster's activity (see `Pace`).
     let paced: PacedClocks
 
     static let tickPause = Duration.milliseconds(250)
-    /// Shorter than the gap that ``NodeKeeper`` takes for a pause of the process.
+    /// Must be shorter than the gap between ticks that ``NodeKeeper`` treats as a process pause.
     private static let idleTickPause = Duration.seconds(1)
 
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
@@ -117,19 +118,21 @@ struct Duties: Sendable {
         paced.update(mode)
     }
 
+    /// Whether the cluster is healthy and no partition is moving, so that polling may slow down.
     private var isCalm: Bool {
         get async {
             guard context.follower.isFresh, context.follower.state.areAllMembersUp,
                 consensus.ranges.allSatisfy({ context.consensus.health(of: $0) == ReplicaHealth() })
             else { return false }
             guard consensus.isLeader(.system) else { return true }
-            // Well before a node becomes suspect, so that the idle pace does not delay detection.
+            // A heartbeat counts as late well before its node becomes suspect, so that the idle
+            // pace does not delay failure detection.
             return await !keeper.hasLateHeartbeat && !backlog.isMoving.load(ordering: .relaxed)
         }
     }
 
-    /// The first leader of a new cluster writes down what its founders have agreed on. Once: the
-    /// catalogue refuses a second time.
+    /// On the first leader of a new cluster, writes the formation proposal's settings, ranges and
+    /// founders to the catalogue. The catalogue rejects a second initialization.
     private func initialize() async {
         guard consensus.isLeader(.system), mirror.state.cluster == nil else { return }
         let count = UInt64(proposal.settings.rangeCount)
@@ -163,8 +166,8 @@ struct Duties: Sendable {
     }
 }
 
-/// Carries what the runner of Raft groups tells to the duties. It keeps what is pending, not every
-/// event: one wake-up tells all that happened since the last.
+/// Passes apply and leadership events from the Raft host to `MirrorKeeper`. Events are coalesced:
+/// one wake-up covers everything that has happened since the last.
 final class LeadershipRelay: ConsensusObserver {
     private struct Pending {
         var isApplied = true
@@ -185,12 +188,13 @@ final class LeadershipRelay: ConsensusObserver {
         continuation.yield()
     }
 
-    /// Changes whenever events are taken; `nil` while none wait.
+    /// For stall detection: changes whenever events are taken, and is `nil` while none are pending.
     var progress: UInt64? {
         pending.withLock { $0.isApplied || $0.ledTerm != nil ? $0.takeCount : nil }
     }
 
-    /// What happened since it was last asked.
+    /// Returns and clears the pending events: whether the system range has applied entries, and the
+    /// term in which this node has become its leader, if it has.
     func take() -> (isApplied: Bool, ledTerm: UInt64?) {
         pending.withLock { pending in
             defer {
@@ -213,7 +217,7 @@ final class LeadershipRelay: ConsensusObserver {
         if range == .system { readAgain() }
     }
 
-    /// What is applied is to be read, as if there were more of it.
+    /// Requests another read of the system range, as if it had applied more entries.
     func readAgain() {
         pending.withLock { $0.isApplied = true }
         continuation.yield()

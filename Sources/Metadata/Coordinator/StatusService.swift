@@ -2,9 +2,10 @@ import ClusterView
 @_spi(ChunkPartition) import Core
 import Messages
 
-/// Answers `cluster.status`: what this coordinator knows of its groups; from the system range's
-/// leader also the nodes, the map and how everybody does. A coordinator that knows no leader sends
-/// its own copy of nodes and map, since the gateway that asks may have none.
+/// Serves `cluster.status`, for `dstnode status`. Every coordinator reports its Raft groups. The
+/// system range's leader adds the nodes, the cluster map and each node's health. A coordinator that
+/// knows no leader sends its own copy of the nodes and the map, since the calling gateway may have
+/// none.
 struct StatusService: Sendable {
     let me: NodeID
     let proposal: FormationProposal
@@ -14,10 +15,11 @@ struct StatusService: Sendable {
     let obstacles: MoveObstacles
     let clocks: any Clocks
 
-    /// Queued repairs of one range that are examined for each request.
+    /// The most queued repairs of one range that are examined per request.
     private static let repairRowsMax: UInt32 = 1_000
 
-    /// - Parameter mayRead: If not, the reply has only what is in memory, and is not a leader's.
+    /// - Parameter mayRead: `false` while catalogue reads are stalled. The response then has only
+    ///   in-memory state, and does not claim to come from the leader.
     func answer(_ request: ProtoStatusRequest, mayRead: Bool = true) async throws
         -> ProtoStatusReply
     {
@@ -29,7 +31,7 @@ struct StatusService: Sendable {
         for range in consensus.ranges {
             guard let state = await consensus.state(of: range) else { continue }
             var group = ProtoGroupStatus.of(range, state)
-            // Where it can't be read just now, another coordinator has a copy of the range as well.
+            // Ignore read errors: other coordinators have replicas of the range too.
             if mayRead, range != .system { try? await addUsage(of: range, to: &group) }
             if mayRead, range != .system,
                 let missing = try? await RepairCount.read(range, consensus, now: clocks.wall)
@@ -123,7 +125,8 @@ struct StatusService: Sendable {
         return state
     }
 
-    /// Enough for a gateway that knows no state to find and name the leader. It has revision 0.
+    /// The coordinators alone, with revision 0. That is enough for a gateway without cluster state
+    /// to find and name the leader.
     private var coordinatorsOnly: ProtoChanges {
         .with { state in
             state.nodes = mirror.state.nodes(of: .coordinator).filter(\.isMember).map { node in

@@ -5,16 +5,18 @@ import Messages
 import NIOCore
 import Wire
 
-/// Performs what ``FormationCore`` decides: probes the coordinators that discovery finds, keeps the
-/// record on disk, asks and answers.
+/// Forms a new cluster or finds one to join, by doing the I/O for the ``FormationCore`` state
+/// machine. It probes the coordinators that discovery finds, persists the formation record, and
+/// sends and serves the formation RPCs.
 ///
-/// An actor: formation is rare and short. The record is written without leaving the actor, so that
-/// nobody is ever told of a state that is not on stable storage.
+/// Formation is rare and short, so an actor is fast enough. The record is written without leaving
+/// the actor, so that no peer ever learns of a state that is not on stable storage.
 package actor Formation {
-    /// Candidates by address; asked again and again, never an error.
+    /// Returns the addresses of candidate coordinators. It is called in every round and cannot
+    /// fail.
     package typealias Discover = @Sendable () async -> [String]
 
-    /// The cluster that the record named when the process started.
+    /// The cluster that this node already belonged to when the process started, if any.
     nonisolated let formedAtStart: FormationProposal?
     private var core: FormationCore
     private let store: FormationStore
@@ -22,9 +24,10 @@ package actor Formation {
     private let discover: Discover
     private let clocks: any Clocks
     private let logger: Logger
+    /// The node that last responded at each address.
     private var nodes: [String: NodeID] = [:]
     private var lastWait = ""
-    /// Why peers would not talk to us, by address: what an operator has to put right.
+    /// Why peers refused the connection, by address. Shown to operators, who have to fix the cause.
     private var refusals: [String: String] = [:]
 
     private struct Answer: Sendable {
@@ -36,8 +39,8 @@ package actor Formation {
     static let roundMilliseconds = 250
     static let callDeadline = TimeAmount.seconds(2)
 
-    /// - Parameter directory: The node's data directory; ``FormationRecord`` lives there.
-    /// - Throws: ``FormationError`` where the record can't be read.
+    /// - Parameter directory: The node's data directory, which holds the ``FormationRecord``.
+    /// - Throws: ``FormationError`` if the record cannot be read.
     package init(
         me: FormationProposal.Member, policy: FormationCore.Policy, directory: String,
         pool: WirePool, clocks: any Clocks, logger: Logger, discover: @escaping Discover
@@ -59,12 +62,12 @@ package actor Formation {
         if case .formed(let proposal) = core.record.phase { proposal } else { nil }
     }
 
-    /// What this node waits for, for operators.
+    /// What this node is waiting for, as text for operators.
     package var waitsFor: String {
         lastWait.isEmpty ? "discovering coordinators" : lastWait
     }
 
-    /// Goes on until the node belongs to a cluster.
+    /// Runs until this node belongs to a cluster.
     ///
     /// - Throws: ``FormationError/notSaved(_:)``, or `CancellationError`.
     package func run() async throws -> FormationProposal {
@@ -80,7 +83,7 @@ package actor Formation {
         }
     }
 
-    // MARK: Answers to peers
+    // MARK: Requests from peers
 
     func probed() -> ProtoProbeReply {
         var reply = ProtoProbeReply()
@@ -143,7 +146,8 @@ package actor Formation {
     // MARK: Steps
 
     private func probeAll() async {
-        // Who is not found any more is asked until it does not answer: else it counted for ever.
+        // Keep probing a peer that discovery no longer returns until it stops responding. Otherwise
+        // it would count as present forever.
         let found = await discover().filter { $0 != core.me.address }
         let addresses = Set(found).union(nodes.keys).sorted()
         let request = ProtoProbeRequest.with {
@@ -171,7 +175,8 @@ package actor Formation {
             return await group.reduce(into: []) { $0.append($1) }
         }
         refusals = [:]
-        // The first formed peer is joined: after a restore, that must not be a superseded one.
+        // This node joins the first formed peer that it sees. After a restore, skip peers with an
+        // older incarnation, which belong to the superseded cluster.
         let newest = answers.map { $0.reply?.proposal.incarnation ?? 0 }.max() ?? 0
         for answer in answers {
             if answer.reply?.phase == .formed, answer.reply?.proposal.incarnation != newest {
@@ -184,7 +189,7 @@ package actor Formation {
                 continue
             }
             let node = peer.member.node
-            // Another disk at the same address: who was there before is gone.
+            // A different node has this address, so the previous one is gone.
             if let before = nodes.updateValue(node, forKey: address), before != node {
                 core.lost(before)
             }
@@ -197,10 +202,10 @@ package actor Formation {
         }
     }
 
-    /// One step of the core, which counts only once its record is on stable storage: nobody is ever
-    /// answered by what could not be saved.
+    /// Runs one step of the state machine on a copy, and keeps the result only once its record is
+    /// on stable storage. No response is therefore ever based on state that could not be saved.
     ///
-    /// - Returns: What is to be said now.
+    /// - Returns: The step's actions, whose messages the caller must send.
     private func change(
         _ step: (inout FormationCore) -> [FormationCore.Action]
     ) throws(FormationError) -> [FormationCore.Action] {
@@ -256,7 +261,8 @@ package actor Formation {
         }
     }
 
-    /// - Returns: `nil` where there was no answer: asked again at the next tick.
+    /// - Returns: Whether the member accepted, or `nil` if it did not respond. The next tick
+    ///   retries.
     private func propose(
         _ proposal: FormationProposal, to member: FormationProposal.Member
     ) async -> Bool? {
@@ -268,7 +274,7 @@ package actor Formation {
         return answer.reply.isAccepted
     }
 
-    /// Best effort: who misses it learns it by a probe.
+    /// Best effort: a member that misses the message learns the outcome from its next probe.
     private func tell<Reply: MessageReply>(
         _ method: Method, _ request: some MessageRequest, to member: FormationProposal.Member,
         as reply: Reply.Type
@@ -284,7 +290,7 @@ package actor Formation {
         }
     }
 
-    /// What a node that has promised nothing waits for.
+    /// What this node is waiting for while it has neither made nor accepted a proposal.
     private var blankWait: String {
         guard core.policy.mayForm else {
             return "waiting for a cluster to join: this node may not form one (FORM_CLUSTER)"
@@ -297,7 +303,7 @@ package actor Formation {
             + "\(core.founderCount) found; if this persists, check discovery, the firewall and CLUSTER_SECRET"
     }
 
-    /// Says once per change what formation waits for.
+    /// Logs what formation is waiting for, whenever that changes.
     private func explainWait() {
         let text: String
         switch core.record.phase {

@@ -1,6 +1,8 @@
 import Core
 
-/// Decides how blank coordinators become one cluster, at most one. Pure: no clock, no sockets.
+/// The state machine by which blank coordinators (those without a cluster) agree on at most one new
+/// cluster. It resembles two-phase commit, with the lowest node id as the proposer. Pure:
+/// ``Formation`` supplies the clock, the disk and the network.
 ///
 /// ```
 ///             sees enough blank peers, is the lowest           all accepted
@@ -14,19 +16,20 @@ import Core
 ///     ╰─────────────────────────────────────────────────────────────────────────╯
 /// ```
 ///
-/// Why there is at most one: a node has at most one proposal that it holds to, on stable storage
-/// before it says so. Deciding takes every member's acceptance, and only the proposer decides or
-/// withdraws, never both of one proposal. So of two proposals with a member in common at most one
-/// is decided.
+/// Safety: a node is bound to at most one proposal at a time, and persists that before it responds.
+/// A decision needs every member's acceptance. Only the proposer decides or withdraws a proposal,
+/// and never does both. So of two proposals with a member in common, at most one is decided.
 package struct FormationCore: Equatable, Sendable {
     package struct Policy: Equatable, Sendable {
-        /// Blank coordinators that must see each other: BOOTSTRAP_EXPECT.
+        /// The number of blank coordinators that must reach each other (`BOOTSTRAP_EXPECT`).
         package var expectedCount: Int
-        /// Blank coordinators that the proposer must see, itself included, if that is more.
+        /// The number of blank coordinators that the proposer must reach, itself included. It
+        /// matters only if it exceeds ``expectedCount``.
         package var presentCountMin: Int
-        /// Whether a new cluster may be made (FORM_CLUSTER); joining one is always allowed.
+        /// Whether this node may form a new cluster (`FORM_CLUSTER`). Joining one is always
+        /// allowed.
         package var mayForm: Bool
-        /// When that ends; `nil`: never.
+        /// When that permission ends; `nil` for never.
         package var formsUntil: WallTime?
         package var settings: FormationProposal.Settings
 
@@ -45,23 +48,24 @@ package struct FormationCore: Equatable, Sendable {
         var neededCount: Int { max(expectedCount, presentCountMin) }
     }
 
-    /// Performed in order; what follows a `persist` may happen only once that is on stable storage.
+    /// Actions must be performed in order. Those after a `persist` must wait until the record is on
+    /// stable storage.
     package enum Action: Equatable, Sendable {
         case persist(FormationRecord)
         case propose(to: FormationProposal.Member, FormationProposal)
         case decide(to: FormationProposal.Member, FormationProposal)
         case withdraw(from: FormationProposal.Member, FormationProposal)
-        /// The cluster exists and this node belongs to it. Comes once in the life of the value.
+        /// The cluster exists and this node belongs to it. Emitted at most once.
         case formed(FormationProposal)
     }
 
     package let me: FormationProposal.Member
     package private(set) var policy: Policy
     package private(set) var record: FormationRecord
-    /// By node; only those that answered their last probe.
+    /// The peers that responded to their last probe.
     package private(set) var peers: [NodeID: FormationPeer] = [:]
     private var acceptedBy: Set<NodeID> = []
-    /// Proposing: when to give up. Blank: not to propose before.
+    /// While proposing: when to withdraw the proposal. While blank: the earliest time to propose.
     private var deadline: UInt64 = 0
     /// Doubles with each proposal that times out, since a member's disk may be slow.
     private var timeout = Backoff(
@@ -69,7 +73,7 @@ package struct FormationCore: Equatable, Sendable {
         to: .milliseconds(Self.proposalMillisecondsMax))
     private var random: SeededRandom
 
-    /// Milliseconds that a proposal may take before it is withdrawn, and the pause after that.
+    /// The initial timeout of a proposal, and the range of the random pause after a withdrawal.
     package static let proposalMilliseconds: UInt64 = 5_000
     package static let pauseMilliseconds: Range<UInt64> = 200..<1_500
     private static let proposalMillisecondsMax: UInt64 = 40_000
@@ -89,26 +93,27 @@ package struct FormationCore: Equatable, Sendable {
         if Mutation.isOn(.formWithoutAll) { deadline = now + 10_000 }
     }
 
-    /// Coordinators that this one reaches: told to others, who count on mutual sight.
+    /// The coordinators that this node reaches. Probe responses include them, so that a proposer
+    /// can check that all founders reach each other.
     package var sees: Set<NodeID> { Set(peers.keys) }
 
-    /// A label that several of the coordinators here have: they can't form a cluster.
+    /// A node name that several of the known coordinators share, which prevents formation.
     package var sharedLabel: (label: String, count: Int)? {
         FormationProposal.sharedLabel(among: peers.values.map(\.member) + [me])
     }
 
-    /// Founders that are here, this node included.
+    /// The number of known coordinators that may form a cluster, this node included.
     package var founderCount: Int {
         peers.values.count { !$0.joinsOnly } + (policy.mayForm ? 1 : 0)
     }
 
-    /// The wall clock has moved on: the time for new clusters may be over, or that was before the
-    /// clock was set.
+    /// Updates `mayForm` from the wall clock. It can also become true again, if the clock was wrong
+    /// and has been set back.
     package mutating func heed(_ wall: WallTime) {
         if let end = policy.formsUntil { policy.mayForm = wall < end }
     }
 
-    /// A probe was answered.
+    /// Handles a peer's response to a probe.
     package mutating func seen(_ peer: FormationPeer, now: UInt64) -> [Action] {
         guard peer.member.node != me.node else { return [] }
         peers[peer.member.node] = peer
@@ -128,18 +133,20 @@ package struct FormationCore: Equatable, Sendable {
         }
     }
 
-    /// Storing the record took this long. Each member of a proposal gets as much for its own.
+    /// Records how long persisting the record took, and extends the proposal's deadline by that
+    /// time for each member, which must persist its own.
     package mutating func saved(milliseconds: UInt64) {
         guard case .proposing(let proposal) = record.phase else { return }
         deadline += min(milliseconds * UInt64(proposal.members.count), Self.proposalMillisecondsMax)
     }
 
-    /// A probe was not answered.
+    /// Forgets a peer that did not respond to a probe.
     package mutating func lost(_ node: NodeID) {
         peers[node] = nil
     }
 
-    /// Time has passed: propose, ask again, or give up.
+    /// Advances time: makes a proposal, resends it to members that have not accepted, or withdraws
+    /// it.
     package mutating func tick(now: UInt64) -> [Action] {
         switch record.phase {
         case .blank: return propose(now: now)
@@ -155,9 +162,9 @@ package struct FormationCore: Equatable, Sendable {
         }
     }
 
-    /// Another coordinator proposes.
+    /// Handles another coordinator's proposal.
     ///
-    /// - Returns: Whether this node accepts; true only after the actions are performed.
+    /// - Returns: Whether this node accepts. Send an acceptance only after performing the actions.
     package mutating func proposed(
         _ proposal: FormationProposal
     ) -> (isAccepted: Bool, actions: [Action]) {
@@ -176,7 +183,7 @@ package struct FormationCore: Equatable, Sendable {
         }
     }
 
-    /// A member has answered this node's proposal.
+    /// Handles a member's response to this node's proposal.
     package mutating func answered(
         by node: NodeID, proposal id: CommandID, isAccepted: Bool, now: UInt64
     ) -> [Action] {
@@ -190,7 +197,7 @@ package struct FormationCore: Equatable, Sendable {
             + proposal.members.filter { $0.node != me.node }.map { .decide(to: $0, proposal) }
     }
 
-    /// The proposer says that it has decided.
+    /// Handles the proposer's decision. `isTaken` is whether this node belongs to that cluster.
     package mutating func decided(_ proposal: FormationProposal) -> (isTaken: Bool, [Action]) {
         switch record.phase {
         case .accepted(let held) where held.id == proposal.id: return (true, form(held))
@@ -199,7 +206,7 @@ package struct FormationCore: Equatable, Sendable {
         }
     }
 
-    /// The proposer says that it has taken its proposal back.
+    /// Handles the proposer's withdrawal of its proposal.
     package mutating func withdrawal(of id: CommandID, by proposer: NodeID) -> [Action] {
         withdrawn(id, by: [id], of: proposer)
     }
@@ -208,7 +215,8 @@ package struct FormationCore: Equatable, Sendable {
 
     private mutating func propose(now: UInt64) -> [Action] {
         guard policy.mayForm, now >= deadline else { return [] }
-        // A peer that holds to a proposal may be about to form: wait for the outcome.
+        // A peer that is bound to a proposal may be about to form a cluster, so wait for the
+        // outcome.
         let blank = peers.values.filter { $0.record.phase == .blank }
         guard blank.count == peers.count else { return [] }
         let founders = blank.filter { !$0.joinsOnly }

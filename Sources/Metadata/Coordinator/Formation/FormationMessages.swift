@@ -6,6 +6,8 @@ import SwiftProtobuf
 typealias MessageRequest = SwiftProtobuf.Message
 typealias MessageReply = SwiftProtobuf.Message
 
+// Conversions between the formation types and their protobuf messages.
+
 extension FormationProposal.Member {
     var message: ProtoFormationMember {
         .with {
@@ -40,7 +42,7 @@ extension FormationProposal {
         }
     }
 
-    /// - Returns: `nil` where something is missing or out of bounds.
+    /// - Returns: `nil` if a field is missing or out of bounds.
     init?(_ message: ProtoFormationProposal) {
         guard let id = CommandID(bytes: message.id),
             let cluster = ClusterID(bytes: message.cluster),

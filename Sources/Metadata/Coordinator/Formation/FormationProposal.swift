@@ -4,9 +4,9 @@ import Core
 package struct FormationProposal: Equatable, Sendable, Codable {
     package struct Member: Equatable, Sendable, Codable {
         package var node: NodeID
-        /// host:port that other nodes dial.
+        /// The `host:port` at which other nodes reach it.
         package var address: String
-        /// NODE_ID: for people.
+        /// The human-readable node name (`NODE_ID`).
         package var label: String
         package var zone: String
 
@@ -18,13 +18,14 @@ package struct FormationProposal: Equatable, Sendable, Codable {
         }
     }
 
-    /// What the cluster's operators set before it exists, and can't change by a restart.
+    /// The settings that are fixed when the cluster forms. A restart with other values does not
+    /// change them.
     package struct Settings: Equatable, Sendable, Codable {
         package var clusterName: String
         package var replicationFactor: Int
         package var rangeCount: Int
         package var repairDelayMilliseconds: Int64
-        /// ERASURE_CODING; `nil`: off.
+        /// The `ERASURE_CODING` setting; `nil` if it is off.
         package var erasureCoding: String?
 
         package init(
@@ -39,13 +40,14 @@ package struct FormationProposal: Equatable, Sendable, Codable {
         }
     }
 
-    /// Sixteen random bytes; tells proposals of one proposer apart.
+    /// Sixteen random bytes that distinguish the proposals of one proposer.
     package var id: CommandID
     package var cluster: ClusterID
     package var members: [Member]
     package var settings: Settings
     package var proposer: NodeID
-    /// Set by a restore or recovery; coordinators that join take it over. See `Incarnation`.
+    /// Raised by a restore or recovery, to shut out the old coordinators. Coordinators that join
+    /// adopt it. See `Incarnation`.
     package var incarnation: UInt64?
 
     package init(
@@ -60,8 +62,8 @@ package struct FormationProposal: Equatable, Sendable, Codable {
 
     package func includes(_ node: NodeID) -> Bool { members.contains { $0.node == node } }
 
-    /// A label that several of the members have, if any: the catalogue refuses to begin with such
-    /// coordinators, so they must not found a cluster.
+    /// A node name that several members share, if any. The catalogue refuses to initialize with
+    /// duplicate names, so such members must not form a cluster.
     package static func sharedLabel(among members: [Member]) -> (label: String, count: Int)? {
         let named = Dictionary(grouping: members.filter { !$0.label.isEmpty }, by: \.label)
         guard let shared = named.filter({ $0.value.count > 1 }).min(by: { $0.key < $1.key })
@@ -70,20 +72,22 @@ package struct FormationProposal: Equatable, Sendable, Codable {
     }
 }
 
-/// What a coordinator remembers of formation, on stable storage, over restarts.
+/// A coordinator's formation state, which is kept on stable storage across restarts.
 package struct FormationRecord: Equatable, Sendable, Codable {
     package enum Phase: Equatable, Sendable, Codable {
         case blank
-        /// It has proposed, has accepted its own proposal, and alone may decide or withdraw it.
+        /// This node has made and accepted the proposal. Only it may decide or withdraw it.
         case proposing(FormationProposal)
-        /// It has promised itself to another's proposal until that is decided or withdrawn.
+        /// This node has accepted another's proposal, and is bound to it until it is decided or
+        /// withdrawn.
         case accepted(FormationProposal)
-        /// The cluster exists. For ever.
+        /// The cluster exists. This phase is final.
         case formed(FormationProposal)
     }
 
     package var phase: Phase = .blank
-    /// Proposals of this node that it has taken back, the last few: acceptors ask.
+    /// The most recent proposals that this node has withdrawn. A member that missed the withdrawal
+    /// finds it here when it probes.
     package var withdrawn: [CommandID] = []
 
     package static let withdrawnCountMax = 64
@@ -98,13 +102,13 @@ package struct FormationRecord: Equatable, Sendable, Codable {
     }
 }
 
-/// What a probe of another coordinator has told.
+/// Another coordinator's state, from its response to a probe.
 package struct FormationPeer: Equatable, Sendable {
     package var member: FormationProposal.Member
     package var record: FormationRecord
     /// Coordinators that the peer reaches.
     package var sees: Set<NodeID>
-    /// It founds no cluster, and waits for one.
+    /// The peer may not form a cluster, and waits for one to join.
     package var joinsOnly: Bool
 
     package init(

@@ -1,7 +1,7 @@
 import Messages
 import Wire
 
-/// Hands the calls of formation to the actor.
+/// Routes the formation RPCs to the ``Formation`` actor.
 package enum FormationService {
     /// - Parameter describe: Adds the state of the running cluster to a probe's reply.
     package static func routes(

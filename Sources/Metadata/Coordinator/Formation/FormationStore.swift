@@ -3,8 +3,8 @@ import Foundation
 
 /// Keeps the formation record in `formation.json` of the data directory.
 ///
-/// The file is JSON with a format number; it is replaced as a whole: written beside, synced,
-/// renamed, and the directory synced, so that a crash leaves the old record or the new one.
+/// The file is JSON with a format number. It is replaced atomically (write a temporary file, sync,
+/// rename, sync the directory), so that a crash leaves either the old record or the new one.
 struct FormationStore: Sendable {
     private struct File: Codable {
         var format: Int
@@ -16,8 +16,9 @@ struct FormationStore: Sendable {
 
     init(directory: String) { path = directory + "/formation.json" }
 
-    /// - Returns: A blank record where there is no file.
-    /// - Throws: ``FormationError/unreadable(_:)``: a damaged promise must not be forgotten.
+    /// - Returns: A blank record if there is no file.
+    /// - Throws: ``FormationError/unreadable(_:)``. A damaged record is never treated as blank,
+    ///   because the node would forget the proposal that it has accepted.
     func load() throws(FormationError) -> FormationRecord {
         guard FileManager.default.fileExists(atPath: path) else { return FormationRecord() }
         do {
@@ -42,7 +43,8 @@ struct FormationStore: Sendable {
         }
     }
 
-    /// Once the record is final.
+    /// Keeps a second copy of the file, from which `load` can repair damage. Call it once the
+    /// record is final.
     func protect() throws(DurableFileError) { try ShadowCopy.synchronize(path) }
 
     func save(_ record: FormationRecord) throws(FormationError) {
@@ -55,7 +57,7 @@ struct FormationStore: Sendable {
     }
 }
 
-/// Why formation can't go on. The node stops with the message.
+/// Why formation cannot continue. The node exits with this message.
 package enum FormationError: Error, Equatable, CustomStringConvertible {
     case unreadable(String)
     case notSaved(String)

@@ -6,9 +6,9 @@ import Messages
 import NIOCore
 import Wire
 
-/// Gives certificates to nodes that have no CLUSTER_SECRET: the first for a join token, the next
-/// for the one before. Asked of the system range's leader, so that a token that was revoked a
-/// moment ago, or a node that was removed, gets none.
+/// Issues certificates to nodes that have no `CLUSTER_SECRET`. A node presents a join token for its
+/// first certificate, and its current certificate for a renewal. Only the system range's leader
+/// issues them, so that a token just revoked or a node just removed is refused.
 struct CertificateIssuer: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
@@ -43,7 +43,7 @@ struct CertificateIssuer: Sendable {
         }
     }
 
-    /// - Returns: `nil` where this node leads no more.
+    /// - Returns: `nil` if this node is no longer the leader.
     private func answer(
         _ claim: EnrolmentClaim, _ request: ProtoCertificateRequest
     ) async throws -> ProtoCertificateReply? {
@@ -54,7 +54,7 @@ struct CertificateIssuer: Sendable {
         case .certificate(let old): try certificates.mayRenew(claim, by: old)
         case nil: throw EnrolmentRefusal("the request has neither a token nor a certificate")
         }
-        // The mirror may be behind; what came since has to be known, too.
+        // The mirror may lag, so also read the changes since its revision.
         let known = mirror.state
         guard let answer = try await ask({ $0.getChanges.since = known.revision }) else {
             return nil
@@ -73,7 +73,7 @@ struct CertificateIssuer: Sendable {
             to: claim, cluster: cluster, sealKeys: claim.identity.role == .gateway ? sealKeys : [])
     }
 
-    /// - Returns: `nil` where this node leads no more.
+    /// - Returns: `nil` if this node is no longer the leader.
     private func ask(_ fill: (inout ProtoSystemQuery) -> Void) async throws -> ProtoSystemAnswer? {
         let query = try ProtoSystemQuery.with(fill).serializedData()
         let outcome = await consensus.query(

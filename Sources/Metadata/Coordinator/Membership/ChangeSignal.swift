@@ -2,7 +2,8 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Wakes those who wait for something to change. Bounded: who comes when it is full does not wait.
+/// An async condition variable on which long polls wait for a change. The number of waiters is
+/// bounded: beyond `CoordinatorLimits.watchesMax`, a wait returns immediately.
 final class ChangeSignal: Sendable {
     private struct State {
         var generation: UInt64 = 0
@@ -12,7 +13,8 @@ final class ChangeSignal: Sendable {
 
     private let state = Mutex(State())
 
-    /// To be read before looking at what may change.
+    /// Read this before examining the state that may change, then pass it to `wait`, so that no
+    /// change is missed.
     var generation: UInt64 { state.withLock { $0.generation } }
 
     func raise() {
@@ -41,7 +43,8 @@ final class ChangeSignal: Sendable {
                 return true
             }
             guard mayWait else { return continuation.resume() }
-            // Only now: a timer that fired earlier would find no waiter to release.
+            // Start the timer after registering: if it fired earlier, it would find no waiter to
+            // release.
             timer = loop.scheduleTask(in: timeout) { self.release(id) }
         }
         timer?.cancel()

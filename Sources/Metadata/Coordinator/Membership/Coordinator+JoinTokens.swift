@@ -5,7 +5,8 @@ import Messages
 import NIOCore
 import Wire
 
-/// Join tokens that the system range's leader creates for a secret store.
+/// Lets the system range's leader create and check join tokens, which `TokenPublisher` writes to a
+/// secret store. A join token admits storage nodes or gateways without `CLUSTER_SECRET`.
 extension Coordinator {
     package struct JoinTokenError: Error, CustomStringConvertible {
         package let description: String

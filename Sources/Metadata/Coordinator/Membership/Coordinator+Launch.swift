@@ -2,8 +2,9 @@ import ClusterView
 import Core
 
 extension Coordinator {
-    /// What keeps this node from replacing another one; `nil` once it has caught up and every range
-    /// has its full fault tolerance.
+    /// Returns why this newly launched coordinator cannot replace an old one yet, as in a rolling
+    /// instance refresh. Returns `nil` once it has caught up and every range has its full fault
+    /// tolerance.
     package func launchObstacle() async -> String? {
         if let problem = await unreadiness() { return problem }
         guard let consensus = running.withLock({ $0 }) else { return "not part of a cluster yet" }

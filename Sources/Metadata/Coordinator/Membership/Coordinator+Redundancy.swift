@@ -1,13 +1,16 @@
 import ClusterView
 import Core
 
+/// Checks of whether the catalogue could tolerate stopping a coordinator, as in a rolling restart.
 extension Coordinator {
-    /// For a ready coordinator: `nil` once the others know that it has caught up, and so can hand
-    /// over leadership to it when they stop.
+    /// Why the cluster does not count on this ready coordinator yet. `nil` once the others know
+    /// that it has caught up, and can therefore hand over leadership to it when they stop.
     package var redundancyObstacle: String? {
         follower.state.rejoinObstacle(of: configuration.me.node)
     }
 
+    /// Whether this node is in contact with the system range's leader and knows a leader of every
+    /// range.
     var hasQuorum: Bool {
         follower.isFresh
             && running.withLock { $0 }?.memberships.allSatisfy { $0.leader != nil } == true

@@ -5,9 +5,11 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Probes the other coordinators. Every coordinator does, leader or not: a new leader then knows at
+/// A fast failure detector among coordinators, for `VoterKeeper` and `GroupReadiness`.
+///
+/// Every coordinator probes the others, whether it leads or not. A new leader therefore knows at
 /// once that its predecessor is down, and a standby knows when a voter is missing. Heartbeats would
-/// take ten seconds to show either, counted again after each election.
+/// take ten seconds to show either, and that count restarts after each election.
 final class CoordinatorProbes: Sendable {
     static let deadline = TimeAmount.seconds(1)
 
@@ -22,7 +24,7 @@ final class CoordinatorProbes: Sendable {
         self.follower = follower
     }
 
-    /// One round: all coordinators that are not lost or removed, concurrently.
+    /// Runs one round: concurrently probes all coordinators that are not lost or removed.
     func probe(_ state: ClusterState) async {
         let nodes = state.nodes(of: .coordinator)
             .filter { $0.id != me && $0.membership != .lost && $0.membership != .left }
@@ -34,7 +36,8 @@ final class CoordinatorProbes: Sendable {
         history.withLock { [responses] in $0.record(responses) }
     }
 
-    /// By the last round, and by shutdown notices: a node may go on responding after it sent one.
+    /// The health of each coordinator, from the probes and from shutdown notices. A node may still
+    /// respond to probes after it has sent its notice.
     func coordinators(of state: ClusterState) -> [NodeID: VoterPlan.Coordinator] {
         let liveness = follower.isFresh ? follower.state.liveness : [:]
         let stopped = liveness.filter { $0.value.state == .stopped && $0.key != me }

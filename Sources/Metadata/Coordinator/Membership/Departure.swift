@@ -1,17 +1,19 @@
 import ClusterView
 import Core
 
-/// What a coordinator whose machine is about to go is still needed for. Its disk goes too, and with
-/// it a vote and a copy of each group.
+/// Decides whether a coordinator's machine can be terminated safely. Its disk is lost with it, so
+/// each Raft group loses a vote and a replica.
 struct Departure {
     let me: NodeID
-    /// As the system range's leader tells it.
+    /// Each node's liveness, as reported by the system range's leader. A coordinator sets
+    /// `refusesWrites` to announce that it is departing.
     let liveness: [NodeID: ClusterState.Liveness]
 
-    /// Nodes that others may count on when it is gone.
+    /// The nodes that the cluster can count on after this one has left.
     var staying: Set<NodeID> { Set(liveness.keys.filter { $0 != me && stays($0) }) }
 
-    /// - Returns: What others would wait for, or lose, if it went now; `nil` where it may go.
+    /// - Returns: Why terminating this node now would stall the cluster or lose data, or `nil` if
+    ///   it is safe.
     func obstacle(_ consensus: any Consensus) async -> String? {
         let led = consensus.ranges.count { consensus.isLeader($0) }
         if led > 0 { return "it leads \(led) ranges" }
@@ -35,11 +37,12 @@ struct Departure {
             + "which is not a quorum"
     }
 
-    /// Who has yet to catch up has no copy of what was written last, and the copy here may be the
-    /// only other one.
+    /// Whether `node` can be counted on after this one has left. A node that is catching up cannot:
+    /// it lacks the latest writes, of which this node may have the only other copy.
     ///
-    /// Of several that leave the one with the lowest id goes first, and the others stay until it is
-    /// replaced. One that may go has said goodbye: it is not up any more, whatever its id.
+    /// If several coordinators depart at once, the one with the lowest id leaves first, and the
+    /// others stay until it is replaced. A node that was cleared to leave has sent its shutdown
+    /// notice, so it is no longer up, whatever its id.
     private func stays(_ node: NodeID) -> Bool {
         guard let known = liveness[node], known.state == .up, !known.isBehind else { return false }
         return !known.refusesWrites || node > me

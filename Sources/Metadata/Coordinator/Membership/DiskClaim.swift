@@ -1,12 +1,15 @@
 import ClusterView
 import Core
 
-/// What follows when a disk registers with a machine for the first time (decision 50). Pure.
+/// Decides what happens when a storage node first registers as a disk of a machine with
+/// `DATA_PATHS` (decision 50). `NodeKeeper` carries out the result. Pure.
 enum DiskClaim: Equatable {
-    /// A new disk replaces the disks that are down at its path: they are marked lost at once.
+    /// The disk is accepted. It replaces these disks, which are down and had the same path, so they
+    /// are marked lost at once.
     case granted(replacing: [NodeID])
-    /// The previous disk at its path may still be running. The new one asks again.
+    /// The previous disk at this path may still be running. The new one must retry.
     case undecided
+    /// Another live machine has the same name.
     case refused(String)
 
     init(of node: ClusterState.Node, in state: ClusterState, _ liveness: [NodeID: Liveness.Entry]) {

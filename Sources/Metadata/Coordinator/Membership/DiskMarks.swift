@@ -1,12 +1,13 @@
 import Core
 import Messages
 
-/// The highest disk mark that each storage node has reported. A node that starts with a lower one
-/// is running on an older copy of its disk.
+/// Tracks, on the system range's leader, the highest disk mark that each storage node has reported.
+/// A disk mark is a counter that a node stores on its disk and only ever raises. A node that starts
+/// with a lower one is running on an older copy of its disk, such as a restored snapshot.
 actor DiskMarks {
     private struct Mark {
         var value: UInt64 = 0
-        /// Whether the catalogue's value is included.
+        /// Whether `value` takes the mark stored in the catalogue into account.
         var isLoaded = false
         var stored: UInt64 = 0
     }
@@ -16,10 +17,11 @@ actor DiskMarks {
 
     init(_ context: CoordinatorContext) { self.context = context }
 
-    /// Another leader may have stored a higher mark since this one last read it.
+    /// Makes the next `raise` reread the catalogue, where another leader may have stored a higher
+    /// mark.
     func forgetLoad(of node: NodeID) { marks[node]?.isLoaded = false }
 
-    /// - Returns: The highest mark that is known now.
+    /// - Returns: The node's highest known mark, including `mark`.
     func raise(_ node: NodeID, to mark: UInt64) async throws -> UInt64 {
         if marks[node]?.isLoaded != true {
             let query = ProtoSystemQuery.with { $0.getDiskMark.node = node.data }

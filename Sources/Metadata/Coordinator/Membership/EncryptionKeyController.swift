@@ -2,18 +2,24 @@ import ClusterView
 import Core
 import Messages
 
-/// The leader's part in the key ring, of which it sees only ids: it tells a gateway when older
-/// values of `ENCRYPTION_KEY` may be retired, and takes back keys that only storage nodes have.
+/// The system leader's part in managing the key ring, driven by heartbeats. The ring holds the
+/// cluster's data keys, wrapped in one slot per `ENCRYPTION_KEY` value; the leader sees only ids.
+///
+/// It tells a gateway when older values of `ENCRYPTION_KEY` may be retired, and recovers keys that
+/// only storage nodes still have.
 actor EncryptionKeyController {
     private let context: CoordinatorContext
-    /// As reported since the ring last changed. A gateway reports before it adds a slot, so a slot
-    /// is never retired on the strength of an earlier report.
+    /// The ids of each gateway's `ENCRYPTION_KEY` values, as reported since the ring last changed.
+    /// A gateway reports before it adds a slot, so an earlier report never causes a slot to be
+    /// retired.
     private var values: [NodeID: [UInt64]] = [:]
     private var reportedAt: (timeline: UInt64, generation: UInt64) = (0, 0)
     private var isProposing = false
 
     init(_ context: CoordinatorContext) { self.context = context }
 
+    /// Records a gateway's values, and checks whether the older ones may be retired.
+    ///
     /// - Returns: The generation of the ring if all gateways list the same value first and other
     ///   values still have slots; otherwise 0.
     func agreement(after reported: [UInt64], from gateway: NodeID) -> UInt64 {
@@ -32,7 +38,8 @@ actor EncryptionKeyController {
         return ring.mayRetireAll(except: first, gateways: gateways) ? ring.generation : 0
     }
 
-    /// The storage node offers its copy again with each heartbeat, until the cluster has it.
+    /// Merges a storage node's copy of the key ring into the catalogue's. A failure needs no retry
+    /// here: the node sends its copy with each heartbeat until the cluster has the keys.
     func include(_ copy: ProtoWrappedKeyRing, from node: NodeID) async {
         guard !isProposing, context.consensus.rules(of: .system) >= FeatureVersion.recovery,
             let ring = context.mirror.state.keyRing.including(copy)

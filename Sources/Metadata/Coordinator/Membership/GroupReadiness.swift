@@ -1,24 +1,26 @@
 import Core
 
-/// Whether a coordinator does its part in a group. Pure. Whoever replaces coordinators one after
-/// the other waits for it: a group that still needs the vote of the one before may not outlive the
-/// next.
+/// The part of a coordinator's readiness check that concerns one Raft group. Pure.
+///
+/// A rolling replacement waits for each new coordinator to be ready before it stops the next. If
+/// the group still counted on the vote of the one just stopped, it might lose its quorum then.
 struct GroupReadiness {
-    /// How long a caught-up learner waits for a promotion that no failure calls for. A leader that
-    /// runs an older release never makes it.
+    /// How long a caught-up learner waits for a promotion that is not needed to replace a failed
+    /// voter. The wait is bounded because a leader that runs an older release never makes that
+    /// promotion.
     static let promotionWaitMilliseconds: UInt64 = 20_000
 
     let me: NodeID
     let coordinators: [NodeID: VoterPlan.Coordinator]
-    /// BOOTSTRAP_EXPECT.
+    /// The minimum number of voters (`BOOTSTRAP_EXPECT`).
     let expectedCount: Int
 
-    /// - Parameter group: As this coordinator knows it; `nil` where it knows nothing.
-    /// - Returns: Why not, for operators; `nil` where it has all and votes, or stands by while all
-    ///   voters are up.
+    /// - Parameter group: This coordinator's view of the group, or `nil` if it has none.
+    /// - Returns: The reason why it is not ready, for operators. `nil` if it has caught up, and is
+    ///   either a voter or a standby (a learner) while all voters are up.
     func problem(of range: RangeID, _ group: ConsensusState?) -> String? {
         guard let group, group.leader != nil else { return "\(range) has no known leader" }
-        // The entry that made it a member comes with all that was there by then.
+        // A replica that has the entry that made it a member also has all earlier entries.
         let isMember = group.voters.contains(me) || group.learners[me] != nil
         guard isMember, !group.behind.contains(me) else {
             return "this coordinator's replica of \(range) is catching up"
@@ -29,8 +31,9 @@ struct GroupReadiness {
 
     /// Whether this coordinator is a learner that the leader is expected to promote.
     ///
-    /// Coordinators that start together count each other, also before the first probe and before
-    /// they are learners. Otherwise both would be ready as standbys just before their promotion.
+    /// Coordinators that start together count each other as caught-up learners, even before the
+    /// first probe and before they are learners. Otherwise both would report ready as standbys just
+    /// before their promotion.
     func awaitsPromotion(in group: ConsensusState) -> Bool {
         guard !group.voters.contains(me) else { return false }
         var plan = plan(group)

@@ -5,8 +5,9 @@ import Messages
 import Synchronization
 import Wire
 
-/// Answers `cluster.heartbeat`: refuses clones, hands the rest to the ``NodeKeeper``, and records
-/// what an accepted heartbeat says about the node's disk and encryption keys.
+/// Serves `cluster.heartbeat`. It refuses clones (a second process with the same node identity) and
+/// passes all other heartbeats to ``NodeKeeper``. From an accepted heartbeat it also records the
+/// node's disk mark (see ``DiskMarks``) and encryption key ids.
 final class HeartbeatService: Sendable {
     private let context: CoordinatorContext
     private let nodes: NodeKeeper
@@ -40,7 +41,7 @@ final class HeartbeatService: Sendable {
         var request = request
         let mark =
             peer.role == .storage ? try await diskMarks.raise(peer.node, to: request.diskMark) : 0
-        // The node reports this itself, but only once it has the reply.
+        // The node reports this problem itself, but only after it has received the response.
         if request.diskMark < mark, request.process != 0 {
             request.problems.insert("its disk is an older copy: copies may be missing", at: 0)
         }
@@ -62,12 +63,13 @@ final class HeartbeatService: Sendable {
         return reply
     }
 
-    /// Calls `done` once the actors that heartbeats wait for are free.
+    /// For stall detection: calls `done` once the actors that heartbeats depend on have responded.
     func ping(_ done: @escaping StallProbe.Done) async {
         await diskMarks.ping { [encryptionKeys] in Task { await encryptionKeys.ping(done) } }
     }
 
-    /// Goes on until cancelled.
+    /// Periodically stores the disk marks and forgets nodes that are not in the catalogue. Runs
+    /// until cancelled.
     func run() async throws {
         while !Task.isCancelled {
             try await context.clocks.tick(every: Self.pause)
@@ -81,7 +83,7 @@ final class HeartbeatService: Sendable {
         _ request: ProtoHeartbeatRequest, from peer: PeerIdentity
     ) -> ProcessLedger.Verdict {
         let known = context.mirror.state.nodes[peer.node]
-        // A coordinator is not kept waiting: the quorum may depend on its new address.
+        // Never make a coordinator wait: the quorum may depend on its new address.
         let isElsewhere =
             peer.role != .coordinator
             && known.map { $0.membership != .lost && $0.address != request.node.address } == true
@@ -109,6 +111,8 @@ final class HeartbeatService: Sendable {
         }
     }
 
+    /// Requests a check that every referenced chunk is on its replica nodes. Returns whether the
+    /// request was committed.
     private func requestCensus() async -> Bool {
         guard context.consensus.rules(of: .system) >= FeatureVersion.recovery else { return false }
         let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)

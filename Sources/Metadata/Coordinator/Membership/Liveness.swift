@@ -1,40 +1,44 @@
 import Core
 import Placement
 
-/// How nodes are doing just now, by their heartbeats. Pure; held by the system range's leader, made
-/// anew by each new leader.
+/// The heartbeat-based failure detector. Pure. The system range's leader keeps it in memory, and
+/// each new leader starts with an empty one. Times are monotonic milliseconds.
+///
+/// A node's state depends on the time since its last heartbeat:
 ///
 /// ```
-///   up ──3 s silent──► suspect ──10 s──► down ──REPAIR_DELAY──► lost (a command, not kept here)
+///   up ──────3 s─────► suspect ──10 s──► down ──REPAIR_DELAY──► lost (a command, not kept here)
 ///    ▲                    │                │
 ///    ╰──── heartbeat ─────┴────────────────╯
 /// ```
 ///
-/// A node that says goodbye is *stopped*: gone like one that is down, and everybody knows why.
+/// A node that sends a shutdown notice is *stopped*: unavailable like one that is down, but for a
+/// known reason.
 package struct Liveness: Equatable, Sendable {
     package enum State: Equatable, Sendable { case up, suspect, down, stopped }
 
-    /// What a node says of itself in each heartbeat.
+    /// The status that a node reports in each heartbeat.
     package struct Report: Equatable, Sendable {
         package var usedBytes: UInt64
         package var freeBytes: UInt64
         package var refusesWrites: Bool
-        /// Of a coordinator: it lacks much of what others have committed.
+        /// Coordinators only: its replicas lag far behind the committed log.
         package var isBehind: Bool
-        /// Of a coordinator: its disk has too little room for more objects.
+        /// Coordinators only: its disk has too little free space for more objects.
         package var isShortOfRoom: Bool
-        /// Of a coordinator: its disk is close to that.
+        /// Coordinators only: its disk is close to that limit.
         package var isLowOnSpace = false
-        /// Of a coordinator: its REPAIR_DELAY setting; 0 if it does not report one.
+        /// Coordinators only: its `REPAIR_DELAY` setting, or 0 if it does not report one.
         package var repairDelayMilliseconds: Int64 = 0
-        /// The heartbeat's time minus the leader's on arrival; `nil` from release 0.1.0.
+        /// The heartbeat's timestamp minus the leader's clock on arrival; `nil` if the node runs
+        /// release 0.1.0.
         package var clockOffsetMilliseconds: Int64?
-        /// 0 from release 0.1.0.
+        /// 0 if the node runs release 0.1.0.
         package var uptimeMilliseconds: UInt64 = 0
         package var epoch: UInt64
         package var problems: [String]
         package var notes: [String] = []
-        /// Of a storage node; `nil` before release 0.3.0.
+        /// Storage nodes only; `nil` if the node runs a release before 0.3.0.
         package var fileSystemFreeBytes: UInt64?
         package var sizeMix = SizeMix()
 
@@ -56,11 +60,12 @@ package struct Liveness: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         package fileprivate(set) var state: State
         package fileprivate(set) var report: Report
-        /// When the node was last heard; for one never heard by this leader, when it became leader.
+        /// When the last heartbeat arrived or, before the first, when this leader began to expect
+        /// one.
         package fileprivate(set) var heardAt: UInt64
-        /// False until this leader has heard the node itself.
+        /// Whether this leader has received a heartbeat from the node.
         package fileprivate(set) var isHeard: Bool
-        /// Only `dstnode status` asks for it: it wakes no watch.
+        /// Used only by `dstnode status`, so a change does not raise the version.
         package fileprivate(set) var clockSkew = ClockSkew()
     }
 
@@ -70,8 +75,8 @@ package struct Liveness: Equatable, Sendable {
     package static let spaceIntervalMilliseconds: UInt64 = 1_000
 
     package private(set) var entries: [NodeID: Entry] = [:]
-    /// Grows whenever something changed that others act on or show: who is up, refuses writes, has
-    /// become full or no longer so, or holds notably more or less.
+    /// Rises with each change that watchers act on or display: a node's state changes, it starts or
+    /// stops refusing writes or being full, or its usage changes notably.
     package private(set) var version: UInt64 = 1 {
         // Each version carries all entries.
         didSet { hasSpaceChanged = false }
@@ -81,8 +86,8 @@ package struct Liveness: Equatable, Sendable {
 
     package init() {}
 
-    /// A node of the catalogue that has not been heard yet: it gets the benefit of the doubt for as
-    /// long as a node that was just heard.
+    /// Starts tracking a registered node that has not sent a heartbeat to this leader yet. It
+    /// counts as up, and times out as if it had just sent one.
     package mutating func expect(_ node: NodeID, now: UInt64) {
         guard entries[node] == nil else { return }
         entries[node] = Entry(state: .up, report: Report(), heardAt: now, isHeard: false)
@@ -113,14 +118,15 @@ package struct Liveness: Equatable, Sendable {
         if entries.removeValue(forKey: node) != nil { version += 1 }
     }
 
-    /// So many milliseconds count for nobody's silence.
+    /// Excludes this much time from every node's timeout, after a pause of the leader's process.
     package mutating func forgive(_ milliseconds: UInt64, now: UInt64) {
         for (node, entry) in entries {
             entries[node]?.heardAt = max(entry.heardAt, min(now, entry.heardAt + milliseconds))
         }
     }
 
-    /// Moves silent nodes on, and publishes changes of space that were held back.
+    /// Marks nodes without a recent heartbeat suspect or down, and publishes space changes that
+    /// were held back by the rate limit.
     package mutating func tick(now: UInt64) {
         for (node, entry) in entries where entry.state != .stopped {
             let silent = now - min(now, entry.heardAt)
@@ -141,7 +147,7 @@ package struct Liveness: Equatable, Sendable {
         nextSpaceVersionAt = now + Self.spaceIntervalMilliseconds
     }
 
-    /// Nodes silent for `milliseconds` or more.
+    /// The nodes without a heartbeat for `milliseconds` or more.
     package func silent(for milliseconds: UInt64, now: UInt64) -> [NodeID] {
         entries.filter {
             now - min(now, $0.value.heardAt) >= milliseconds
@@ -166,7 +172,7 @@ package struct Liveness: Equatable, Sendable {
             || before.isLowOnSpace != after.isLowOnSpace || before.sizeMix != after.sizeMix
     }
 
-    /// The number's first four bits.
+    /// Rounds down to the four most significant bits.
     private static func roughly(_ bytes: UInt64) -> UInt64 {
         let lowBits = max(0, UInt64.bitWidth - bytes.leadingZeroBitCount - 4)
         return (bytes >> lowBits) << lowBits
@@ -180,7 +186,7 @@ package struct ClockSkew: Equatable, Sendable {
     static let samplesMax = 5
     /// Heartbeats that arrive together, as after a pause of the leader, count as one sample.
     static let spacingMilliseconds: UInt64 = 500
-    /// A clock counts as behind by more than ``delayMilliseconds`` only after so many samples.
+    /// The samples needed before a clock counts as behind by more than ``delayMilliseconds``.
     static let samplesMin = 3
     static let delayMilliseconds: Int64 = 250
 
@@ -189,7 +195,8 @@ package struct ClockSkew: Equatable, Sendable {
 
     package init() {}
 
-    /// - Parameter offset: The heartbeat's time minus the leader's on arrival, in milliseconds.
+    /// - Parameter offset: The heartbeat's timestamp minus the leader's clock on arrival, in
+    ///   milliseconds.
     package mutating func add(_ offset: Int64, now: UInt64) {
         if let last = samples.last, now < sampledAt + Self.spacingMilliseconds {
             samples[samples.count - 1] = max(last, offset)
@@ -199,7 +206,8 @@ package struct ClockSkew: Equatable, Sendable {
         sampledAt = now
     }
 
-    /// Positive: ahead. `nil` while a delay cannot be told from a clock that is behind.
+    /// The skew, positive if the node is ahead. `nil` while network delay cannot be distinguished
+    /// from a clock that is behind.
     package var milliseconds: Int64? {
         guard let best = samples.max() else { return nil }
         return samples.count >= Self.samplesMin || best >= -Self.delayMilliseconds ? best : nil

@@ -1,7 +1,9 @@
 import Core
 import Logging
 
-/// Keeps the mirror up to date with what is applied here, and wakes who waits for it.
+/// Refreshes the ``SystemMirror`` whenever the local replica of the system range applies entries,
+/// and wakes the waiting watches. It also notifies ``NodeKeeper`` when this node becomes the
+/// leader.
 struct MirrorKeeper: Sendable {
     let mirror: SystemMirror
     let nodes: NodeKeeper
@@ -10,10 +12,10 @@ struct MirrorKeeper: Sendable {
     let clocks: any Clocks
     let logger: Logger
 
-    /// After the system range could not be read.
+    /// The pause after a failed read of the system range.
     static let retryPause = Duration.milliseconds(250)
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         var isBehind = false
         for await _ in leadership.wakeUps {
@@ -21,15 +23,16 @@ struct MirrorKeeper: Sendable {
             if isApplied { isBehind = await !refresh(isRepeated: isBehind) }
             if let ledTerm { await nodes.leads(term: ledTerm) }
             guard isBehind else { continue }
-            // Until the next change, which may be long in coming, nobody else wakes this loop.
+            // Schedule a retry: otherwise only the next change would wake this loop, and that may
+            // take long.
             try await clocks.sleep(for: Self.retryPause)
             leadership.readAgain()
         }
         try Task.checkCancellation()
     }
 
-    /// - Parameter isRepeated: It failed before, and that was said.
-    /// - Returns: Whether the mirror has all that is applied here.
+    /// - Parameter isRepeated: The previous attempt failed too, and its error was logged.
+    /// - Returns: Whether the mirror has caught up with the local replica.
     private func refresh(isRepeated: Bool) async -> Bool {
         do {
             try await mirror.refresh()

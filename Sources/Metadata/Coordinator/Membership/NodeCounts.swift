@@ -1,7 +1,7 @@
 import ClusterView
 import Core
 
-/// How many nodes of a role are in a state, as the cluster sees them.
+/// The number of nodes with one role and state, for metrics.
 package struct NodeCount: Equatable, Sendable {
     package let role: NodeRole
     /// `up`, `suspect`, `down`, `stopped`, or `lost`.
@@ -10,8 +10,8 @@ package struct NodeCount: Equatable, Sendable {
 
     private static let states = ["up", "suspect", "down", "stopped", "lost"]
 
-    /// Every role and state, those without nodes too: an alert wants a nought, not a gap. Nodes
-    /// that were removed are not counted.
+    /// The counts of every role and state, including zeros, since alerts need a 0 rather than a
+    /// missing series. Removed nodes are not counted.
     package static func all(in state: ClusterState) -> [NodeCount] {
         var counts: [NodeRole: [String: Int]] = [:]
         for node in state.nodes.values where node.membership != .left {

@@ -9,9 +9,11 @@ import SwiftProtobuf
 import Synchronization
 import Wire
 
-/// Keeps the catalogue's list of nodes and knows how they are doing: takes heartbeats, registers
-/// who is new, gives up who is silent for too long. Acts on the system range's leader only; what it
-/// knows of liveness is made anew with each leadership.
+/// Maintains the catalogue's list of nodes and tracks their liveness. It processes heartbeats,
+/// registers new nodes, and marks a node lost after `REPAIR_DELAY` without a heartbeat, which makes
+/// the cluster rebuild its copies elsewhere.
+///
+/// It acts only on the system range's leader. Liveness is kept in memory and reset in each term.
 actor NodeKeeper {
     private let consensus: any Consensus
     private let mirror: SystemMirror
@@ -21,9 +23,10 @@ actor NodeKeeper {
     private var liveness = Liveness()
     private var repairDelay = RepairDelayPlan()
     private var term: UInt64 = 0
-    /// When it last looked at the time: while it leads, several times a second.
+    /// The time of the last ``tick()``, which runs several times a second on the leader.
     private var tickedAt: UInt64?
-    /// Nodes whose registration is under way, so that one change is proposed once.
+    /// The nodes with a change of their record in flight, so that each change is proposed only
+    /// once.
     private var registering: Set<NodeID> = []
 
     static let proposeDeadline = TimeAmount.seconds(3)
@@ -41,7 +44,7 @@ actor NodeKeeper {
         self.logger = logger
     }
 
-    /// This node has become the system range's leader.
+    /// Called when this node has become the system range's leader.
     func leads(term: UInt64) {
         self.term = term
         liveness = Liveness()
@@ -51,13 +54,13 @@ actor NodeKeeper {
         changed.raise()
     }
 
-    /// What watches answer: who is up, by this leader's picture.
+    /// The liveness that watches and `dstnode status` report. It may be from an earlier term.
     var picture: (entries: [NodeID: Liveness.Entry], version: UInt64, term: UInt64) {
         (liveness.entries, liveness.version, term)
     }
 
-    /// Who is up, for decisions: `nil` where this node does not lead, or has only the picture of an
-    /// earlier leadership, which is too old to act on.
+    /// The liveness on which to base decisions. `nil` if this node is not the leader, or if its
+    /// liveness is from an earlier term and therefore too old to act on.
     var currentEntries: [NodeID: Liveness.Entry]? {
         get async {
             guard consensus.isLeader(.system), let group = await consensus.state(of: .system),
@@ -77,6 +80,7 @@ actor NodeKeeper {
 
     // MARK: Heartbeats
 
+    /// Processes a heartbeat. The status `notLeader` also serves to make the sender retry.
     func heard(_ request: ProtoHeartbeatRequest, from peer: PeerIdentity) async throws
         -> ProtoHeartbeatReply
     {
@@ -91,7 +95,7 @@ actor NodeKeeper {
             }
         }
         guard mirror.state.replicationFactor > 0 else {
-            // The first leader has yet to write the cluster down: ask again.
+            // The first leader has not initialized the cluster yet.
             return .with { $0.status = .notLeader }
         }
         guard term > 0 else {
@@ -99,10 +103,11 @@ actor NodeKeeper {
             return .with { $0.status = .notLeader }
         }
         if request.isLeaving, await currentEntries == nil {
-            // The picture is about to be begun anew, and a goodbye is said once: ask again.
+            // The liveness is about to be reset, and a node does not repeat an acknowledged
+            // shutdown notice.
             return .with { $0.status = .notLeader }
         }
-        // Before registration, whose duration would look like clock skew.
+        // Compute this before registration, whose duration would look like clock skew.
         let report = report(in: request, of: node.role)
         if isNameInDoubt(node, uptime: request.uptimeMs) { return .with { $0.status = .notLeader } }
         if let refusal = await register(node, request.node, isLeaving: request.isLeaving) {
@@ -121,7 +126,8 @@ actor NodeKeeper {
         if request.isBack { await takeBack(node.id) }
         let state = mirror.state
         let membership = state.nodes[node.id]?.membership ?? .member
-        // Every node asks every second: what takes long is done for those alone who need it.
+        // Counting partitions is slow and every node sends a heartbeat each second, so count them
+        // only for a node that is leaving.
         let isLeaving = request.wantsDrain || membership == .draining
         return .with {
             $0.status = .done
@@ -139,7 +145,7 @@ actor NodeKeeper {
         }
         guard role == .coordinator else { return report }
         report.repairDelayMilliseconds = request.repairDelayMs
-        // All coordinators have the same reserve. One whose disk does not say reports 0.
+        // All coordinators have the same reserve. One that cannot measure its free space reports 0.
         let reserve = UInt64(
             clamping: (consensus as? any RunningConsensus)?.room?.reservedBytes ?? 0)
         report.isLowOnSpace =
@@ -148,11 +154,11 @@ actor NodeKeeper {
         return report
     }
 
-    /// A storage node's machine is about to go. It drains only if other machines have a disk for
-    /// every copy and fragment; otherwise it goes as one that fails. One that holds nothing may go,
-    /// and must get nothing any more.
+    /// Starts draining a storage node whose machine is about to be terminated. It drains only if
+    /// other machines have a disk for every copy and fragment; otherwise its termination is handled
+    /// as a failure. A node without partitions always drains, so that it is assigned none.
     ///
-    /// - Returns: Why it cannot drain yet. Every heartbeat asks again.
+    /// - Returns: Why it cannot drain yet. Each heartbeat repeats the request.
     private func drain(_ node: NodeID) async -> String? {
         let state = mirror.state
         guard let known = state.nodes[node], known.role == .storage, known.isMember,
@@ -172,8 +178,8 @@ actor NodeKeeper {
         return nil
     }
 
-    /// A storage node that drained because its machine was about to go: a cloud may start the same
-    /// machine again, or another one with its disk.
+    /// Cancels the drain of a storage node that is back after a termination notice. A cloud
+    /// provider may restart the same machine, or attach its disk to another one.
     private func takeBack(_ node: NodeID) async {
         guard let known = mirror.state.nodes[node], known.membership == .draining,
             !registering.contains(node)
@@ -186,9 +192,9 @@ actor NodeKeeper {
         _ = await propose { $0.setMembership = .of(node, .member) }
     }
 
-    /// Brings the catalogue in line with what the node says of itself.
+    /// Updates the node's catalogue record to match its heartbeat, and readmits it if it was lost.
     ///
-    /// - Returns: Why the cluster will not have the node, or `nil`.
+    /// - Returns: Why the cluster refuses the node, or `nil`.
     private func register(
         _ node: ClusterState.Node, _ message: ProtoNode, isLeaving: Bool
     ) async -> String? {
@@ -199,7 +205,8 @@ actor NodeKeeper {
                 + "directory may join instead"
         }
         if node.role == .coordinator, let known, known.address != node.address {
-            // The commit that records the address may need this very node for its quorum.
+            // Use the new address at once: the commit that records it may need this node for its
+            // quorum.
             mirror.addresses.set(node.address, of: node.id)
         }
         guard !isLeaving, !registering.contains(node.id) else { return nil }
@@ -207,22 +214,24 @@ actor NodeKeeper {
         defer { registering.remove(node.id) }
         if known.map({ isSame($0, node) }) != true {
             if let refusal = await put(node, message) { return refusal }
-            // The upgrade controller polls, and would miss a short rollback.
+            // Restart the upgrade's waiting period here. The upgrade controller polls, and would
+            // miss a short rollback.
             if let known, node.rules < known.rules { await recordUpgradeReady(since: 0) }
         }
         if let known, known.membership == .lost {
-            // Its label may have passed to a replacement meanwhile.
+            // A replacement may have taken its name in the meantime.
             if let refusal = await claimLabel(of: node) { return refusal }
             logger.notice("lost node rejoined", metadata: ["node": "\(node.label) \(node.id)"])
             let membership: ProtoMembership = known.wasDraining ? .draining : .member
             let result = await propose { $0.setMembership = .of(node.id, membership) }
-            // A lost gateway may have made room for others; then it is a new node.
+            // The record of a lost gateway may have been evicted for others. Register it as a new
+            // node then.
             if result?.failure == .noSuchNode { return await put(node, message) }
         }
         return nil
     }
 
-    /// Why a node whose binary supports this feature version at most may not take part.
+    /// Returns why a node that supports only feature versions up to `version` is refused, or `nil`.
     nonisolated func refusal(ofVersion version: Int) -> String? {
         let active = consensus.rules(of: .system)
         guard version < active else { return nil }
@@ -292,9 +301,10 @@ actor NodeKeeper {
         }
     }
 
-    /// Whether the node's name belongs to one that this leader has neither heard nor seen fail, as
-    /// after a restore, or whose address it has just taken over. The node asks again; a refusal
-    /// would make it exit.
+    /// Whether it is too early to tell if a new node's name or disk path is free. That is so while
+    /// the previous owner is not down yet, and has either sent no heartbeat to this leader (as
+    /// after a restore) or just lost its address to the new node. The new node then retries,
+    /// because a refusal would make it exit.
     private func isNameInDoubt(_ node: ClusterState.Node, uptime: UInt64) -> Bool {
         let state = mirror.state
         guard state.nodes[node.id]?.isMember != true else { return false }
@@ -310,8 +320,10 @@ actor NodeKeeper {
         }
     }
 
-    /// Two live nodes may not share a label. A silent one gives it up to its replacement, and is
-    /// given up itself: its disk has been replaced.
+    /// Enforces that live nodes have unique names. A node with the same name that is down or
+    /// stopped is marked lost, since its disk has been replaced.
+    ///
+    /// - Returns: Why the cluster refuses the node, or `nil`.
     private func claimLabel(of node: ClusterState.Node) async -> String? {
         let holders = mirror.state.nodes.values.filter {
             $0.label == node.label && $0.id != node.id
@@ -348,15 +360,15 @@ actor NodeKeeper {
         }
     }
 
-    // MARK: Time
+    // MARK: Failure detection
 
-    /// Moves silent nodes on; gives up those silent for longer than REPAIR_DELAY.
+    /// Updates the nodes' states, and marks those without a heartbeat for `REPAIR_DELAY` as lost.
     func tick() async {
         guard await currentEntries != nil else { return }
         let before = liveness.version
         expectKnown()
         let now = clocks.monotonic.milliseconds
-        // Who stood still himself, as a suspended machine does, has heard nobody.
+        // Do not count a pause of this process, as on a suspended machine, as missed heartbeats.
         let silence = now - min(now, tickedAt ?? now)
         if silence >= Liveness.suspectAfterMilliseconds { liveness.forgive(silence, now: now) }
         tickedAt = now
@@ -366,7 +378,7 @@ actor NodeKeeper {
         await markLost(now: now)
     }
 
-    /// Follows the coordinators' REPAIR_DELAY once they have all been restarted with a new one.
+    /// Applies the coordinators' `REPAIR_DELAY` once they have all been restarted with a new value.
     private func applyRepairDelaySetting() async {
         guard let delay = RepairDelayPlan.newSetting(in: mirror.state, liveness.entries) else {
             return
@@ -381,7 +393,7 @@ actor NodeKeeper {
             metadata: ["value": "\(DurationText.format(.milliseconds(delay)))"])
     }
 
-    /// - Parameter now: Of the last look at the heartbeats.
+    /// - Parameter now: The time at which the liveness was last updated.
     private func markLost(now: UInt64) async {
         let state = mirror.state
         repairDelay.observe(state, now: clocks.monotonic.milliseconds)

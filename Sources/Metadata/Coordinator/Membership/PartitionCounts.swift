@@ -1,6 +1,7 @@
 import ClusterView
 
-/// The redundancy of the cluster map, counted as for `dstnode status`.
+/// The numbers of under-replicated and moving partitions, for metrics. They are counted the same
+/// way as for `dstnode status`.
 package struct PartitionCounts: Equatable, Sendable {
     package let total: Int
     package let underReplicated: Int

@@ -1,28 +1,29 @@
 import Core
 
-/// Decides which process may act as a node when several send heartbeats with its identity. Pure.
+/// Decides which process may act as a node when several send heartbeats with its identity, as after
+/// a disk or VM was cloned. Pure; used by ``HeartbeatService``.
 ///
-/// A restart and a clone look the same at first. They differ in whether the previous process, the
-/// owner, goes on sending heartbeats, so a newcomer waits until that is known.
+/// A restart and a clone look the same at first. They differ in whether the previously accepted
+/// process, the *owner*, keeps sending heartbeats, so a new process waits until that is known.
 struct ProcessLedger: Sendable {
-    /// What a heartbeat says about its sender.
+    /// What a heartbeat reports about its sender.
     struct Claim: Sendable {
         var process: Process
         var uptimeMilliseconds: UInt64
         var isLeaving = false
-        /// The catalogue has another address for this node, where a process may be running that
-        /// this leader has yet to hear from.
+        /// The catalogue has another address for this node. A process may be running there that has
+        /// not sent a heartbeat to this leader yet.
         var isRegisteredElsewhere = false
     }
 
     struct Process: Hashable, Sendable {
-        /// 0 from release 0.1.0, which also sends no uptime.
+        /// 0 if the node runs release 0.1.0, which also sends no uptime.
         var id: UInt64
         var address: String
     }
 
     enum Verdict: Equatable, Sendable {
-        /// `isNew`: the first heartbeat of this owner that this leader accepts.
+        /// `isNew`: this is the owner's first heartbeat that this leader accepts.
         case accept(isNew: Bool)
         case wait
         /// `mayHaveServed`: the refused process may hold copies that the owner lacks.
@@ -32,7 +33,7 @@ struct ProcessLedger: Sendable {
     private struct Sighting {
         let process: Process
         let startedAt: Int64
-        /// Its first heartbeat beside the current owner; `nil` before that.
+        /// When its first heartbeat arrived under the current owner; `nil` before that.
         var firstAt: Int64?
         var lastAt: Int64
         var isLeaving: Bool
@@ -44,17 +45,18 @@ struct ProcessLedger: Sendable {
         var others: [Sighting] = []
     }
 
-    /// An owner without a heartbeat for this long is taken to be gone.
+    /// An owner without a heartbeat for this long is assumed to have exited.
     static let silenceMilliseconds = Int64(Liveness.suspectAfterMilliseconds)
-    /// Two processes are both running if both are heard this long after the newcomer first was.
-    /// A heartbeat that was in flight when its sender died proves nothing.
+    /// Two processes are both running if both send heartbeats this long after the new one's first.
+    /// The margin allows for a heartbeat that was still in flight when its sender died.
     static let overlapMilliseconds: Int64 = 900
     /// An owner that has run for this long is not displaced by an older process.
     static let establishedMilliseconds: Int64 = 30_000
     private static let othersMax = 8
 
     private var entries: [NodeID: Entry] = [:]
-    /// Since when heartbeats have arrived without a gap: silence before that means nothing.
+    /// Since when heartbeats of any node have arrived without a gap. Before that, this node may not
+    /// have been the leader or running, so a missing heartbeat proves nothing.
     private var listeningSince: Int64 = 0
     private var lastHeartbeatAt: Int64?
 
@@ -94,7 +96,7 @@ struct ProcessLedger: Sendable {
         return verdict
     }
 
-    /// Bounds the ledger by the catalogue's nodes.
+    /// Drops the nodes that are no longer in the catalogue, which bounds the ledger's size.
     mutating func forget(where isGone: (NodeID) -> Bool) {
         entries = entries.filter { !isGone($0.key) }
     }

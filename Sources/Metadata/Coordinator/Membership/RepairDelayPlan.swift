@@ -1,12 +1,14 @@
 import ClusterView
 import Core
 
-/// Decides when a changed REPAIR_DELAY takes effect (decision 16). Pure; one for each leadership.
+/// Decides when a change of `REPAIR_DELAY`, the time without a heartbeat after which a node is
+/// marked lost, takes effect (decision 16). Pure. ``NodeKeeper`` creates one for each term that it
+/// leads.
 package struct RepairDelayPlan: Sendable {
     private var delay: Int64 = 0
     /// When this leader first saw the current delay.
     private var seenAt: UInt64 = 0
-    /// Whether the delay may have been another before.
+    /// Whether the cluster may have had a different delay before.
     private var wasChanged = false
 
     package init() {}
@@ -20,8 +22,9 @@ package struct RepairDelayPlan: Sendable {
 
     /// How long a node must have been without a heartbeat to be marked lost.
     ///
-    /// An isolated storage node may still go by a longer delay. Its write lease has expired once
-    /// its last heartbeat, or the change, is older than the longest lease.
+    /// An isolated storage node may not know of the change, and still hold a write lease based on a
+    /// longer delay. That lease has expired once the node's last heartbeat, or the change, is older
+    /// than the longest possible lease.
     package func silenceMilliseconds(of role: NodeRole, now: UInt64) -> UInt64 {
         let lease = UInt64(RepairDelay.writeLeaseMillisecondsMax)
         let mayBeUnaware = role == .storage && wasChanged && now < seenAt + lease
@@ -36,7 +39,8 @@ package struct RepairDelayPlan: Sendable {
         let members = state.nodes.values.filter { $0.role == .coordinator && $0.isMember }
         let settings = Set(
             members.compactMap { node -> Int64? in
-                // One that has not reported yet counts as 0, and so delays the decision.
+                // A coordinator that has not reported yet counts as 0, which postpones the
+                // decision.
                 guard let entry = liveness[node.id] else { return 0 }
                 return entry.state == .down || entry.state == .stopped
                     ? nil : entry.report.repairDelayMilliseconds

@@ -4,10 +4,13 @@ import Messages
 import NIOCore
 import Synchronization
 
-/// This coordinator's copy of the system range's state: read from its own replica after each
-/// applied batch, or what the leader has told it, where that is newer. A replica may be far behind,
-/// or get nothing at all while the node is no member of the group, and yet lead other ranges by it.
-/// Whoever leads the system range is at most as far behind as its own apply.
+/// This coordinator's in-memory view of the system range: nodes, buckets, keys and the cluster map.
+///
+/// It is read from the local replica after each applied batch, but the state received from the
+/// leader is used when that is newer. The local replica may lag far behind, or get no entries at
+/// all while this node is not in the group, and the node still needs the state to lead other
+/// ranges. On the system range's leader, the view is at least as new as the entries applied
+/// locally.
 final class SystemMirror: Sendable {
     private let consensus: any Consensus
     let addresses: AddressBook
@@ -16,7 +19,8 @@ final class SystemMirror: Sendable {
     private let shared = Mutex(ClusterState())
     private let rebuildCount = Atomic<UInt64>(0)
 
-    /// - Parameter told: What this node knows by its watch of the system range's leader.
+    /// - Parameter told: Returns the state that this node has received by watching the system
+    ///   range's leader.
     init(
         consensus: any Consensus, addresses: AddressBook, clocks: any Clocks,
         told: @escaping @Sendable () -> ClusterState
@@ -27,9 +31,11 @@ final class SystemMirror: Sendable {
         self.told = told
     }
 
-    /// What was applied here, and nothing else: always read in the same steps.
+    /// The state read from the local replica alone. Unlike ``state``, it never switches between
+    /// sources.
     var own: ClusterState { shared.withLock { $0 } }
 
+    /// The newer of the local replica's state and the state received from the leader.
     var state: ClusterState {
         let own = self.own
         let told = self.told()
@@ -42,16 +48,19 @@ final class SystemMirror: Sendable {
         return state.cluster != nil && !state.hold.isSet
     }
 
-    /// Waits until the copy is as new as `revision`; bounded, for the caller acts on what it sees.
+    /// Waits until ``own`` has reached `revision`, for at most two seconds. Callers act on whatever
+    /// state they then see, so a timeout is not an error.
     func reached(revision: UInt64) async {
         for _ in 0..<200 where own.revision < revision {
             try? await clocks.sleep(for: .milliseconds(10))
         }
     }
 
-    /// Reads what is new. Called by one task.
+    /// Reads the changes that the local replica has applied since the last call. Only one task may
+    /// call it.
     func refresh() async throws {
-        // What was read before a rebuild may have been damaged.
+        // After a replica was rebuilt, reread everything: the earlier reads may have returned
+        // damaged data.
         let rebuilds = (consensus as? RaftHost)?.metrics.rebuilds ?? 0
         let since = rebuilds == rebuildCount.load(ordering: .relaxed) ? own.revision : 0
         let query = try ProtoSystemQuery.with { $0.getChanges.since = since }
@@ -75,7 +84,7 @@ final class SystemMirror: Sendable {
     }
 }
 
-/// Why the copy is not up to date; the caller logs and tries again.
+/// Why the mirror could not be refreshed. The caller logs it and retries.
 enum SystemMirrorError: Error, Equatable, CustomStringConvertible {
     case unanswered(String)
 

@@ -5,12 +5,14 @@ import Messages
 import NIOCore
 import SwiftProtobuf
 
-/// Proposals of the coordinators themselves to the ranges they lead.
+/// Proposes a coordinator's own commands to a range that it leads, filling in the command id and
+/// timestamp. A command that the catalogue rejects as too old is retried once with a later
+/// timestamp.
 enum SystemProposal {
     /// Proposes to the system range.
     ///
-    /// - Returns: `nil` where it did not get through, or may not have: the caller looks at the
-    ///   state again and, if it is still wanted, proposes again.
+    /// - Returns: `nil` if the proposal failed or its outcome is unknown. The caller then rereads
+    ///   the state, and proposes again if that is still needed.
     static func propose(
         _ consensus: any Consensus, _ clocks: any Clocks, _ logger: Logger,
         _ fill: @Sendable (inout ProtoSystemCommand) -> Void
@@ -24,6 +26,7 @@ enum SystemProposal {
         return await propose(command, to: .system, consensus, logger)
     }
 
+    /// The same for a data range.
     static func propose(
         _ range: RangeID, _ consensus: any Consensus, _ clocks: any Clocks, _ logger: Logger,
         _ fill: @Sendable (inout ProtoRangeCommand) -> Void

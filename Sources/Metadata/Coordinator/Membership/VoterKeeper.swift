@@ -3,12 +3,13 @@ import Core
 import Logging
 import NIOCore
 
-/// Brings the membership of the groups that this node leads where ``VoterPlan`` wants it.
+/// Carries out the Raft membership changes that ``VoterPlan`` chooses, in each group that this node
+/// leads. Its loop also drives the probes of the other coordinators.
 struct VoterKeeper: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let probes: CoordinatorProbes
-    /// BOOTSTRAP_EXPECT.
+    /// The minimum number of voters (`BOOTSTRAP_EXPECT`).
     let expectedCount: Int
     let clocks: any Clocks
     let paced: PacedClocks
@@ -16,16 +17,18 @@ struct VoterKeeper: Sendable {
 
     static let pause = Duration.seconds(1)
     static let changeDeadline = TimeAmount.seconds(5)
-    /// Steps for one group in one round: a replacement follows a removal without a pause.
+    /// The most steps for one group in one round, so that a replacement follows a removal without a
+    /// pause.
     static let stepsMax = 4
     private static let matchPause: Duration = .milliseconds(5)
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         var lastHealth: [NodeID: VoterPlan.Health] = [:]
         var isSettled = false
         while !Task.isCancelled {
-            // Probes count rounds as time, so a round may only vary while there is no peer.
+            // Failure detection counts probe rounds, so the interval may vary only while there are
+            // no peers.
             if mirror.state.cluster != nil, mirror.state.isOneProcess {
                 try await paced.tick(every: Self.pause)
             } else {
@@ -55,9 +58,11 @@ struct VoterKeeper: Sendable {
         guard let group = await consensus.state(of: range), group.isLeader else { return false }
         let state = mirror.state
         var coordinators = probes.coordinators(of: state)
-        // Before the founders are in the catalogue nobody is taken for removed.
+        // Wait until the founders are in the catalogue: the plan treats an unknown voter as
+        // removed.
         guard group.voters.allSatisfy({ coordinators[$0] != nil }) else { return false }
-        // Who answers and lacks entries is as good as nobody for a majority.
+        // A node that responds to probes but lacks entries does not help to commit, so do not count
+        // it towards a majority.
         for voter in group.behind.union(stalled.subtracting(group.voters))
         where coordinators[voter]?.health == .healthy {
             coordinators[voter]?.health = .silent
@@ -88,8 +93,10 @@ struct VoterKeeper: Sendable {
         return isDone
     }
 
-    /// A replica whose disk hangs goes on answering, and in an idle range it even stays caught up.
-    /// So each learner must write one more entry, an empty one, before it votes.
+    /// Commits an empty entry, and returns the learners that do not write it in time.
+    ///
+    /// A replica whose disk hangs still responds, and in an idle range it even appears caught up.
+    /// So each learner must write one more entry before it is promoted.
     private func failingToWrite(_ learners: [NodeID], in range: RangeID) async -> [NodeID] {
         guard !learners.isEmpty else { return [] }
         let deadline: NIODeadline = consensus.commitDeadline(Self.changeDeadline)

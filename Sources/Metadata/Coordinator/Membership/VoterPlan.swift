@@ -1,32 +1,36 @@
 import Core
 import Raft
 
-/// Decides the next step that brings one Raft group's membership where it should be. Pure; asked by
-/// the group's leader again and again, one step at a time (single-server changes, thesis 4.1). It
-/// keeps no state between steps, so any later leader can continue.
+/// Chooses the next membership change of one Raft group. Pure. The group's leader calls it
+/// repeatedly and makes one single-server change at a time (Raft thesis §4.1). It keeps no state
+/// between steps, so any later leader can continue.
 ///
 /// Rules (decision 33):
-/// - Voters: the largest odd number of healthy, caught-up coordinators, at most ``votersMax``.
-/// - A newcomer is a learner until it has caught up; others are so meanwhile, for it may never be
-///   able to. Who is not needed as a voter stays one: it has
-///   a copy by the time it is (decision 18).
-/// - A voter that is down or lost is removed once a learner has caught up, and the learner votes
-///   after that: the group never depends on a replacement that may fail as well (decision 13).
+/// - The number of voters is the largest odd number of healthy, caught-up coordinators, at most
+///   ``votersMax``.
+/// - A new coordinator is a learner until it has caught up (Raft thesis §4.2.1). Further learners
+///   are added meanwhile, since it may never catch up. A coordinator that is not needed as a voter
+///   stays a learner, so that it already has a replica when it is needed (decision 18).
+/// - A voter that is down or lost is removed once a learner has caught up, and the learner is
+///   promoted after that. The group thus never depends on a replacement that may fail as well
+///   (decision 13).
 /// - Without a replacement the group shrinks, but not below three voters or ``expectedCount``.
-/// - Voters share a machine only while there are fewer than three, and are then at most three.
+/// - Voters share a machine only while there are fewer than three machines, and there are then at
+///   most three voters.
 /// - Voters are spread over zones. A group of five prefers the newest coordinators.
-/// - Only while a majority of the voters is healthy. Otherwise nothing happens: an operator
-///   decides.
+/// - Changes are made only while a majority of the voters is healthy. Otherwise an operator must
+///   decide.
 package struct VoterPlan: Equatable, Sendable {
     package enum Health: Equatable, Sendable {
         case healthy
-        /// Missed a probe, or lags behind the log: not counted on, and not replaced yet.
+        /// Missed a probe, or lags behind the log. It does not count as healthy, but is not
+        /// replaced yet.
         case silent
-        /// Shut down, or missed several probes in a row: a learner may take its vote.
+        /// Shut down, or missed several probes in a row. A learner may replace it as a voter.
         case down
         /// No heartbeat within REPAIR_DELAY.
         case lost
-        /// Removed by an operator: goes, replaced or not.
+        /// Removed by an operator. It leaves the group even if there is no replacement.
         case left
     }
 
@@ -34,7 +38,7 @@ package struct VoterPlan: Equatable, Sendable {
         package var health: Health
         package var zone: String
         package var joinedMilliseconds: Int64
-        /// Empty for one that has its machine to itself.
+        /// Empty if the coordinator does not share its machine with others.
         package var machine = ""
 
         package init(_ health: Health, zone: String, joinedMilliseconds: Int64) {
@@ -62,7 +66,7 @@ package struct VoterPlan: Equatable, Sendable {
     package var learners: [NodeID: Bool]
     /// All coordinators of the catalogue.
     package var coordinators: [NodeID: Coordinator]
-    /// BOOTSTRAP_EXPECT: only an operator takes the group below this number of voters.
+    /// `BOOTSTRAP_EXPECT`. Only an operator can take the group below this number of voters.
     package var expectedCount: Int
 
     package init(
@@ -83,9 +87,9 @@ package struct VoterPlan: Equatable, Sendable {
         return change ?? newcomer.map { .addLearner($0) } ?? .none
     }
 
-    /// ``next``, except that the only voter gains two at once. A learner that goes down while it
-    /// waits for that is removed, so that the members show which replicas exist. It is added again
-    /// when it responds.
+    /// Like ``next``, except that a group with one voter promotes two learners at once. A learner
+    /// that goes down while it waits for that is removed, so that the membership shows which
+    /// replicas exist. It is added again when it responds.
     package var nextWithoutTwoVoters: Step {
         let step: Step = next
         if step == .none, voters.count == 1, learners.count > 1,
@@ -124,7 +128,7 @@ package struct VoterPlan: Equatable, Sendable {
 
     /// The next change of voters while some voter is not healthy.
     private var repair: Step? {
-        // One more voter leaves the quorum of an even group as it is.
+        // Adding a voter to a group of even size does not raise its quorum.
         if hasVacancy, let promotion { return promotion }
         let lost = voters.filter { health($0) == .lost }
         let failed = lost + voters.filter { health($0) == .down }
@@ -142,13 +146,14 @@ package struct VoterPlan: Equatable, Sendable {
         let removal = voters.first { !preferred.contains($0) }.map(Step.remove)
         if voters.count < wantedCount { return promotion }
         if voters.count > wantedCount {
-            // A learner that lags for a moment does not undo growth.
+            // Do not shrink the group just because a coordinator lags for a moment.
             let present = seats(
                 for: coordinators.keys.filter { [.healthy, .silent].contains(health($0)) })
             let justified = max(present, minimumCount)
             return voters.count > justified ? removal : nil
         }
-        // An exchange passes through four voters, never through two, which tolerate no failure.
+        // Swapping a voter passes through four voters, never through two, which tolerate no
+        // failure.
         return voters.count < Self.votersMax ? promotion : removal
     }
 
@@ -175,7 +180,7 @@ package struct VoterPlan: Equatable, Sendable {
         max(seats(for: healthyVoters + readyLearners), floorCount)
     }
 
-    /// Of each machine its oldest coordinator, so that all ranges choose the same.
+    /// Keeps only the oldest coordinator of each machine, so that all ranges choose the same one.
     private func onePerMachine(_ nodes: [NodeID]) -> [NodeID] {
         func rank(_ node: NodeID) -> (Int64, NodeID) {
             (coordinators[node]?.joinedMilliseconds ?? 0, node)
@@ -199,7 +204,7 @@ package struct VoterPlan: Equatable, Sendable {
 
     private var minimumCount: Int { max(Self.faultTolerantCount, expectedCount) }
 
-    /// ``minimumCount``, as far as the group has members for it.
+    /// ``minimumCount``, capped by the number of eligible members.
     private var floorCount: Int {
         Self.odd(min(eligible(voters + readyLearners).count, minimumCount))
     }

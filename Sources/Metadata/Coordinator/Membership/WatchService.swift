@@ -5,22 +5,25 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Answers `cluster.watch`: at once where there is something new, else when there is, or when the
-/// caller has waited long enough. Every answer is checked to come from the leader, so that who
-/// hears one knows that its view was not stale.
+/// Serves `cluster.watch`, the long poll by which every node follows the system range and the
+/// liveness of the other nodes. It responds as soon as there is a change, or when the wait times
+/// out. Every response follows a linearizable read, so the caller knows that its view was not
+/// stale.
 final class WatchService: Sendable {
     let consensus: any RunningConsensus
     let mirror: SystemMirror
     let nodes: NodeKeeper
     let changed: ChangeSignal
     private let clocks: any Clocks
-    /// Checks a caller's mark against the state just read, and returns its next mark.
+    /// Checks the caller's mark (the newest catalogue position that it has seen) against the state
+    /// just read, to detect a rolled-back catalogue. Returns the caller's next mark.
     typealias Review =
         @Sendable (ProtoCatalogueMark, ProtoChanges) async throws -> ProtoCatalogueMark
     private let review: Review
     private let reviewed = Atomic<UInt64>(0)
     private let gateways = Mutex(GatewayRevisions())
-    /// The last read that found nothing new. It holds while the applied index stays the same.
+    /// Caches the last read that found no changes. It is valid while the applied index stays the
+    /// same.
     private let unchanged = Mutex<(index: UInt64, until: UInt64, changes: ProtoChanges)?>(nil)
     /// Raised by each gateway's watch.
     private let progressed = ChangeSignal()
@@ -38,7 +41,8 @@ final class WatchService: Sendable {
         self.clocks = clocks
     }
 
-    /// Watches of storage nodes and gateways that have passed every step.
+    /// For stall detection: the number of watches of storage nodes and gateways that were fully
+    /// processed.
     var reviewedCount: UInt64 { reviewed.load(ordering: .relaxed) }
 
     func answer(_ call: ServerCall) async throws -> ProtoWatchReply {
@@ -58,7 +62,8 @@ final class WatchService: Sendable {
                 past: generation, atMost: .milliseconds(wait), on: call.eventLoop)
             picture = await nodes.picture
         }
-        // The whole state is costly to read, and a refused node asks again at once.
+        // Check admission before reading the full state: that read is costly, and a refused node
+        // retries at once.
         let known = mirror.own.revision
         if known > 0, request.revision == 0 || request.revision > known {
             guard let recent = try await changes(since: known, call) else {
@@ -103,7 +108,8 @@ final class WatchService: Sendable {
             throw WireFailure(.internalError, answer.failure.summary(answer.detail))
         }
         if let index, answer.changes.revision == revision, !answer.changes.isFull {
-            // Read again each round of watches, so that a stalled or damaged replica still shows.
+            // Expire the cache with each round of watches, so that a stalled or damaged replica is
+            // still detected.
             let until = now + UInt64(ClusterViewLimits.watchWaitMilliseconds)
             unchanged.withLock { $0 = (index, until, answer.changes) }
         }
@@ -123,8 +129,8 @@ final class WatchService: Sendable {
         return role == .coordinator ? nil : try await review(request.seen, changes)
     }
 
-    /// Waits until each gateway has applied `revision` or has a stale view, which takes no longer
-    /// than a view stays fresh.
+    /// Waits until each gateway has either applied `revision` or stopped serving because its view
+    /// is stale. This takes at most `ClusterViewLimits.staleAfterMilliseconds`.
     private func barrier(_ revision: UInt64, _ call: ServerCall) async -> ProtoWatchReply {
         let end = clocks.monotonic.milliseconds + ClusterViewLimits.staleAfterMilliseconds
         while clocks.monotonic.milliseconds < end {
@@ -186,7 +192,7 @@ extension ProtoNodeLiveness {
 
 /// The revision of the system range that each gateway has applied, as its watches report it. Pure.
 struct GatewayRevisions {
-    /// Gateways that have watched lately: older entries go whenever a gateway is added.
+    /// The last watch of each gateway. Stale entries are dropped whenever a gateway is added.
     private var watches: [NodeID: (revision: UInt64, at: MonotonicTime)] = [:]
 
     /// A gateway asks for changes only after it has applied the earlier ones.
@@ -197,14 +203,14 @@ struct GatewayRevisions {
 
     /// Whether every gateway that may still serve has applied `revision`.
     ///
-    /// - Parameter expected: Gateways that may be serving by a former leader's word, so that their
-    ///   silence proves nothing.
+    /// - Parameter expected: Gateways that may be serving with a view that a former leader
+    ///   confirmed. They must report `revision`, even if they have not watched this leader yet.
     func haveApplied(_ revision: UInt64, expected: [NodeID], at now: MonotonicTime) -> Bool {
         expected.allSatisfy { watches[$0]?.revision ?? 0 >= revision }
             && watches.values.allSatisfy { $0.revision >= revision || !Self.isRecent($0.at, now) }
     }
 
-    /// A view is as old as the watch that confirmed it.
+    /// A gateway's view is as old as the watch that confirmed it.
     private static func isRecent(_ time: MonotonicTime, _ now: MonotonicTime) -> Bool {
         now.milliseconds < time.milliseconds + ClusterViewLimits.staleAfterMilliseconds
     }

@@ -3,11 +3,12 @@ import Core
 import Messages
 import Placement
 
-/// Decides when the ERASURE_CODING that a cluster was formed with takes effect. Pure.
+/// Decides when the `ERASURE_CODING` setting that a cluster was formed with takes effect. Pure.
+/// ``PartitionMover`` proposes the resulting command.
 ///
-/// A profile applies once the storage nodes can hold it. `auto` follows them as they join, and is
-/// fixed when none has joined for ``quietMilliseconds``: a later node may be there only for an
-/// instance refresh.
+/// An explicit profile applies once the storage nodes can hold it. With `auto`, the profile adapts
+/// as storage nodes join, and becomes final when none has joined for ``quietMilliseconds``: a later
+/// node may be there only temporarily, for an instance refresh.
 enum InitialErasurePlan {
     static let quietMilliseconds: Int64 = 600_000
 
@@ -27,14 +28,14 @@ enum InitialErasurePlan {
         let ready = nodes.filter { $0.isMember && up.contains($0.id) }
         let fitting = state.topology(of: ready).auto
         let current = state.erasureProfile
-        // A failure is no reason to narrow the profile, nor its replacement one to widen it.
+        // A failed node must not narrow the profile, and its replacement must not widen it.
         let isWider = fitting?.width ?? 0 > current?.width ?? 0
         let profile = isWider || ready.count == nodes.count ? fitting : current
         let isFinal = now.milliseconds - lastJoin >= quietMilliseconds
         return isFinal || profile != current ? set(profile, isFinal: isFinal) : nil
     }
 
-    /// For `dstnode status`, if a coordinator's own setting has no effect.
+    /// A note for `dstnode status` if this coordinator's own `ERASURE_CODING` has no effect.
     static func note(on setting: ErasureSetting?, _ state: ClusterState) -> String? {
         let current = state.erasureProfile.map(ErasureSetting.profile) ?? .off
         guard let setting, state.cluster != nil, setting != state.initialErasureSetting,

@@ -4,13 +4,14 @@ import Messages
 import Placement
 
 extension ProtoMoveStatus {
-    /// Counts the copies and fragments of partitions that are still to be made. Pure.
+    /// Counts the partition copies and fragments that moves have yet to create, by what they are
+    /// waiting for. ``PartitionMover`` publishes the result for the repair status. Pure.
     ///
     /// - Parameters:
-    ///   - target: Where each of `allPlaces` should be; empty if that is not known yet.
+    ///   - target: The target nodes of each of `allPlaces`; empty if they are not known yet.
     ///   - down: Nodes without a recent heartbeat.
-    ///   - full: Nodes that take nothing for now.
-    ///   - done: Pulls that have succeeded, of moves that are not committed yet.
+    ///   - full: Nodes that accept no partitions for now.
+    ///   - done: The pulls that have succeeded, of moves that are not committed yet.
     init(
         _ state: ClusterState, target: [[NodeID]], down: Set<NodeID>, full: Set<NodeID>,
         done: Set<PartitionPlanner.Arrival>

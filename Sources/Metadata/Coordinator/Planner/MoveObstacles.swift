@@ -1,8 +1,8 @@
 import Core
 import Synchronization
 
-/// Nodes that moves of partitions wait for in vain, for `dstnode status`. Of the system range's
-/// leader; nobody else moves anything.
+/// The unreachable nodes that block partition moves. ``PartitionMover`` updates the set on the
+/// system range's leader, and `dstnode status` reports it.
 final class MoveObstacles: Sendable {
     private let nodes = Mutex<Set<NodeID>>([])
 
@@ -12,7 +12,7 @@ final class MoveObstacles: Sendable {
 
     var unreachable: Set<NodeID> { nodes.withLock { $0 } }
 
-    /// - Returns: Those that were not among them before.
+    /// Replaces the set, and returns the nodes that are new in it.
     func update(_ unreachable: Set<NodeID>) -> Set<NodeID> {
         nodes.withLock { nodes in
             defer { nodes = unreachable }

@@ -6,14 +6,14 @@ import NIOCore
 import Placement
 import Wire
 
-/// Carries out what ``PartitionPlanner`` decides, on the system range's leader: proposes the
-/// changes of the map and has the new holders pull.
+/// Moves partitions between storage nodes, for repair and rebalancing. It runs on the system
+/// range's leader, proposes the map changes that ``PartitionPlanner`` chooses, and tells each
+/// destination node to *pull* (copy) its partition from the current replica nodes.
 ///
-/// It looks at the cluster again and again: commits the moves whose pulls have succeeded, begins
-/// others in their place, and has the pulls that are needed done meanwhile (``PullQueue``), so that
-/// the copies of a lost node do not wait for what moves already. Nothing that matters is remembered
-/// outside the map: a crash at any point leaves moves that the next leader goes on with, and
-/// pulling twice is harmless.
+/// Each round commits the moves whose pulls have succeeded and begins others in their place. Pulls
+/// run concurrently with the rounds (``PullQueue``), so that the repair of a lost node does not
+/// wait for moves already in progress. All essential state is in the cluster map: after a crash at
+/// any point the next leader continues the moves, and repeating a pull is harmless.
 struct PartitionMover: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
@@ -31,39 +31,42 @@ struct PartitionMover: Sendable {
     /// How long the set of storage nodes must stay the same before the first assignment.
     static let settleMilliseconds: UInt64 = 1_000
     static let pause = Duration.milliseconds(250)
-    /// After a step that succeeded: the next one is due.
+    /// The pause after a round that ended with more steps to take.
     static let busyPause = Duration.milliseconds(10)
-    /// Steps without a pause: one commits moves, one begins others, one queues their pulls.
+    /// The most steps in one round: one commits moves, one begins others, and one queues their
+    /// pulls.
     private static let stepsMax = 3
 
     private enum Event: Sendable {
-        /// It is time to look at the cluster again.
+        /// It is time for the next round.
         case due
         case ended(PartitionPlanner.Pull, PullQueue.Outcome)
     }
 
-    /// What there was to see when it was looked at last.
+    /// The state that is carried from one round to the next.
     private struct Memory {
         var storage: Set<NodeID> = []
         var changedAt: MonotonicTime
-        /// How full the nodes were when that was looked at: now and then, since it changes with
-        /// every heartbeat and laying out is costly.
+        /// The last sample of disk usage. It is refreshed only periodically, since usage changes
+        /// with every heartbeat and computing a layout is costly.
         var disks: [NodeID: DiskUse] = [:]
         var disksSeenAt: UInt64?
-        /// When operators were told last that moves fail.
+        /// When the last warning about failing moves was logged.
         var warnedAt: UInt64?
-        /// Where the map needed no change.
+        /// The last inputs for which the map needed no change.
         var planned: Situation?
-        /// Where each partition should be, by the last layout.
+        /// The target nodes of each partition, from the last layout.
         var target: [[NodeID]] = []
-        /// Where nothing moved either.
+        /// The last inputs for which, in addition, no partition was moving.
         var idle: Situation?
     }
 
+    /// The inputs of planning. Equal inputs give the same plan, so they are compared to skip work.
     private struct Situation: Equatable {
         let revision: UInt64
         let up: Set<NodeID>
-        /// Without a recent heartbeat. A new leader counts a node as neither up nor down at first.
+        /// Storage nodes without a recent heartbeat. A new leader counts a node as neither up nor
+        /// down at first.
         let down: Set<NodeID>
         let full: Set<NodeID>
         let disks: [NodeID: DiskUse]
@@ -71,7 +74,7 @@ struct PartitionMover: Sendable {
         let isSettled: Bool
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         try await withThrowingTaskGroup(of: Event.self) { group in
             var memory = Memory(changedAt: clocks.monotonic)
@@ -87,7 +90,7 @@ struct PartitionMover: Sendable {
                     }
                 case .ended(let pull, let outcome):
                     ended(pull, outcome, &queue)
-                    // Small partitions are copied in much less than a pause.
+                    // Do not wait for the next tick: small partitions are copied in far less time.
                     if outcome == .done, queue.isDrained { _ = await advance(&memory, &queue) }
                 }
                 while let pull = queue.next(now: clocks.monotonic.milliseconds) {
@@ -97,7 +100,7 @@ struct PartitionMover: Sendable {
         }
     }
 
-    /// - Returns: Whether the next step is due.
+    /// Runs one round, and returns whether another step is due at once.
     private func advance(_ memory: inout Memory, _ queue: inout PullQueue) async -> Bool {
         let start: UInt64 = clocks.monotonic.milliseconds
         if consensus.isLeader(.system), queue.defersPlanning(now: start) { return false }
@@ -129,7 +132,7 @@ struct PartitionMover: Sendable {
         queue.ended(pull, outcome, now: now)
     }
 
-    /// Says once of each node that moves wait for it in vain.
+    /// Publishes the unreachable nodes that block moves, and logs each one once.
     private func report(_ unreachable: Set<NodeID>, _ state: ClusterState) {
         for node in obstacles.update(unreachable).sorted() {
             logger.warning(
@@ -138,10 +141,10 @@ struct PartitionMover: Sendable {
         }
     }
 
-    /// Proposes the next change of the map; where there is none, says which pulls are needed.
+    /// Proposes the next change of the map or, if there is none, queues the pulls that are needed.
     ///
     /// - Parameter start: When the first step of this round began.
-    /// - Returns: Whether the map was changed: the next step is due.
+    /// - Returns: Whether a change was committed, so that the next step is due.
     private func plan(
         _ memory: inout Memory, _ queue: inout PullQueue, since start: UInt64
     ) async -> Bool {
@@ -167,7 +170,7 @@ struct PartitionMover: Sendable {
         {
             return await propose(command)
         }
-        // What is to be done follows from the situation alone: nothing, while it lasts.
+        // The plan depends only on these inputs, so there is nothing to do until they change.
         if situation == memory.idle { return false }
         let planner = PartitionPlanner(
             state: state, up: situation.up, full: situation.full, disks: situation.disks,
@@ -180,9 +183,9 @@ struct PartitionMover: Sendable {
             }
             return true
         }
-        // Laying out is the costly part: only where something has changed since there was nothing
-        // to do. Who leads since a moment ago hears everybody out first: by half of the disks it
-        // would undo what the leader before it did.
+        // Computing the layout is costly, so do it only if the inputs have changed. A new leader
+        // first waits for every storage node's heartbeat: with the usage of only some disks, it
+        // would undo the previous leader's rebalancing.
         if situation != memory.planned, isHeardOut(storage, entries) {
             let (change, target) = planner.plan(isSettled: situation.isSettled)
             memory.target = target
@@ -253,8 +256,8 @@ struct PartitionMover: Sendable {
                     return (node.id, DiskUse(entry.report))
                 })
         }
-        // The first map makes the gateway ready, so it follows the key ring and with that the
-        // feature version.
+        // The first map makes the gateway ready, so it must come after the key ring, and therefore
+        // after the feature version is raised.
         let isComplete = isStandalone && state.keyRing.hasCurrent
         return Situation(
             revision: state.revision, up: up,
@@ -265,7 +268,7 @@ struct PartitionMover: Sendable {
                 && (isComplete || now - memory.changedAt.milliseconds >= Self.settleMilliseconds))
     }
 
-    /// Whether every storage node has told this leader how it does, or had the time to.
+    /// Whether every storage node has sent this leader a heartbeat or has timed out.
     private func isHeardOut(
         _ storage: [ClusterState.Node], _ entries: [NodeID: Liveness.Entry]
     ) -> Bool {
@@ -295,8 +298,9 @@ struct PartitionMover: Sendable {
                 return .failed(PullFailures.Reason(silent: silent, text: text))
             }
             if reply.failed.isEmpty { return .done }
-            // No living holder has a good copy: waiting would not bring one back. The old holders
-            // keep theirs, because a stray goes only when all new holders have read the chunk.
+            // No living replica node has a good copy, so waiting would not help. The old replica
+            // nodes keep their copies: such a stray is deleted only after all new replica nodes
+            // have read the chunk.
             logger.error(
                 """
                 chunks of a partition have no readable copy left: its move is committed without \
@@ -316,7 +320,7 @@ struct PartitionMover: Sendable {
         }
     }
 
-    /// Whether the node itself has not answered.
+    /// Whether the error counts as a failure to reach the node.
     private static func isSilence(_ error: any Error) -> Bool {
         switch error as? WireError {
         case .unreachable, .connectionLost, .deadlinePassed, .refused: true
@@ -339,7 +343,8 @@ struct PartitionMover: Sendable {
         return true
     }
 
-    /// Waits until the change is seen here, so that the next plan builds on it.
+    /// Proposes a change of the map and waits until the mirror has it, so that the next plan builds
+    /// on it.
     ///
     /// - Returns: Whether the map was changed.
     private func propose(_ change: ProtoChangePartitions) async -> Bool {

@@ -3,20 +3,20 @@ import Core
 import Messages
 import Placement
 
-/// Decides the next change of the cluster map. Pure; asked by the system range's leader again and
-/// again.
+/// Chooses the next change of the cluster map, which assigns partitions to storage nodes. Pure.
+/// ``PartitionMover`` calls it repeatedly on the system range's leader.
 ///
-/// A move takes three steps, each a command: begin (no new chunks go to the partition), copy,
-/// commit. The old holders drop their copies afterwards, by themselves. Whoever leads next finds
-/// the moves that are under way in the map and goes on.
+/// A move has three steps: begin (the partition stops accepting new chunks), pull (each destination
+/// copies the partition), and commit. The old replica nodes then delete their copies on their own.
+/// Moves in progress are recorded in the map, so a new leader continues them.
 package struct PartitionPlanner: Sendable {
-    /// A pull that one node has to make so that one move can be committed.
+    /// A copy of a partition that one destination node must make before the move can be committed.
     package struct Pull: Hashable, Sendable {
         package let partition: PartitionID
         package let taker: NodeID
-        /// Living holders, in order of preference.
+        /// The living replica nodes to copy from, in order of preference.
         package let sources: [NodeID]
-        /// Of the map, when the move was there already.
+        /// A map epoch at which the move had already begun.
         package let epoch: Epoch
 
         var lossesTolerated: Int {
@@ -28,8 +28,9 @@ package struct PartitionPlanner: Sendable {
         }
     }
 
-    /// That a node has all that a move is to bring it. It counts for that move alone: before the
-    /// next one to the same node the partition takes new chunks.
+    /// Identifies one destination of one move, for recording that its pull has succeeded. The epoch
+    /// limits it to that move: the partition accepts new chunks before any later move to the same
+    /// node.
     package struct Arrival: Hashable, Sendable {
         package let partition: PartitionID
         package let taker: NodeID
@@ -39,23 +40,23 @@ package struct PartitionPlanner: Sendable {
     /// A change of the map.
     package struct Change: Equatable, Sendable {
         package let command: ProtoChangePartitions
-        /// Partitions whose moves it cancels to make others.
+        /// The partitions whose failing moves this change cancels, to let other moves run.
         package let putOff: [PartitionID]
     }
 
     private let state: ClusterState
-    /// Nodes that answer just now.
+    /// The nodes that are currently up.
     private let up: Set<NodeID>
-    /// Nodes that could take no more when they last tried.
+    /// The nodes that get no partitions for now, because they were full or unreachable.
     private let full: Set<NodeID>
-    /// Of the nodes that have said how full they are.
+    /// The disk usage of the nodes that have reported it.
     private let disks: [NodeID: DiskUse]
     private let trials: MoveTrials
-    /// Of all pools.
+    /// The placement of every partition of every pool.
     private let places: [PartitionPlace]
-    /// Nodes whose copies count.
+    /// The nodes whose copies count: members and draining nodes, even if they are down.
     private let living: Set<NodeID>
-    /// Nodes that were given up, not removed: their copies may come back with them.
+    /// The nodes that are marked lost but not removed. They may return with their copies.
     private let lost: Set<NodeID>
 
     package init(
@@ -74,21 +75,22 @@ package struct PartitionPlanner: Sendable {
         lost = Set(state.nodes(of: .storage).filter { $0.membership == .lost }.map(\.id))
     }
 
-    /// Whether every partition has holders: until then no object can be stored.
+    /// Whether every partition has replica nodes. Until then no object can be stored.
     package var isAssigned: Bool { state.partitions.allSatisfy { !$0.nodes.isEmpty } }
 
-    /// What to propose now; `nil` for nothing.
+    /// The change to propose next, or `nil` if there is none.
     ///
-    /// - Parameter isSettled: No storage node has come or gone for a moment, so that the first
-    ///   assignment, which costs nothing, covers all that start together.
+    /// - Parameter isSettled: Whether the set of storage nodes has been stable for a moment. The
+    ///   first assignment waits for that: it copies no data, so it should cover all nodes that
+    ///   start together.
     package func change(isSettled: Bool) -> Change? { plan(isSettled: isSettled).change }
 
-    /// The same, with the nodes that each partition should have in the end, in the order of
-    /// `allPlaces`.
+    /// Like ``change(isSettled:)``, but also returns the target nodes of each partition, in the
+    /// order of `allPlaces`.
     func plan(isSettled: Bool) -> (change: Change?, target: [[NodeID]]) {
         guard state.replicationFactor > 0 else { return (nil, []) }
         let candidates = state.nodes(of: .storage).filter(\.isMember)
-        // Before the first map, which lets writes begin.
+        // Create erasure-coded pools before the first assignment, which lets writes begin.
         if let pool = newPool(on: candidates) { return (Change(command: pool, putOff: []), []) }
         if isAssigned { return plan(with: candidates) }
         let ready = candidates.filter { up.contains($0.id) }
@@ -96,7 +98,8 @@ package struct PartitionPlanner: Sendable {
         return plan(with: ready)
     }
 
-    /// Assigns one pool that a policy needs: several would not fit a command.
+    /// Assigns the partitions of one erasure profile that a policy needs and that has no pool yet.
+    /// Several pools would not fit in one command.
     private func newPool(on nodes: [ClusterState.Node]) -> ProtoChangePartitions? {
         guard let profile = state.activeProfiles.subtracting(state.codedPartitions.keys).min(),
             nodes.count >= profile.width
@@ -142,7 +145,8 @@ package struct PartitionPlanner: Sendable {
                 movesMax: CoordinatorLimits.movesMax,
                 receivesPerNodeMax: CoordinatorLimits.movesPerNodeMax,
                 lastCopyExtra: CoordinatorLimits.lastCopyMovesMax))
-        // Nothing is copied.
+        // A renewal reassigns a partition whose data is permanently lost. Like a reordering it
+        // copies nothing, so it begins and commits in one command.
         let renew = plan.renew.filter { step in
             step.nodes.allSatisfy { up.contains($0) || state[step.partition].nodes.contains($0) }
         }
@@ -159,19 +163,21 @@ package struct PartitionPlanner: Sendable {
             $0.begin = (plan.begin + atOnce).map { .of($0.partition, next: $0.nodes) }
             $0.commit = atOnce.map { UInt32($0.partition.rawValue) }
             $0.cancel = cancel.map { UInt32($0.rawValue) }
-            // A renewed partition has lost what it held, and only a census names those objects.
+            // A renewed partition has lost its chunks, and only a census can identify the affected
+            // objects.
             $0.isIncomplete = !renew.isEmpty
         }
         return (Change(command: command, putOff: plan.putOff), target)
     }
 
-    /// ``PoolController`` ends the fence of a pool.
+    /// The moves in progress. A fenced partition only looks like a move; ``PoolController`` handles
+    /// it.
     private var moves: [(PartitionID, PartitionPlace)] {
         zip(state.allPartitions, places).filter { !$1.next.isEmpty && !$1.isFenced }
     }
 
-    /// Pulls that the moves under way need. Where no holder lives there is nothing to pull: an
-    /// empty copy must not count as one.
+    /// The pulls that the moves in progress need. A move without enough living sources gets none,
+    /// because an empty copy must not count as a replica.
     package var pulls: [Pull] {
         moves.flatMap { partition, place -> [Pull] in
             let sources = place.nodes.filter { living.contains($0) }
@@ -184,7 +190,7 @@ package struct PartitionPlanner: Sendable {
         }
     }
 
-    /// All that moves under way need, also where a node is away just now.
+    /// Every destination of the moves in progress, including those that are down.
     package var arrivals: Set<Arrival> {
         Set(
             moves.flatMap { partition, place in
@@ -194,7 +200,8 @@ package struct PartitionPlanner: Sendable {
             })
     }
 
-    /// Moves that can be committed: every taker has pulled, and none was given up since.
+    /// The command that commits each move whose destinations have all pulled and are not lost, or
+    /// `nil` if no move is ready.
     ///
     /// - Parameter incomplete: Those of `done` that could not copy every chunk. Their commit also
     ///   requests a census.
@@ -219,7 +226,7 @@ package struct PartitionPlanner: Sendable {
         }
     }
 
-    /// Partitions with fewer copies on nodes that answer than the cluster promises.
+    /// The number of partitions with fewer copies than required on nodes that are up.
     package var underReplicatedCount: Int {
         // A node that was just removed stays up until its last heartbeat is too old.
         let serving = up.filter { state.nodes[$0]?.membership != .left }

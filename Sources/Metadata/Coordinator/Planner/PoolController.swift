@@ -6,14 +6,16 @@ import NIOCore
 import Placement
 import Wire
 
-/// Carries out ``PoolRetirement`` on the system leader. A new leader finds a fence in the map.
+/// Removes the pools of erasure profiles that are no longer used, by carrying out
+/// ``PoolRetirement`` on the system range's leader. A pool's write fence is recorded in the map, so
+/// a new leader continues from there.
 struct PoolController: Sendable {
     let context: CoordinatorContext
 
     private static let pause = Duration.seconds(2)
     private static let probeTimeout = TimeAmount.seconds(15)
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         while !Task.isCancelled {
             try await context.clocks.tick(every: Self.pause)
@@ -45,7 +47,8 @@ struct PoolController: Sendable {
         return !command.begin.isEmpty
     }
 
-    /// One node at a time: while the pool has data, the first one says so.
+    /// Probes one node at a time, because the first response usually shows that the pool still has
+    /// data.
     private func isEmpty(_ retirement: PoolRetirement) async -> Bool {
         guard let nodes = retirement.witnesses else { return false }
         let request = ProtoProbePoolRequest.with {

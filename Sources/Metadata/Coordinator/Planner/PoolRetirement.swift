@@ -3,16 +3,18 @@ import Core
 import Messages
 import Placement
 
-/// The steps that remove a pool which no policy uses, so that the cluster can shrink below its
-/// width. Pure.
+/// Chooses the steps that remove a pool (the partitions of one erasure profile) that no policy
+/// uses, so that the cluster can shrink below the profile's width. Pure; ``PoolController`` carries
+/// them out. A *fenced* pool accepts no writes. The map records that as a move to the same nodes.
 ///
 /// ```
 /// open ── all nodes empty ──▶ fenced ── still empty, with no write in flight ──▶ retired
 ///   ▲─────── otherwise ─────────┘
 /// ```
 ///
-/// Every living storage node is asked, since one outside the pool may have strays. Garbage, open
-/// uploads and chunks that a backup pins keep the pool too.
+/// Every living storage node is probed, since one outside the pool may still have strays (leftover
+/// fragments). Garbage, open uploads and chunks that a backup pins also keep the pool from
+/// retiring.
 struct PoolRetirement {
     let state: ClusterState
     let profile: ErasureProfile

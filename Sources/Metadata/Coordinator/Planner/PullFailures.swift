@@ -1,22 +1,23 @@
 import Core
 import Placement
 
-/// Which moves can't be completed for now, and which nodes seem to be the reason. Pure.
+/// Tracks which partition moves keep failing, and which nodes seem to be the cause. Pure; part of
+/// ``PullQueue``. A pull is the copying of a partition by a move's destination node.
 ///
-/// Heartbeats go from a node to the leader. They prove neither that the leader reaches the node nor
-/// that other nodes do, and a move needs both: without these notes moves that never end would take
-/// all places there are.
+/// Heartbeats go from a node to the leader. They prove neither that the leader can reach the node
+/// nor that other nodes can, and a move needs both. Without this tracking, moves that can never
+/// finish would use up the limit on concurrent moves.
 struct PullFailures {
     typealias Arrival = PartitionPlanner.Arrival
 
-    /// Why a pull is to be tried again.
+    /// Why a pull failed and must be retried.
     struct Reason: Equatable, Sendable {
-        /// Nodes that were asked and did not answer: the taker, or holders that it asked.
+        /// The nodes that did not respond: the destination, or the sources that it contacted.
         var silent: [NodeID]
         var text: String
     }
 
-    /// From the first failure to the last, with no success in between. Milliseconds.
+    /// A streak of failures with no success in between. Times are in milliseconds.
     private struct Span {
         var first: UInt64
         var last: UInt64
@@ -27,10 +28,11 @@ struct PullFailures {
     private var moves: [Arrival: Span] = [:]
     private var nodes: [NodeID: Span] = [:]
     private var putOffUntil: [PartitionID: UInt64] = [:]
-    /// Nodes that were given up, or removed.
+    /// The nodes that are lost or removed.
     private var gone: Set<NodeID> = []
 
-    /// - Parameter begunAt: What took long has copied something, and may well succeed next time.
+    /// - Parameter begunAt: When the pull started. A long pull has made progress and may well
+    ///   succeed next time, so it starts a new streak.
     mutating func failed(_ arrival: Arrival, _ reason: Reason, begunAt: UInt64, now: UInt64) {
         let isNew = now - begunAt >= CoordinatorLimits.progressMilliseconds
         func extended(_ span: Span?) -> Span {
@@ -40,7 +42,7 @@ struct PullFailures {
         for node in reason.silent { nodes[node] = extended(nodes[node]) }
     }
 
-    /// These have answered, or nobody expects them to.
+    /// Clears the failures of nodes that have responded, or that are known to be down.
     mutating func heard(_ answering: [NodeID]) { for node in answering { nodes[node] = nil } }
 
     mutating func succeeded(_ arrival: Arrival) {
@@ -48,15 +50,16 @@ struct PullFailures {
         putOffUntil[arrival.partition] = nil
     }
 
-    /// Their moves gave way to others.
+    /// Defers these partitions, whose moves were cancelled in favour of others.
     mutating func putOff(_ partitions: [PartitionID], now: UInt64) {
         for partition in partitions {
             putOffUntil[partition] = now + CoordinatorLimits.putOffMilliseconds
         }
     }
 
-    /// Nobody asks these any more: a move that has waited for one of them may be as good as done,
-    /// and what is missing now is more urgent than what was.
+    /// Resets the failures of all moves when the set of lost and removed nodes changes. Pulls no
+    /// longer contact those nodes, so a move that was waiting for one may be nearly done, and the
+    /// newly missing copies are more urgent than the earlier ones.
     mutating func gaveUp(_ nodes: Set<NodeID>) {
         guard nodes != gone else { return }
         gone = nodes
@@ -64,14 +67,17 @@ struct PullFailures {
         putOffUntil = [:]
     }
 
-    /// Forgets all but the moves that are under way, and what was long ago.
+    /// Drops the records of moves that are no longer in progress, and all expired records.
     mutating func keep(_ arrivals: Set<Arrival>, now: UInt64) {
         moves = moves.filter { arrivals.contains($0.key) }
         nodes = nodes.filter { isRecent($0.value, now: now) }
         putOffUntil = putOffUntil.filter { $0.value > now }
     }
 
-    /// - Parameter busy: Moves that are being tried just now: nobody knows yet how that ends.
+    /// The failing and the deferred partitions, for the planner.
+    ///
+    /// - Parameter busy: The pulls in flight. Their outcome is unknown, so they do not count as
+    ///   failing.
     func trials(except busy: some Collection<Arrival>, now: UInt64) -> MoveTrials {
         let failing = Set(moves.filter { $0.value.isLong }.keys.map(\.partition))
         return MoveTrials(
@@ -79,19 +85,19 @@ struct PullFailures {
             putOff: Set(putOffUntil.filter { $0.value > now }.keys))
     }
 
-    /// Why the partition's move has failed last; for people.
+    /// The text of the partition's latest failure, for operators.
     func reason(of partition: PartitionID) -> String? {
         moves.filter { $0.key.partition == partition }.max { $0.value.last < $1.value.last }?
             .value.text
     }
 
-    /// Nodes that have answered none of those who wanted something of them for a move, for a minute
-    /// or more, when they were tried last.
+    /// The nodes that, as of a recent attempt, had responded to no request of a move for a minute
+    /// or more.
     func unreachable(now: UInt64) -> Set<NodeID> {
         Set(nodes.filter { $0.value.isLong && isRecent($0.value, now: now) }.keys)
     }
 
-    /// Whoever is put off is tried again within this time, if there is still something to move.
+    /// A deferred node or move is retried within this time, if there is still something to move.
     private func isRecent(_ span: Span, now: UInt64) -> Bool {
         now - span.last < 2 * CoordinatorLimits.putOffMilliseconds
     }

@@ -1,47 +1,51 @@
 import Core
 import Placement
 
-/// The pulls that moves need: which comes next, which are under way, which have succeeded, and who
-/// could take no more. Pure; it outlives the plans, so that a long pull holds up neither the commit
-/// of others nor new moves.
+/// Schedules the pulls of ``PartitionMover``. A pull is the copying of a partition by a move's
+/// destination node. The queue tracks which pulls are waiting, in flight or done, and which nodes
+/// can accept no more.
+///
+/// Pure; all times are monotonic milliseconds. The queue outlives each plan, so that a long pull
+/// delays neither the commit of other moves nor the start of new ones.
 struct PullQueue {
     typealias Pull = PartitionPlanner.Pull
     typealias Arrival = PartitionPlanner.Arrival
 
     enum Outcome: Equatable, Sendable {
-        /// The taker now holds everything that any living holder had.
+        /// The destination has every chunk that any living replica node had.
         case done
-        /// The same, except for chunks of which no living holder has a readable copy.
+        /// The same, except for chunks of which no living replica node has a readable copy.
         case incomplete
-        /// To be tried again.
+        /// The pull must be retried.
         case failed(PullFailures.Reason)
-        /// The taker's disk is full, or has failed.
+        /// The destination's disk is full or has failed.
         case full
     }
 
-    /// Of the newest plan, those that were not begun since.
+    /// The pulls of the newest plan that have not started yet.
     private var waiting: [Pull] = []
-    /// And when they began. Milliseconds of the monotonic clock, as all times here.
+    /// The pulls in flight, with their start times.
     private var underWay: [Arrival: UInt64] = [:]
-    /// Those that succeeded, until their moves are committed.
+    /// The pulls that have succeeded, until their moves are committed.
     private(set) var done: Set<Arrival> = []
-    /// Those of ``done`` that left chunks behind.
+    /// The subset of ``done`` that could not copy every chunk.
     private(set) var incomplete: Set<Arrival> = []
-    /// How many pulls had begun when each was begun last.
+    /// The value of `beginCount` when each pull was last started.
     private var turns: [Arrival: Int] = [:]
     private var beginCount = 0
-    /// Until when a node gets nothing.
+    /// For each full or unreachable node, the time until which it gets no pulls.
     private var unableUntil: [NodeID: UInt64] = [:]
     private var failures = PullFailures()
-    /// Nodes that the leader hears.
+    /// The nodes whose heartbeats reach the leader.
     private var up: Set<NodeID> = []
     private var nextPlanAt: UInt64 = 0
 
-    /// Takes the pulls that can be done now; what has failed is tried again.
+    /// Replaces the waiting pulls with those of a new plan. This also retries the pulls that have
+    /// failed.
     ///
     /// - Parameters:
-    ///   - moves: What the moves under way need: nothing else is remembered.
-    ///   - up: Nodes that the leader hears.
+    ///   - moves: Every destination of the moves in progress. Records of other moves are dropped.
+    ///   - up: The nodes whose heartbeats reach the leader.
     mutating func plan(
         _ pulls: [Pull], for moves: Set<Arrival>, up: Set<NodeID>, now: UInt64
     ) {
@@ -51,7 +55,8 @@ struct PullQueue {
         turns = turns.filter { moves.contains($0.key) }
         waiting = pulls.filter { !done.contains($0.arrival) && underWay[$0.arrival] == nil }
         failures.keep(moves, now: now)
-        // Their takers are away: everybody knows, so that is no fault of the network.
+        // The destinations of these moves are known to be down. Count the move as failing, but do
+        // not report the node as unreachable.
         for arrival in moves.subtracting(pulls.map(\.arrival)).subtracting(done)
         where underWay[arrival] == nil {
             let reason = PullFailures.Reason(silent: [], text: "\(arrival.taker) is down")
@@ -73,11 +78,11 @@ struct PullQueue {
     /// every tick would take nearly all the time, and commit only a few moves.
     func defersPlanning(now: UInt64) -> Bool { !waiting.isEmpty && now < nextPlanAt }
 
-    /// The pull to begin now; `nil` where enough are under way, or none waits.
+    /// The pull to start next, or `nil` if none is waiting or the concurrency limits are reached.
     ///
-    /// One is for the partition with the fewest living copies, the next is the one that was not
-    /// tried for longest, and so on: what is urgent does not wait for what is not, and what fails
-    /// again and again holds up nobody.
+    /// It alternates between the partition that tolerates the fewest further losses and the pull
+    /// that was tried least recently. Urgent pulls thus do not wait for others, and a pull that
+    /// keeps failing blocks nothing.
     mutating func next(now: UInt64) -> Pull? {
         let isByNeed = beginCount % 2 == 0
         func rank(_ index: Int) -> (Int, Int) {
@@ -103,7 +108,8 @@ struct PullQueue {
 
     mutating func ended(_ pull: Pull, _ outcome: Outcome, now: UInt64) {
         let begunAt = underWay.removeValue(forKey: pull.arrival) ?? now
-        // Neither a fast destination nor an urgent repair waits for the other queued pulls.
+        // Plan again at once when this destination has no more pulls of at least this urgency, so
+        // that neither a fast destination nor an urgent repair waits for the other queued pulls.
         let hasMore: Bool = waiting.contains {
             $0.taker == pull.taker && $0.lossesTolerated <= pull.lossesTolerated
         }
@@ -130,8 +136,8 @@ struct PullQueue {
         }
     }
 
-    /// Whether the taker answers, and reaches none of several holders that the leader hears: then
-    /// it is not they who are the reason. Of a single one nobody can tell.
+    /// Whether the destination responds but reaches none of several sources that are up. The fault
+    /// is then the destination's. With a single source, it could be on either side.
     private func isCutOff(_ pull: Pull, _ reason: PullFailures.Reason) -> Bool {
         let holders = pull.sources.filter(up.contains)
         return holders.count > 1 && holders.allSatisfy(reason.silent.contains)
@@ -142,18 +148,18 @@ struct PullQueue {
         waiting.removeAll { $0.taker == taker }
     }
 
-    /// Nodes that could take no more when they last tried, or that could not be asked for long.
+    /// The nodes that get no pulls for now, because they were full or have long been unreachable.
     func unable(now: UInt64) -> Set<NodeID> {
         Set(unableUntil.filter { $0.value > now }.keys)
     }
 
-    /// What the next plan should know of moves that fail again and again.
+    /// The failing and the deferred moves, as input for the next plan.
     func trials(now: UInt64) -> MoveTrials { failures.trials(except: underWay.keys, now: now) }
 
-    /// - Parameter nodes: All that were given up, or removed.
+    /// - Parameter nodes: All nodes that are lost or removed.
     mutating func gaveUp(_ nodes: Set<NodeID>) { failures.gaveUp(nodes) }
 
-    /// This node leads no more. What is under way ends by itself.
+    /// Call this when this node is no longer the leader. Pulls in flight run to their end.
     mutating func stop() {
         waiting = []
         done = []
@@ -162,14 +168,14 @@ struct PullQueue {
         failures = PullFailures()
     }
 
-    /// Why the partition's move has failed last; for people.
+    /// The text of the partition's latest failure, for operators.
     func reason(of partition: PartitionID) -> String? { failures.reason(of: partition) }
 
-    /// Their moves were cancelled, for others to be made.
+    /// Defers these partitions, whose moves were cancelled in favour of others.
     mutating func putOff(_ partitions: [PartitionID], now: UInt64) {
         failures.putOff(partitions, now: now)
     }
 
-    /// Nodes that moves have waited for in vain for a minute or more.
+    /// The nodes that moves have been unable to reach for a minute or more.
     func unreachable(now: UInt64) -> Set<NodeID> { failures.unreachable(now: now) }
 }

@@ -4,11 +4,13 @@ import Messages
 import Synchronization
 import Wire
 
-/// Answers `cluster.repair` for the ranges that this node leads.
+/// Serves `cluster.repair`: the repair queues of the data ranges that this node leads. The system
+/// range's leader adds the progress of partition moves, and when each down node will be marked
+/// lost.
 final class RepairStatusService: Sendable {
     private let context: CoordinatorContext
     private let nodes: NodeKeeper
-    /// `nil` until the duties that fill it have started.
+    /// `nil` until the background jobs that fill it have started.
     private let backlog = Mutex<RepairBacklog?>(nil)
 
     init(_ context: CoordinatorContext, nodes: NodeKeeper) {
@@ -18,7 +20,7 @@ final class RepairStatusService: Sendable {
 
     func report(on backlog: RepairBacklog) { self.backlog.withLock { $0 = backlog } }
 
-    /// Nodes without a recent heartbeat, by this node's watch of the leader.
+    /// The nodes without a recent heartbeat, as reported by the system range's leader.
     var downNodes: Set<NodeID> {
         Set(context.follower.state.liveness.filter { $0.value.state != .up }.keys)
     }

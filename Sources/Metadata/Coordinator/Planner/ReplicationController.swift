@@ -3,15 +3,16 @@ import Core
 import Logging
 import Messages
 
-/// Finishes a raise of the replication factor, on the system leader: once ``PartitionMover`` has
-/// widened every partition, it requests a census and waits for ``ReplicationCheck``. A new leader
-/// requests its own census.
+/// Completes an increase of the replication factor, on the system range's leader. Once
+/// ``PartitionMover`` has given every partition its additional nodes, this requests a census (a
+/// check that every chunk is on its replica nodes) and waits until ``ReplicationCheck`` passes. A
+/// new leader requests its own census.
 struct ReplicationController: Sendable {
     let context: CoordinatorContext
 
     private static let pause = Duration.seconds(1)
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         var check: ReplicationCheck?
         while !Task.isCancelled {
@@ -45,7 +46,7 @@ struct ReplicationController: Sendable {
         return check
     }
 
-    /// From this node's replica: one that lags only delays the result.
+    /// Reads the local replica. If that lags, the result is only delayed.
     private func census(of range: RangeID) async -> ProtoCensusStatus? {
         do {
             let query = ProtoRangeQuery.with { $0.getCensus = ProtoGetCensus() }
@@ -75,8 +76,9 @@ struct ReplicationCheck {
     let factor: Int
     /// The census request that was made once every partition had `factor` nodes.
     let request: UInt64
-    /// The end of each range's repair queue after its census, which overlooks missing copies that
-    /// a recent write has queued. Later rows do not count, so that a busy cluster finishes too.
+    /// The last row of each range's repair queue after its census. The census skips missing copies
+    /// that a recent write has queued, so these rows must be repaired too. Later rows do not count,
+    /// so that a busy cluster also finishes.
     private var lastRows: [RangeID: UInt64] = [:]
 
     init(factor: Int, request: UInt64) {

@@ -4,11 +4,12 @@ import Logging
 import Messages
 import NIOCore
 
-/// Raises the feature version as ``UpgradePlan`` allows: after the waiting period, or when an
-/// operator finalizes the upgrade. Acts on the system leader only.
+/// Raises the feature version, which enables a release's new features once all nodes support them.
+/// It does so as ``UpgradePlan`` allows: after the waiting period, or when an operator finalizes
+/// the upgrade. It acts only on the system range's leader.
 ///
-/// The data ranges rise first. Nodes learn the system range's version, so no command that they
-/// send on its word reaches a range that would refuse it.
+/// The data ranges are raised first. Nodes go by the system range's version, so they never send a
+/// command to a range that would refuse it.
 struct UpgradeController: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
@@ -16,7 +17,7 @@ struct UpgradeController: Sendable {
     let client: CatalogueClient
     /// The newest version that this binary supports.
     let newest: Int
-    /// UPGRADE_FINALIZE_AFTER; `nil`: never.
+    /// The waiting period (`UPGRADE_FINALIZE_AFTER`); `nil` to wait for an operator.
     let waitMilliseconds: Int64?
     let clocks: any Clocks
     let logger: Logger
@@ -24,7 +25,7 @@ struct UpgradeController: Sendable {
     static let pause = Duration.seconds(1)
     static let newClusterPause = Duration.milliseconds(100)
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         while !Task.isCancelled {
             let active = consensus.rules(of: .system)
@@ -47,8 +48,8 @@ struct UpgradeController: Sendable {
 
     /// Raises the version now; does nothing if it is the newest already.
     ///
-    /// - Parameter isForced: Also if that shuts out nodes with an older binary.
-    /// - Returns: Why it was not raised.
+    /// - Parameter isForced: Raise it even if that shuts out nodes with an older binary.
+    /// - Returns: Why it was not raised, or `nil` on success.
     func finalize(isForced: Bool = false) async -> String? {
         guard let plan = await plan() else { return "the leader changed: try again" }
         if plan.target == plan.active { return nil }
@@ -65,7 +66,8 @@ struct UpgradeController: Sendable {
         let version = min(plan.supported, newest)
         let now = clocks.wall.milliseconds
         guard version > plan.active else { return await nodes.recordUpgradeReady(since: 0) }
-        // Once a data range has risen there is no way back, so the rest follows.
+        // Once a data range has been raised there is no way back, so raise the rest without
+        // waiting.
         let hasBegun = consensus.ranges.contains { consensus.rules(of: $0) >= version }
         let isDue = plan.finalizationTime(after: waitMilliseconds).map { $0 <= now } ?? false
         guard plan.isNewCluster || hasBegun || isDue else {
@@ -92,7 +94,7 @@ struct UpgradeController: Sendable {
             members: members, stopped: Set(liveness.filter { $0.value.state == .stopped }.keys))
     }
 
-    /// - Returns: Why it is not known to be done.
+    /// - Returns: Why the change failed or is unconfirmed, or `nil` on success.
     private func raise(to version: Int) async -> String? {
         for range in consensus.ranges where range != .system {
             guard consensus.rules(of: range) < version else { continue }

@@ -1,13 +1,15 @@
 import ClusterView
 import Core
 
-/// Decides how far the feature version may rise, and when. Pure.
+/// Decides how far the feature version may rise, and when. The feature version gates a release's
+/// new features until all nodes support them. Pure; used by ``UpgradeController``.
 struct UpgradePlan {
     /// The system range's version, which is raised last.
     let active: Int
-    /// The newest version of each node that has to support the next one.
+    /// The newest version that each counted node supports. `init` decides which nodes count.
     let versions: [NodeID: Int]
-    /// Since when all of them have, as the coordinators' records say; `nil` if none does.
+    /// Since when all of them have supported a newer version, from the coordinators' records; `nil`
+    /// if no record has a time.
     let readySince: Int64?
 
     /// - Parameters:
@@ -41,8 +43,8 @@ struct UpgradePlan {
     /// Version 1 is that of a cluster that has just formed, which has nothing to roll back to.
     var isNewCluster: Bool { active == 1 }
 
-    /// - Parameter wait: UPGRADE_FINALIZE_AFTER in milliseconds; `nil`: never.
-    /// - Returns: When the version rises by itself; `nil` if that is not scheduled.
+    /// - Parameter wait: `UPGRADE_FINALIZE_AFTER` in milliseconds; `nil` for never.
+    /// - Returns: When the version rises automatically; `nil` if that is not scheduled.
     func finalizationTime(after wait: Int64?) -> Int64? {
         guard supported > active, let readySince, let wait else { return nil }
         return readySince + wait
