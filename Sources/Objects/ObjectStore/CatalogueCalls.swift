@@ -6,15 +6,19 @@ extension Identifier128 {
     var data: Data { Data(bytes) }
 }
 
-// Commands and questions, with the catalogue's refusals translated.
+// The calls that all operations of `ObjectService` make to the catalogue. They give each command an
+// id and a timestamp, set the deadline, and translate failures to `ObjectStoreError`. Calls with
+// `bucket` go to that bucket's data range, and calls with `system` to the system range.
 extension ObjectService {
     private var deadline: MonotonicTime {
         MonotonicTime(
             milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogue)
     }
 
-    /// - Throws: ``ObjectStoreError/uncertain(_:)`` where the command may have been applied; any
-    ///   other error says that it was not, and will not be.
+    /// Proposes a command to the bucket's range and waits for its result.
+    ///
+    /// - Throws: ``ObjectStoreError/uncertain(_:)`` if the command may have been applied. Any other
+    ///   error means that it was not applied, and never will be.
     package func commit(
         _ kind: ProtoRangeCommand.OneOf_Kind, bucket: BucketID,
         conditions: WriteConditions = WriteConditions()
@@ -41,6 +45,8 @@ extension ObjectService {
         } catch {
             throw ObjectStoreError(error)
         }
+        // The range rejected the chunks as older than its sweep fence, which lies in the future.
+        // Date new chunks at the fence, so that the client's retry succeeds (see `ChunkClock`).
         if result.futureFenceS > 0 {
             writer.writing.chunkClock.advance(toFence: result.futureFenceS)
             throw .slowDown(ObjectStoreError.fenceAdopted)
@@ -50,6 +56,7 @@ extension ObjectService {
         return result
     }
 
+    /// Queries the bucket's range, and throws if the response reports a failure.
     package func ask(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
@@ -58,7 +65,8 @@ extension ObjectService {
         return answer
     }
 
-    /// The response also where the query failed: the caller looks at `failure`.
+    /// Queries the bucket's range. A failure in the response is not thrown: the caller checks
+    /// `failure`.
     package func query(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
@@ -79,10 +87,11 @@ extension ObjectService {
         return answer
     }
 
-    /// A query that release 0.1.0 lacks. It is sent whatever the watch says, which may lag behind
-    /// a gateway that has enabled versioning.
+    /// Sends a query that release 0.1.0 does not support. It is sent even if this gateway's view of
+    /// the cluster shows an old feature version, because that view may lag behind another gateway
+    /// that has already enabled versioning.
     ///
-    /// - Returns: `nil` from a range that does not know it yet.
+    /// - Returns: `nil` if the range does not support the query yet.
     package func askIfKnown(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer? {
@@ -97,7 +106,8 @@ extension ObjectService {
         guard cluster.snapshot.hasVersions else { throw .upgradeNotFinished }
     }
 
-    /// The result also where the command was refused: the caller looks at `failure`.
+    /// Proposes a command to the system range. A rejection is not thrown: the caller checks
+    /// `failure`.
     func commit(
         system kind: ProtoSystemCommand.OneOf_Kind
     ) async throws(ObjectStoreError) -> ProtoSystemResult {
@@ -129,14 +139,15 @@ extension ObjectService {
 
     // MARK: Buckets by name
 
-    /// The bucket as the watch last told; asked for where it has not. The range has the last word.
+    /// Returns the bucket from this gateway's cache, or else from the catalogue. The result may be
+    /// stale; the bucket's range rejects operations on a deleted bucket.
     func resolve(_ reference: BucketReference) async throws(ObjectStoreError) -> BucketInfo {
         if case .pinned(let bucket) = reference { return bucket }
         if let bucket = cluster.bucket(named: reference.name) { return bucket }
         return try await lookUp(reference)
     }
 
-    /// The bucket as the catalogue has it now.
+    /// Reads the bucket from the catalogue, bypassing the cache.
     func lookUp(_ reference: BucketReference) async throws(ObjectStoreError) -> BucketInfo {
         var question = ProtoGetBucket()
         question.name = reference.name
@@ -145,8 +156,11 @@ extension ObjectService {
         return bucket
     }
 
-    /// Runs `body` with the bucket; once more if it is not pinned and its name now means another.
-    /// During a migration, also again if the source replaces an object before it is opened.
+    /// Runs `body` with the resolved bucket. If that bucket turns out to be deleted and the
+    /// reference is not pinned, runs it once more with the new bucket of that name, if any.
+    ///
+    /// During a migration, `body` is also retried if the source store replaces an object between
+    /// its lookup and its download.
     @inline(never)  // Each caller would get three copies of `body`.
     func withBucket<Value>(
         _ reference: BucketReference,
@@ -178,7 +192,7 @@ extension ObjectStoreError {
         }
     }
 
-    /// - Returns: `nil` for no failure.
+    /// - Returns: `nil` if `failure` is `.none`.
     package init?(_ failure: ProtoCatalogueFailure, detail: String) {
         switch failure {
         case .none: return nil
@@ -217,7 +231,7 @@ extension ObjectStoreError {
         }
     }
 
-    /// The catalogue's details name a part as `part 7`.
+    /// Extracts the number from an error detail such as `part 7`.
     private static func partNumber(in detail: String) -> Int {
         Int(detail.drop { !$0.isNumber }) ?? 0
     }

@@ -3,10 +3,11 @@ import Messages
 import NIOCore
 import Placement
 
-// The narrow doors to the outside. Implemented over Wire by the gateway, in memory by tests.
+// The interfaces through which `ObjectService` reaches the catalogue, the cluster state and the
+// storage nodes. The gateway implements them over RPC, and tests implement them in memory.
 
-/// Commands to and linearizable questions of the catalogue. The door finds the range and its leader
-/// and repeats a command under its id until the deadline.
+/// Sends commands and linearizable queries to the catalogue. An implementation finds the range and
+/// its leader, and retries a command under the same id until the deadline.
 package protocol CatalogueDoor: Sendable {
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
@@ -23,21 +24,23 @@ package protocol CatalogueDoor: Sendable {
 }
 
 package enum CatalogueDoorError: Error, Hashable, Sendable {
-    /// Nothing was done, and will not be: no leader, no connection, overloaded. Try later.
+    /// The command was not applied and never will be: no leader, no connection, or overload. It is
+    /// safe to retry.
     case unavailable(String)
-    /// The command may have been applied, or may be yet.
+    /// The command may have been applied, or may still be applied later.
     case uncertain(String)
 }
 
-/// What the gateway knows of the cluster by the watch.
+/// The gateway's cached view of the cluster, kept current by the watch (a long poll of the system
+/// range).
 package protocol ClusterDoor: Sendable {
-    /// The latest state; cheap, asked for once or twice an operation.
+    /// The latest state. Must be cheap: each operation reads it once or twice.
     var snapshot: ClusterSnapshot { get }
-    /// The bucket as last heard of. The range itself has the last word.
+    /// The cached bucket, which may be stale. The bucket's range is authoritative.
     func bucket(named name: String) -> BucketInfo?
 }
 
-/// One state of the cluster map and of the nodes' health. Copying costs a few references.
+/// The cluster map and the nodes' health at one moment. Cheap to copy.
 package struct ClusterSnapshot: PartitionMap, Sendable {
     package struct Health: Hashable, Sendable {
         package enum State: Int, Sendable, Comparable {
@@ -47,16 +50,17 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
             }
         }
         package var state: State
-        /// Takes new chunks: a member, not draining, stopping, read-only or full.
+        /// The node accepts new chunks: it is a member, and is not draining, stopping, read-only or
+        /// full.
         package var acceptsWrites: Bool
         package var isSameZone: Bool
         /// Runs in this gateway's process.
         package var isLocal = false
-        /// Was removed from the cluster: whatever it had does not come back.
+        /// The node was removed from the cluster permanently, so its copies will not return.
         package var hasLeft: Bool
         /// Would accept writes if it had free space.
         package var isFull: Bool
-        /// ``DiskUse/acceptsConversion``.
+        /// The node has enough free space for converted chunks (``DiskUse/acceptsConversion``).
         package var acceptsConversion: Bool = true
         package init(
             state: State, acceptsWrites: Bool, isSameZone: Bool = false, hasLeft: Bool = false,
@@ -71,27 +75,30 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     }
     package var epoch: Epoch
     package var replicationFactor: Int
-    /// ``PartitionID/count`` of them, by number; none before the map exists.
+    /// The placement of replicated chunks: ``PartitionID/count`` entries, indexed by partition
+    /// number. Empty before the map exists.
     package var partitions: [PartitionPlace]
+    /// The placement of erasure-coded chunks, for each profile.
     package var codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
-    /// For large chunks; `nil`: copies.
+    /// The cluster's default profile for large chunks; `nil` means full copies.
     package var erasureProfile: ErasureProfile?
-    /// The buckets that override it.
+    /// Per-bucket overrides of ``erasureProfile``.
     package var bucketProfiles: [BucketID: ErasureProfile?] = [:]
     package var health: [NodeID: Health]
-    /// The catalogue went on from an older state, and so did the map: partitions may have moved
-    /// since, to nodes that it does not name for them.
+    /// The catalogue, including the map, was restored from an older state. Partitions may have
+    /// moved after that state, so their chunks can be on nodes that the map does not list.
     package var wasRestored = false
     /// Whether every storage node accepts a checksum after a chunk: since feature version 3.
     package var acceptsChecksums = false
-    /// Whether the ranges know quotas: since feature version 3.
+    /// Whether the ranges support quotas: since feature version 3.
     package var hasQuotas = false
-    /// Whether the ranges know versions, object lock and tags: since feature version 3. While this
-    /// is `false`, another gateway may already use them.
+    /// Whether the ranges support versions, object lock and tags: since feature version 3. The
+    /// snapshot can lag, so another gateway may already use them while this is `false`.
     package var hasVersions = false
-    /// Since feature version 5.
+    /// Whether objects can have a storage class: since feature version 5.
     package var hasStorageClasses = false
-    /// Whether ``StripeLayout/smallChunkBytes`` are erasure-coded: since feature version 5.
+    /// Whether chunks of ``StripeLayout/smallChunkBytes`` are erasure-coded: since feature version
+    /// 5.
     package var codesSmallChunks = false
 
     package init(
@@ -111,34 +118,36 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     }
 }
 
-/// Chunks on storage nodes. Callback forms, so that a small object costs no task: callbacks come on
-/// any thread, never within the call itself, exactly once.
+/// Reads, writes and deletes chunks on storage nodes.
+///
+/// It uses callbacks so that a small object needs no extra task. Each callback is called exactly
+/// once, on any thread, and never from within the call that registers it.
 package protocol ChunkDoor: Sendable {
-    /// Begins to write one chunk to one node; the sealed bytes follow on the stream.
+    /// Starts writing one chunk to one node. The encrypted bytes follow on the returned stream.
     ///
-    /// - Parameter onReply: the node's answer, or why there is none.
+    /// - Parameter onReply: Receives the node's response, or the reason why there is none.
     func write(
         _ request: ChunkWriteRequest, to node: NodeID,
         onReply: @escaping @Sendable (ChunkWriteReply) -> Void
     ) -> any ChunkWriteStream
 
-    /// Reads sealed blocks from one node into memory: at most ``ObjectStoreLimits/fetchBlocksMax``.
+    /// Reads at most ``ObjectStoreLimits/fetchBlocksMax`` encrypted blocks from one node.
     ///
-    /// - Parameter onDone: what came, also when it failed half-way.
+    /// - Parameter onDone: Receives the bytes that arrived, even if the fetch failed partway.
     func fetch(
         _ request: ChunkFetchRequest, from node: NodeID,
         onDone: @escaping @Sendable (ChunkFetchReply) -> Void
     ) -> any ChunkFetch
 
-    /// Deletes chunks that no object names, at most ``ObjectStoreLimits/discardedMax``, on these
-    /// nodes: best effort, in the background, bounded.
+    /// Deletes at most ``ObjectStoreLimits/discardedMax`` unreferenced chunks on these nodes. Best
+    /// effort: the work runs in the background and is bounded.
     func discard(_ chunks: [ChunkID], on nodes: [NodeID])
 
-    /// This node's copy is missing or corrupt: have it replaced from `sources`, and log it. Best
-    /// effort, in the background, bounded.
+    /// Logs that the node's copy is missing or corrupt, and requests its repair from `sources`.
+    /// Best effort: the work runs in the background and is bounded.
     func report(badCopyOf chunk: ChunkID, on node: NodeID, goodSources sources: [NodeID])
 
-    /// To the nodes for which it has been measured.
+    /// The round-trip time to each node for which it has been measured.
     var roundTripMilliseconds: [NodeID: Int] { get }
 }
 
@@ -149,13 +158,14 @@ extension ChunkDoor {
 package struct ChunkWriteRequest: Sendable {
     package let chunk: ChunkID
     package let sealedBytes: Int
+    /// The chunk's encrypted ``OwnerRecord``.
     package let owner: [UInt8]
     package let epoch: Epoch
-    /// For the whole of it, a slow client's sending included.
+    /// Covers the whole write, including the time that a slow client takes to send the bytes.
     package let deadline: MonotonicTime
     /// The chunk's CRC-32C follows its bytes on the stream.
     package let isChecksummed: Bool
-    /// Of an erasure-coded chunk. The length and the checksum are then the fragment's.
+    /// Set for an erasure-coded chunk. The length and the checksum are then the fragment's.
     package let fragment: FragmentInfo?
 
     package init(
@@ -173,37 +183,41 @@ package struct ChunkWriteRequest: Sendable {
 }
 
 package enum ChunkWriteReply: Hashable, Sendable {
-    /// On stable storage.
+    /// The chunk is on stable storage.
     case acked
-    /// The node will not have it: full, stale epoch, stopping, a failed disk.
+    /// The node did not store the chunk: it is full or stopping, its disk failed, or the epoch is
+    /// stale.
     case refused(ProtoChunkStatus)
-    /// No answer: the node may or may not have it.
+    /// No response arrived, so the node may or may not have the chunk.
     case lost(String)
     /// The writer cancelled the stream, which says nothing about the node's health.
     case cancelled
 }
 
-/// The bytes of one chunk on their way to one node. Any thread; one writer.
+/// Streams the bytes of one chunk to one node. Thread-safe, but there must be only one writer.
 package protocol ChunkWriteStream: Sendable {
-    /// Queues sealed bytes without waiting.
-    /// - Returns: `false` when enough is queued: stop until ``onWritable(_:)`` calls.
+    /// Queues encrypted bytes without waiting.
+    ///
+    /// - Returns: `false` if the queue is full; the caller then waits for ``onWritable(_:)``.
     func enqueue(_ bytes: ByteBuffer, end: Bool) -> Bool
-    /// Calls `body` once, when there is room again or the stream is over.
+    /// Calls `body` once, when the queue has space again or the stream has ended.
     func onWritable(_ body: @escaping @Sendable () -> Void)
-    /// Gives up; the node forgets what it has. No effect once it is over.
+    /// Aborts the write, and the node drops the partial chunk. No effect after the stream has
+    /// ended.
     func cancel()
 }
 
 package struct ChunkFetchRequest: Sendable {
     package let chunk: ChunkID
-    /// Of an erasure-coded chunk: the fragment that is wanted. `blocks` are then the fragment's.
+    /// For an erasure-coded chunk, the fragment to read. `blocks` then counts within that fragment.
     package let slot: Int?
     package let blocks: Range<Int>
     package let deadline: MonotonicTime
-    /// A door may pass all bytes to this as they arrive, in order and before it replies, instead of
-    /// collecting them in ``ChunkFetchReply/pieces``. It must not block or retain them.
+    /// An implementation may pass all bytes to this closure as they arrive, in order and before it
+    /// replies, instead of collecting them in ``ChunkFetchReply/pieces``. The closure must not
+    /// block or retain them.
     package let receiver: (@Sendable (ByteBuffer) -> Void)?
-    /// The receiver checks each block's tag, so the node may skip its checksums and TLS.
+    /// The receiver checks each block's GCM tag, so the node may skip its checksums and TLS.
     package let verifiesTags: Bool
 
     package init(
@@ -220,9 +234,9 @@ package struct ChunkFetchRequest: Sendable {
 }
 
 package struct ChunkFetchReply: Sendable {
-    /// Sealed bytes from the first block on, in order, in pieces of any size.
+    /// Encrypted bytes from the first block on, in order, in pieces of any size.
     package let pieces: [ByteBuffer]
-    /// `nil`: all blocks came.
+    /// `nil` if no failure was reported.
     package let failure: ChunkFetchFailure?
     /// The node skipped its checksums, or bytes travelled outside TLS.
     package let isUnchecked: Bool
@@ -232,23 +246,23 @@ package struct ChunkFetchReply: Sendable {
         self.failure = failure
     }
 
-    /// Of an incomplete fetch: whether the node and its copy may be good, so that it is to be
-    /// repeated without ``ChunkFetchRequest/verifiesTags``.
+    /// Whether an incomplete fetch may have been spoiled in transit, so that it proves nothing
+    /// about the node or its copy. It is then repeated without ``ChunkFetchRequest/verifiesTags``.
     func isInconclusive(hasWrongBlock: Bool) -> Bool {
         isUnchecked && (hasWrongBlock || failure == nil)
     }
 }
 
 package enum ChunkFetchFailure: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The node has no such chunk. It should: another copy is read, and this reported.
+    /// The node does not have the chunk. The reader tries another copy and requests a repair.
     case notFound
-    /// The node says that its copy is corrupt. The same.
+    /// The node's copy is corrupt. The reader tries another copy and requests a repair.
     case corrupt
-    /// The node has a tombstone: the object is gone since it was looked up. Nothing is reported.
+    /// The node has a tombstone: the object was deleted after the lookup. No repair is requested.
     case deleted
-    /// The node has this fragment of the chunk, instead of the one that was asked for.
+    /// The node has the fragment of this slot instead of the requested one.
     case otherSlot(Int)
-    /// No (complete) answer in time. Another copy is read.
+    /// No complete response arrived in time. The reader tries another copy.
     case unreachable(String)
 
     package var description: String {
@@ -262,8 +276,8 @@ package enum ChunkFetchFailure: Error, Hashable, Sendable, CustomStringConvertib
     }
 }
 
-/// A fetch under way.
+/// A handle to a fetch in flight.
 package protocol ChunkFetch: Sendable {
-    /// Its answer is no longer wanted. ``ChunkDoor/fetch(_:from:onDone:)`` still calls back.
+    /// Cancels the fetch. ``ChunkDoor/fetch(_:from:onDone:)`` still calls its callback.
     func cancel()
 }

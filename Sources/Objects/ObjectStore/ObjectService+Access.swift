@@ -1,18 +1,22 @@
 import Core
 import Messages
 
-/// Decides on the very head that is then served or copied, before conditions and ranges, whose
-/// errors would reveal something about it. It gets `nil` for a missing key or version and for a
-/// delete marker, and may be called more than once. `false` ends the operation with
+/// Decides whether a request may access the exact version that is then served or copied.
+///
+/// It runs before conditions and byte ranges are evaluated, because their errors would leak facts
+/// about the object. It gets `nil` for a missing key or version and for a delete marker, and may be
+/// called more than once. Returning `false` fails the operation with
 /// ``ObjectStoreError/accessDenied``.
 package typealias ObjectAuthorizer = @Sendable (ObjectInfo?) -> Bool
 
-// The ACL, tags and object lock of one version. A change commits only on the version and ACL that
-// `authorize` saw, and asks it again after a conflict. With `checksTags` that goes for the tags
-// too; without, `authorize` gets none and concurrent changes of tags do not conflict.
-// Last-Modified stays. Each change returns the version as it was before.
+// Reads and changes the ACL, tags and object lock of one version.
+//
+// A change is a compare-and-swap: it commits only if the version and ACL are still those that
+// `authorize` saw, and after a conflict it reads and authorizes again. With `checksTags`, the tags
+// must be unchanged too; without it, `authorize` gets no tags and concurrent tag changes do not
+// conflict. Last-Modified is not updated. Each change returns the version as it was before.
 extension ObjectService {
-    /// With its tags.
+    /// Returns the version's metadata, including its tags.
     package func info(
         of address: ObjectAddress, authorize: ObjectAuthorizer?
     ) async throws(ObjectStoreError) -> ObjectInfo {
@@ -32,7 +36,8 @@ extension ObjectService {
 
     /// PutObjectAcl.
     ///
-    /// - Parameter plan: Returns the new owner and grants; `nil` for the bucket's owner alone.
+    /// - Parameter plan: Returns the new owner and grants; `nil` gives only the bucket's owner
+    ///   access.
     /// - Throws: ``ObjectStoreError``, or what `plan` throws.
     @discardableResult
     package func changeAccess(
@@ -74,7 +79,7 @@ extension ObjectService {
     ///
     /// - Parameters:
     ///   - retention: `nil` removes it.
-    ///   - bypassesGovernance: Only where the caller has authorized s3:BypassGovernanceRetention.
+    ///   - bypassesGovernance: Set only if the caller has authorized s3:BypassGovernanceRetention.
     @discardableResult
     package func setRetention(
         _ retention: ProtoRetention?, of address: ObjectAddress, bypassesGovernance: Bool,
@@ -121,6 +126,7 @@ extension ObjectService {
         }
     }
 
+    /// - Returns: `false` if the version was changed or deleted after it was read.
     private func commitUnlessChanged(
         _ kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> Bool {

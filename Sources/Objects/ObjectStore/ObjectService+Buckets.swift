@@ -2,18 +2,21 @@ import Core
 import Messages
 import Synchronization
 
+// Creates, looks up, deletes and lists buckets. A bucket's name is in the system range. Its objects
+// and settings are in the data range that its id falls into.
 extension ObjectService {
     /// A range that does not report its usage within this time gets no new bucket.
     private static let usageMilliseconds: UInt64 = 1_000
-    /// Far more than are created while the watch reports one.
+    /// How many new bucket ids are remembered for placement. This is far more than are created
+    /// before the cached cluster view includes a new bucket.
     private static let createdBucketsMax = 64
 
     /// CreateBucket. The gateway has checked the name.
     ///
-    /// - Parameter withObjectLock: Enables versioning too. The range gets both before the bucket
-    ///   gets its name, so that it never accepts a write without them.
+    /// - Parameter withObjectLock: Enables versioning too. Both settings are written to the data
+    ///   range before the name is registered, so the bucket never accepts a write without them.
     /// - Throws: ``ObjectStoreError/bucketAlreadyOwnedByYou``, or
-    ///   ``ObjectStoreError/bucketAlreadyExists`` where the owner is another.
+    ///   ``ObjectStoreError/bucketAlreadyExists`` if the existing bucket has another owner.
     package func createBucket(
         _ name: String, owner: String, documents: [ProtoDocument] = [],
         withObjectLock: Bool = false
@@ -49,8 +52,9 @@ extension ObjectService {
         return BucketInfo(result.bucket)
     }
 
-    /// A refused creation leaves its settings row in the range, and many clients create their
-    /// bucket at every start.
+    /// Fails early if the name is taken. A creation with object lock that is rejected later leaves
+    /// a settings row behind in the range, and many clients try to create their bucket at every
+    /// start.
     private func checkIsFree(_ name: String, owner: String) async throws(ObjectStoreError) {
         let existing: BucketInfo
         do {
@@ -66,7 +70,7 @@ extension ObjectService {
             ? .bucketAlreadyOwnedByYou : .bucketAlreadyExists
     }
 
-    /// An id in the emptiest range.
+    /// Returns a random id in the emptiest data range.
     package func newBucketID() async -> BucketID {
         guard let load, case let starts = load.rangeStarts, starts.count > 1 else {
             return BucketID(rawValue: random.next())
@@ -83,7 +87,7 @@ extension ObjectService {
         }
     }
 
-    /// Of the ranges that start at these bucket ids and respond.
+    /// Returns the object count of each range that responds, keyed by the range's first bucket id.
     private func objectCounts(at starts: [BucketID]) async -> [BucketID: UInt64] {
         let deadline = MonotonicTime(
             milliseconds: clocks.monotonic.milliseconds + Self.usageMilliseconds)
@@ -103,14 +107,15 @@ extension ObjectService {
         }
     }
 
-    /// HeadBucket and GetBucketLocation: asked of the catalogue, so that no gateway lags behind.
+    /// HeadBucket and GetBucketLocation. Queries the catalogue, because the cache may be stale.
     package func bucket(_ bucket: some BucketReferring) async throws(ObjectStoreError) -> BucketInfo
     {
         try await lookUp(bucket.bucketReference)
     }
 
-    /// DeleteBucket: fenced first, so that nothing can be put in meanwhile; then removed. A crash
-    /// between the two is finished by the coordinators, who see the fence.
+    /// DeleteBucket, in three steps: fence the bucket in its data range so that it rejects writes,
+    /// remove its name from the system range, and confirm the fence. If this gateway crashes in
+    /// between, the coordinators see the unconfirmed fence and finish the deletion.
     package func deleteBucket(_ bucket: some BucketReferring) async throws(ObjectStoreError) {
         let name = bucket.bucketReference
         let bucket =
@@ -134,12 +139,13 @@ extension ObjectService {
         do {
             _ = try await commit(.confirmFence(confirmation), bucket: bucket.id)
         } catch {
-            // The bucket is gone; the coordinators confirm what nobody else did.
+            // The bucket is already deleted, and the coordinators confirm any remaining fence.
         }
     }
 
-    /// As in S3, uploads under way don't keep a bucket: they are aborted. One that is completed
-    /// meanwhile has become an object, which does.
+    /// Permanently closes an empty bucket for writes. As in S3, open multipart uploads do not
+    /// prevent the deletion: they are aborted. An upload that completes meanwhile becomes an
+    /// object, which does prevent it.
     private func fence(_ bucket: BucketInfo) async throws(ObjectStoreError) {
         var fence = ProtoFenceBucket()
         fence.bucket = bucket.id.rawValue
@@ -150,7 +156,7 @@ extension ObjectService {
                 _ = try await commit(.fenceBucket(fence), bucket: bucket.id)
                 return
             } catch .noSuchBucket {
-                // Fenced before by somebody who did not come to the end.
+                // An earlier, unfinished deletion has already fenced it.
                 return
             } catch .bucketNotEmpty {
                 try await abortUploads(in: bucket, until: deadline)
@@ -161,10 +167,10 @@ extension ObjectService {
                 + "delete it again to continue")
     }
 
-    /// Some of them.
+    /// Aborts one page of the bucket's open uploads.
     ///
-    /// - Throws: ``ObjectStoreError/bucketNotEmpty`` where there is a version or a delete marker:
-    ///   then all stay.
+    /// - Throws: ``ObjectStoreError/bucketNotEmpty``, without aborting any upload, if the bucket
+    ///   has a version or a delete marker.
     private func abortUploads(
         in bucket: BucketInfo, until deadline: MonotonicTime
     ) async throws(ObjectStoreError) {
@@ -180,7 +186,7 @@ extension ObjectService {
                 try await abort(upload, in: bucket)
             }
         } catch .noSuchBucket {
-            // Fenced meanwhile by somebody else.
+            // A concurrent deletion has fenced the bucket.
         }
     }
 
@@ -198,10 +204,11 @@ extension ObjectService {
         }
     }
 
-    /// The catalogue answers in pages of its own size; they are asked for until there are `limit`.
+    /// ListBuckets. The catalogue may return short pages, so this queries until it has `limit`
+    /// buckets or reaches the end.
     ///
     /// - Parameters:
-    ///   - owner: A user; `nil` for the buckets of all.
+    ///   - owner: A user; `nil` lists the buckets of all users.
     ///   - limit: 1...10,000.
     package func listBuckets(
         owner: String? = nil, prefix: String = "", after: String = "",

@@ -5,13 +5,15 @@ import NIOCore
 import Placement
 import Synchronization
 
+// The deep check of `dstnode fsck --deep`, and the recording of damage that reads discover.
 extension ObjectService {
-    /// Reads and decrypts every copy of the entries' chunks, and their inline bodies. Of a
-    /// body with SSE-C or SSE-KMS, only the nodes' checksums and the length can be verified.
+    /// Reads and decrypts every copy of the entries' chunks, and their inline bodies. For a body
+    /// with SSE-C or SSE-KMS, only the nodes' checksums and the length can be verified.
     ///
     /// - Parameters:
-    ///   - entries: Of a walk with bodies.
-    ///   - formerMembers: Nodes that are not waited for before a chunk counts as corrupt.
+    ///   - entries: Rows of a catalogue walk that includes bodies.
+    ///   - formerMembers: Nodes whose failure to respond does not keep a chunk from being reported
+    ///     as corrupt.
     /// - Returns: At most one result for each chunk or inline body, in order.
     package func check(
         _ entries: [ProtoWalkEntry], formerMembers: Set<NodeID>
@@ -44,9 +46,11 @@ extension ObjectService {
         return checks.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
-    /// Records a version of which a read found no good copy, so that `dstnode status` reports it.
+    /// Records that a read found no good copy of a version's chunk, so that `dstnode status`
+    /// reports it.
     ///
-    /// - Returns: Why it may not be recorded; `nil` if it is, or if it has been deleted.
+    /// - Returns: The error text if the commit failed; `nil` if the damage is recorded or the
+    ///   version has been deleted.
     func record(
         _ damage: ProtoDamage, of chunk: ChunkID, in key: ObjectKey, version: VersionID,
         _ bucket: BucketID
@@ -66,14 +70,14 @@ extension ObjectService {
     }
 }
 
-/// Reads single copies, for one page of a deep check.
+/// Reads and verifies each copy separately, for one page of a deep check.
 private final class CopyReader: Sendable {
     static let concurrency = 4
     private static let attemptsMax = 3
 
     private let reading: ChunkReading
     private let formerMembers: Set<NodeID>
-    /// Not asked again for this page.
+    /// Nodes that did not respond, and are skipped for the rest of this page.
     private let unresponsive = Mutex<Set<NodeID>>([])
 
     init(_ reading: ChunkReading, formerMembers: Set<NodeID>) {
@@ -90,6 +94,8 @@ private final class CopyReader: Sendable {
             if position == 0, entry.firstChunk == 0 { check.lacksKey = entry.address }
             return check
         }
+        // Identifies the checked data, so that the catalogue ignores the finding if the body has
+        // been replaced meanwhile.
         let witness = chunks.isEmpty ? wrapped.nonce : chunks[position].id
         guard let key = try? reading.keys.unwrap(wrapped) else {
             return CopyCheck(entry, witness: witness, isIntact: false)
@@ -158,7 +164,7 @@ private final class CopyReader: Sendable {
             return ChunkFetchReply(pieces: [], failure: .notFound)
         }
         for attempt in 0..<(health.state == .up ? Self.attemptsMax : 1) {
-            // A node reopens its store when it detects damage.
+            // A node reopens its store when it detects damage, so give it time.
             if attempt > 0 { try? await reading.clocks.sleep(for: .seconds(1)) }
             if Task.isCancelled || unresponsive.withLock({ $0.contains(node) }) { break }
             let reply = await reading.fetch(chunk, slot: slot, blocks: blocks, from: node).take()

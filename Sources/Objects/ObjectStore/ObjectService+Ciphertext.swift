@@ -3,7 +3,7 @@ import Messages
 import NIOCore
 
 extension ObjectService {
-    /// Reads a whole chunk as a copy holds it, from copies or fragments, for a backup.
+    /// Reads the whole encrypted content of a chunk, from copies or fragments, for a backup.
     ///
     /// - Throws: ``ObjectStoreError/damaged(_:)`` if trying again will not help.
     package func ciphertext(of chunk: ListedChunk) async throws(ObjectStoreError) -> [ByteBuffer] {

@@ -6,7 +6,7 @@ import S3
 extension CompleteUploadRequest {
     /// As in S3, the key for SSE-C is required only where checksums are involved.
     ///
-    /// - Parameter hasAlgorithm: Whether the upload is known to name a checksum algorithm.
+    /// - Parameter hasAlgorithm: Whether the upload is known to have a checksum algorithm.
     fileprivate func encryption(
         of head: ProtoObjectHead, hasAlgorithm: Bool
     ) async throws(ObjectStoreError) -> BodyEncryption {
@@ -18,8 +18,8 @@ extension CompleteUploadRequest {
 }
 
 extension ObjectService {
-    /// CompleteMultipartUpload. A client that repeats it because it missed the answer gets the same
-    /// answer, as long as the object is what it was made.
+    /// CompleteMultipartUpload. It is idempotent: a client that missed the response and retries
+    /// gets the same result, as long as the object has not been replaced.
     package func completeUpload(
         _ request: CompleteUploadRequest
     ) async throws(ObjectStoreError) -> ObjectInfo {
@@ -95,7 +95,7 @@ extension ObjectService {
         return encryption.decrypt(try ObjectInfo(written: head, tags: upload.tags.tags, result))
     }
 
-    /// What the client says the whole would be.
+    /// Compares the size and checksum that the client declared with those of the assembled object.
     private static func check(
         _ request: CompleteUploadRequest, size: Int, checksum: ObjectChecksum?
     ) throws(ObjectStoreError) {
@@ -119,6 +119,7 @@ extension ObjectService {
         }
     }
 
+    /// Returns the current object if an earlier attempt of this request has created it.
     private func completedBefore(
         _ request: CompleteUploadRequest, _ bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ObjectInfo? {

@@ -3,9 +3,11 @@ import Foundation
 import Messages
 
 extension ObjectService {
-    /// Commits a write whose conditions the catalogue cannot evaluate. They are evaluated against
-    /// the object as read, and the commit requires that ETag, or that there is still no object. One
-    /// that depends on more than the content requires that very version.
+    /// Commits a write whose conditions the catalogue cannot evaluate, by compare-and-swap.
+    ///
+    /// It reads the object and evaluates the conditions here. The commit then requires the same
+    /// ETag, or that the object still does not exist. A condition on the modification time is not
+    /// implied by the ETag, so it requires the exact version.
     func commitAfterLookup(
         _ kind: ProtoRangeCommand.OneOf_Kind, bucket: BucketID, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
@@ -43,6 +45,7 @@ extension ProtoRangeCommand.OneOf_Kind {
         }
     }
 
+    /// Returns the same command with this precondition.
     func requiring(_ precondition: ProtoPrecondition) -> Self {
         switch self {
         case .putObject(var command):
@@ -60,10 +63,10 @@ extension ProtoRangeCommand.OneOf_Kind {
 }
 
 extension WriteConditions {
-    /// Some of them have no form in ``proto``.
+    /// Whether a condition cannot be expressed in ``proto``, so that the gateway must evaluate it.
     var needsLookup: Bool { !ifNoneMatch.isEmpty || size != nil || modified != nil }
 
-    /// The error where the catalogue has found that one of them does not hold.
+    /// The error to report when the catalogue finds that a condition does not hold.
     var failure: ObjectStoreError {
         let headers = [
             (ifNoneMatchAny, "If-None-Match"), (ifMatch != nil, "If-Match"),
@@ -73,7 +76,7 @@ extension WriteConditions {
         return .preconditionFailed(condition: headers.first(where: \.0)?.1 ?? "If-Match")
     }
 
-    /// What the catalogue checks at apply, against an object that was read.
+    /// Evaluates the conditions against an object that was read, as the catalogue does at apply.
     package func check(_ info: ObjectInfo) throws(ObjectStoreError) {
         if ifNoneMatchAny || ifNoneMatch.contains(info.etag) {
             throw .preconditionFailed(condition: "If-None-Match")
@@ -90,8 +93,8 @@ extension WriteConditions {
 
     var proto: ProtoPrecondition {
         var proto = ProtoPrecondition()
-        // Empty stands for no condition there; no object has an empty ETag, nor one of quotes.
-        // Nor one so long that it could push a command over its limit.
+        // In the proto, an empty string means no condition, and a very long one could push the
+        // command over its size limit. Replace both with a pair of quotes, which no ETag matches.
         let sizes = 1...ObjectStoreLimits.etagBytesMax
         proto.ifMatch = ifMatch.map { sizes.contains($0.utf8.count) ? $0 : "\"\"" } ?? ""
         proto.ifNoneMatchAny = ifNoneMatchAny

@@ -2,10 +2,11 @@ import Core
 import Foundation
 import Messages
 
-// The notification and replication configurations of a bucket. Its range keeps them, so they
-// apply to every change that begins after they were acknowledged.
+// Stores a bucket's notification and replication configurations. Each defines consumers: change log
+// queues for one target each. They are kept in the bucket's range, so they apply to every change
+// that begins after they were acknowledged.
 extension ObjectService {
-    /// - Parameter document: What clients read back; empty to remove the configuration.
+    /// - Parameter document: The configuration as clients read it back; empty to remove it.
     package func setConsumers(
         _ consumers: [ProtoConsumerSpec], kind: ProtoConsumerKind, document: [UInt8],
         of bucket: BucketID

@@ -4,7 +4,7 @@ import Messages
 import NIOCore
 import S3
 
-/// A stored body as the source of a new one.
+/// Feeds the bytes of a stored object into a write, for CopyObject and UploadPartCopy.
 struct BodySource: ByteSource {
     private var iterator: ObjectBody.AsyncIterator
     private let checkAccess: @Sendable () async throws -> Void
@@ -36,9 +36,11 @@ extension CopyRequest {
 }
 
 extension ObjectService {
-    /// CopyObject: the bytes are opened, sealed under a new key and written anew; those of an
-    /// object copied to itself, for the sake of its metadata, stay where they are unless the copy
-    /// is a new version.
+    /// CopyObject. The bytes are decrypted, encrypted under a new data key and written again.
+    ///
+    /// A client copies an object onto itself to change its metadata. Then the chunks are kept and
+    /// only the head (the metadata record) is replaced, unless the copy needs a new version,
+    /// another checksum or other encryption.
     package func copy(_ request: CopyRequest) async throws -> ObjectInfo {
         if request.tags?.isEmpty == false || request.protection.needsLock { try requireVersions() }
         guard try await isOntoItself(request) else {
@@ -58,7 +60,8 @@ extension ObjectService {
         return try await untilUnchanged { try await rewrite(request, replacesSource: true) }
     }
 
-    /// Not so a copy of a named version in a versioned bucket, which makes it current again.
+    /// Whether source and destination are the same object. Copying a specific version in a
+    /// versioned bucket does not count: that makes the version current again.
     private func isOntoItself(_ request: CopyRequest) async throws(ObjectStoreError) -> Bool {
         guard request.source.key == request.destination.key,
             request.source.reference.matches(request.destination.reference)
@@ -67,8 +70,10 @@ extension ObjectService {
         return try await settings(of: request.source.reference).versioning == .unversioned
     }
 
-    /// - Parameter replacesSource: What is written takes the place of what was read, and of nothing
-    ///   that came between.
+    /// Copies by reading the source and writing a new object.
+    ///
+    /// - Parameter replacesSource: The copy overwrites its own source. It then commits only if no
+    ///   other write has replaced the source meanwhile.
     private func rewrite(_ request: CopyRequest, replacesSource: Bool) async throws -> ObjectInfo {
         let bucket = try await resolve(request.destination.reference)
         if replacesSource {
@@ -110,8 +115,9 @@ extension ObjectService {
         }
     }
 
-    /// Refuses what the commit would refuse before all bytes are copied for it: by then the answer
-    /// may have begun, and can't say why it failed. The commit checks again.
+    /// Checks the write conditions before any bytes are copied. By the time of the commit the
+    /// response may have begun, and can no longer report the failure properly. The commit checks
+    /// again.
     private func checkDestination(of request: CopyRequest) async throws(ObjectStoreError) {
         guard request.conditions != WriteConditions() else { return }
         try await withBucket(request.destination.reference) { bucket throws(ObjectStoreError) in
@@ -131,11 +137,11 @@ extension ObjectService {
         }
     }
 
-    /// Writes the head anew. It is read and replaced only if it is still the same then, so that the
-    /// conditions hold in the moment of the change.
+    /// Replaces only the object's metadata. The commit requires that the head is unchanged since it
+    /// was read, so the conditions still hold at the moment of the change.
     ///
-    /// - Returns: `nil` where the bytes are needed after all: for another checksum, for a new
-    ///   version, or to leave SSE-KMS.
+    /// - Returns: `nil` if the bytes must be rewritten after all: for another checksum, for a new
+    ///   version, or to remove SSE-KMS.
     private func replaceAttributes(_ request: CopyRequest) async throws -> ObjectInfo? {
         try await untilUnchanged {
             try await withBucket(request.destination.reference) { bucket throws(ObjectStoreError) in
@@ -144,7 +150,7 @@ extension ObjectService {
         }
     }
 
-    /// Again, while the object changes between being read and being replaced.
+    /// Retries `body` while concurrent writes change the object between its read and its commit.
     private func untilUnchanged<Value>(_ body: () async throws -> Value) async throws -> Value {
         for _ in 0..<ObjectStoreLimits.headAttemptsMax {
             do {
@@ -207,7 +213,7 @@ extension ObjectService {
         return copy
     }
 
-    /// For a copy onto itself during a migration.
+    /// During a migration, imports the object that is about to be copied onto itself.
     private func importSource(
         of request: CopyRequest, in bucket: BucketInfo
     ) async throws(ObjectStoreError) {
@@ -227,7 +233,7 @@ extension ObjectService {
         do {
             return try await find(address, bucket, withBody: withBody, withTags: true, authorize)
         } catch .deleteMarker(_, _, let isNamed) {
-            // The headers of that error would seem to describe the destination.
+            // The response headers of a delete marker error would seem to describe the destination.
             guard isNamed else { throw .noSuchKey }
             throw .invalidRequest(
                 "The source of a copy request may not specifically refer to a delete marker by "
@@ -235,10 +241,11 @@ extension ObjectService {
         }
     }
 
-    /// What is to be copied. The body holds the memory for reading and for writing it: who had the
-    /// one and waited for the other would keep out those who wait for the one.
+    /// Looks up and opens the source of a copy. The body reserves the memory for both reading and
+    /// writing at once, because copies that held one part and waited for the other could block each
+    /// other.
     ///
-    /// - Parameter range: must lie within the source.
+    /// - Parameter range: Must lie within the source.
     func openSource(
         _ address: ObjectAddress, _ conditions: ReadConditions, range: ClosedRange<Int>?,
         keys: RequestKeys, _ authorize: ObjectAuthorizer?

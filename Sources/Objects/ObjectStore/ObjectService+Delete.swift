@@ -3,6 +3,8 @@ import Messages
 
 package typealias DeleteOutcome = Result<DeleteResult, ObjectStoreError>
 
+// DeleteObject and DeleteObjects. A request takes one of three paths: through the migration if one
+// is active, the older command before feature version 3, or else a DeleteVersions command.
 extension ObjectService {
     /// DeleteObject. Succeeds whether or not the key exists, unless `If-Match` requires it.
     ///
@@ -29,11 +31,11 @@ extension ObjectService {
         }
     }
 
-    /// DeleteObjects, at most 1,000 entries. They are one command, unless long keys with version
-    /// ids or conditions need two.
+    /// DeleteObjects, with at most 1,000 entries. They are committed as one command, or as two if
+    /// long keys with version ids or conditions exceed one log entry.
     ///
-    /// - Returns: In the order of `entries`.
-    /// - Throws: An error that concerns all entries.
+    /// - Returns: One outcome for each entry, in order.
+    /// - Throws: An error that applies to all entries.
     package func delete(
         _ entries: [DeleteEntry], in bucket: some BucketReferring, owner: String? = nil
     ) async throws(ObjectStoreError) -> [DeleteOutcome] {
@@ -75,9 +77,9 @@ extension ObjectService {
         }
     }
 
-    /// Whether the range knows DeleteVersions. The watch may lag behind a gateway that has enabled
-    /// versioning, and the older command would then add a delete marker instead of removing the
-    /// version that was named.
+    /// Whether to send the DeleteVersions command. This gateway's cluster view may lag behind
+    /// another gateway that has enabled versioning. The older command would then add a delete
+    /// marker instead of removing the requested version, so in that case the range is queried.
     private func usesVersions(
         for entries: [DeleteEntry], in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> Bool {
@@ -86,7 +88,7 @@ extension ObjectService {
         return try await settings(of: bucket).versioning != .unversioned
     }
 
-    /// As many as fit one command.
+    /// Returns the longest prefix of `entries` that fits into one command.
     private static func targets(startingWith entries: [DeleteEntry]) -> [ProtoDeleteTarget] {
         var bytes = 0
         return entries.prefix { entry in
@@ -95,7 +97,9 @@ extension ObjectService {
         }.map(\.target)
     }
 
-    /// - Returns: One outcome for each target; they belong to the first of `entries`.
+    /// Commits one DeleteVersions command. `targets` correspond to a prefix of `entries`.
+    ///
+    /// - Returns: One outcome for each target.
     package func delete(
         _ entries: [DeleteEntry], as targets: [ProtoDeleteTarget], in bucket: BucketInfo,
         owner: String?
@@ -114,8 +118,8 @@ extension ObjectService {
         return zip(entries, result.outcomes).map { $0.outcome($1) }
     }
 
-    /// For If-None-Match, which the command lacks: it is evaluated against the version as read,
-    /// and the commit requires that version.
+    /// Deletes under If-None-Match, which the command does not support. The condition is evaluated
+    /// here against the version as read, and the commit requires that version.
     private func deleteAfterLookup(
         _ entry: DeleteEntry, in bucket: BucketInfo, owner: String?
     ) async throws(ObjectStoreError) -> DeleteResult {
@@ -153,7 +157,8 @@ extension DeleteEntry {
         return target
     }
 
-    /// What ``target`` adds to a command, with the tags and lengths of its fields.
+    /// An upper bound on the bytes that ``target`` adds to a command, with protobuf tags and
+    /// lengths.
     fileprivate var targetBytesMax: Int {
         let conditionBytes = ObjectStoreLimits.etagBytesMax + 24
         return key.bytes.count + 8 + (version.map { $0.bytes.count + 3 } ?? 0)

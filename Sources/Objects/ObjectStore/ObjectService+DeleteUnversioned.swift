@@ -1,10 +1,10 @@
 import Core
 import Messages
 
-// Deletes before feature version 3: every object is a null version, and a command has one condition
-// for all of its keys.
+// Deletes objects while the cluster is below feature version 3. Every object is then a null version
+// (it has no version id), and a delete command has a single condition for all of its keys.
 extension ObjectService {
-    /// The entries without conditions are one command. Each of the others is a command of its own.
+    /// Sends one command for all unconditional entries, and one for each conditional entry.
     func deleteUnversioned(
         _ entries: [DeleteEntry], in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> [DeleteOutcome] {
@@ -33,7 +33,8 @@ extension ObjectService {
         do throws(ObjectStoreError) {
             result = try await delete([entry.key], in: bucket, entry.conditions)
         } catch .preconditionFailed(let condition) where entry.conditions.ifMatch != nil {
-            // The catalogue refuses a missing key like another ETag; S3 tells them apart.
+            // The catalogue reports a missing key as an ETag mismatch, but S3 distinguishes the
+            // two.
             guard try await current(entry.key.data, in: bucket.id) != nil else { throw .noSuchKey }
             throw .preconditionFailed(condition: condition)
         }
@@ -41,8 +42,9 @@ extension ObjectService {
         return try entry.outcome(outcome).get()
     }
 
-    /// The commands are sent concurrently, so that the range commits them in groups. After a
-    /// failure of the cluster, the keys not yet tried get the same error.
+    /// Sends one command per entry, concurrently, so that the range commits them in batches. After
+    /// an error that affects the whole cluster or bucket, the remaining entries get the same error
+    /// without being sent.
     private func deleteEach(
         _ entries: [DeleteEntry], in bucket: BucketInfo
     ) async -> [DeleteOutcome] {

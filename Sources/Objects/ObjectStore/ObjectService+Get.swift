@@ -4,17 +4,19 @@ import Messages
 import NIOCore
 import S3
 
+// The read path: GetObject, HeadObject and GetObjectAttributes, and the lookup of a version that
+// other operations share.
 extension ObjectService {
-    /// GetObject: one linearizable look-up, then the bytes. Its first bytes are verified when it
-    /// returns.
+    /// GetObject: one linearizable lookup, then the bytes. The first bytes are read and verified
+    /// before it returns.
     package func get(_ request: GetRequest) async throws(ObjectStoreError) -> GetResult {
         try await withBucket(request.address.reference) { bucket throws(ObjectStoreError) in
             try await getInsisting(request, bucket)
         }
     }
 
-    /// A reader that was held up so long that an overwritten object's chunks are gone looks once
-    /// more, and finds the new ones.
+    /// Retries once if the data seems damaged. The read may have been delayed for so long that the
+    /// object was overwritten and its old chunks deleted; a second lookup finds the new ones.
     private func getInsisting(
         _ request: GetRequest, _ bucket: BucketInfo
     ) async throws(ObjectStoreError) -> GetResult {
@@ -72,7 +74,8 @@ extension ObjectService {
         }
     }
 
-    /// The version that `address` names, in `bucket`.
+    /// Looks up the version at `address` and authorizes access to it. During a migration, the
+    /// version may exist only at the source store.
     func find(
         _ address: ObjectAddress, _ bucket: BucketInfo, withBody: Bool = false,
         withParts: Bool = false, withTags: Bool = false, needsLock: Bool = false,
@@ -112,7 +115,8 @@ extension ObjectService {
         return found
     }
 
-    /// What the conditions of a write see: `nil` for a missing key, and for a delete marker.
+    /// Returns the current version, against which a write's conditions are evaluated; `nil` for a
+    /// missing key or a delete marker.
     func current(
         _ key: Data, in bucket: BucketID
     ) async throws(ObjectStoreError) -> ObjectInfo? {
@@ -160,7 +164,7 @@ extension ObjectService {
         return try await ask(.listParts(question), bucket: bucket.id).parts
     }
 
-    /// GetObjectAttributes, with at most `partLimit` of the parts behind the number `after`.
+    /// GetObjectAttributes, with at most `partLimit` parts whose numbers are above `after`.
     package func attributes(
         of address: ObjectAddress, conditions: ReadConditions, after: Int, partLimit: Int,
         withTags: Bool = false, customerKey: CustomerKey? = nil, kmsKeys: (any KMSKeySource)? = nil,
@@ -183,11 +187,12 @@ extension ObjectService {
         }
     }
 
-    /// The body of what was found, its first bytes read.
+    /// Reserves memory, reads the first bytes of `range`, and returns the body to stream.
     ///
     /// - Parameters:
     ///   - isCopied: Whether memory for writing the copy is reserved too.
-    ///   - key: Of the object, to look it up again or record damage if a chunk has no good copy.
+    ///   - key: The object's key, to look it up again or to record damage if a chunk has no good
+    ///     copy.
     func open(
         _ found: FoundVersion, _ bucket: BucketInfo, _ range: Range<Int>,
         isCopied: Bool = false, key: ObjectKey
@@ -196,7 +201,7 @@ extension ObjectService {
         if let remote = found.remote { return try await remote.open(range, isCopied: isCopied) }
         let isScarce = budget.isScarce || PacedTransfer.current != nil
         let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
-        // A step costs K requests there.
+        // An erasure-coded step costs K requests, so double its length if memory allows.
         let scale = widest != nil && budget.isPlentiful ? 2 : 1
         let blocksMax =
             isScarce ? ObjectStoreLimits.fetchBlocksLean : scale * ObjectStoreLimits.fetchBlocksMax
@@ -206,7 +211,8 @@ extension ObjectService {
             ? ObjectStoreLimits.getStreamBytesLean : scale * ObjectStoreLimits.getStreamBytes
         let readBytes = min(
             streamBytes, max(ObjectStoreLimits.smallStreamBytesMin, 2 * range.count))
-        // The split stripe of a small chunk is read whole, however little of it is wanted.
+        // The last stripe of a small erasure-coded chunk is split over all data fragments, and is
+        // read whole however little of it was requested.
         let fragmentBytes =
             StripeLayout.smallChunkBytes.contains(found.info.size) && widestProfile != nil
             ? found.info.size - range.count

@@ -2,10 +2,12 @@ import Core
 import Foundation
 import Messages
 
-// What a migration or an incoming replica leaves in a bucket. DeleteBucket removes it too.
+// Cleans up the state that a migration or an incoming replica leaves in a bucket, chiefly the
+// multipart uploads of unfinished copies ("import uploads"). DeleteBucket uses it too.
 extension ObjectService {
-    /// Closes the bucket for imports, and aborts unfinished copies. Unless the migration is
-    /// interrupted, it drops the record of local changes. It can be repeated.
+    /// Closes the bucket for imports and aborts unfinished copies. Unless the outcome is
+    /// `interrupted`, it also drops the record of keys that clients changed during the migration.
+    /// Idempotent.
     package func endImport(
         _ bucket: BucketID, migration: UInt64, outcome: ProtoEndImport.Outcome = .unknown
     ) async throws(ObjectStoreError) {
@@ -20,7 +22,7 @@ extension ObjectService {
         do {
             try await abortImportUploads(in: bucket, begunBefore: WallTime(milliseconds: .max))
         } catch .noSuchBucket {
-            // Its deletion has aborted them.
+            // Deleting the bucket has already aborted them.
         }
     }
 
@@ -37,6 +39,7 @@ extension ObjectService {
         } while page.isTruncated
     }
 
+    /// Returns the page of import uploads that follows `page`.
     package func importUploads(
         in bucket: BucketID, prefix: Data = Data(), after page: ProtoUploadList = .init()
     ) async throws(ObjectStoreError) -> ProtoUploadList {

@@ -22,7 +22,7 @@ extension ObjectService {
             question.limit = UInt32(limit)
             question.withOwners = request.withOwners
             let list = try await visibleObjects(question, in: bucket)
-            // S3 calls a page that was asked to be empty complete.
+            // As in S3, a page with a limit of 0 is never truncated.
             let isTruncated = list.isTruncated && limit > 0
             let next = isTruncated ? Array(list.nextAfter) : []
             return ListPage(
@@ -46,7 +46,7 @@ extension ListedObject {
     }
 }
 
-/// Where a list goes on, as text that clients give back unread: hex of a version byte and the key.
+/// The opaque position at which a listing continues: a version byte and the last key, in hex.
 enum ContinuationToken {
     private static let version: UInt8 = 1
 

@@ -22,7 +22,7 @@ extension ObjectService {
             else { return try await listNullVersions(request, in: bucket) }
             var versions: [ListedVersion] = []
             for version in list.versions { versions.append(try ListedVersion(version)) }
-            // S3 calls a page that was asked to be empty complete.
+            // As in S3, a page with a limit of 0 is never truncated.
             let isTruncated = list.isTruncated && limit > 0
             return VersionPage(
                 versions: versions, commonPrefixes: list.commonPrefixes.map { Array($0) },
@@ -32,7 +32,7 @@ extension ObjectService {
         }
     }
 
-    /// Before feature version 3, when each object is the null version of its key.
+    /// The fallback before feature version 3: lists each object as the null version of its key.
     private func listNullVersions(
         _ request: ListVersionsRequest, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> VersionPage {

@@ -3,9 +3,10 @@ import Foundation
 import Messages
 import NIOCore
 
+// Starts and aborts multipart uploads, and writes their parts.
 extension ObjectService {
-    /// CreateMultipartUpload. The upload lives in the catalogue, so each part may come through
-    /// another gateway.
+    /// CreateMultipartUpload. The upload is stored in the catalogue, so each part may arrive
+    /// through a different gateway.
     package func createUpload(
         _ request: CreateUploadRequest
     ) async throws(ObjectStoreError) -> CreateUploadResult {
@@ -49,8 +50,9 @@ extension ObjectService {
             kms: KMSInfo(head))
     }
 
-    /// Uploads of one key are listed by id and S3 lists them by age, so an id begins with the time:
-    /// 48 bits of milliseconds, 16 that order the ids of one millisecond, 64 random ones.
+    /// The catalogue lists a key's uploads by id and S3 requires them by age, so an id begins with
+    /// the time: 48 bits of milliseconds, a 16-bit counter within the millisecond, then 64 random
+    /// bits.
     private func nextUploadID() -> UploadID {
         let now = UInt64(clamping: clocks.wall.milliseconds) << 16
         let high = lastUpload.withLock { last in
@@ -60,7 +62,7 @@ extension ObjectService {
         return UploadID(high: high, low: random.next())
     }
 
-    /// S3's table of which algorithm does what.
+    /// Validates the checksum type against the algorithm, or picks the default, as S3 does.
     private static func checksumType(
         _ request: CreateUploadRequest
     ) throws(ObjectStoreError) -> ChecksumType? {
@@ -90,7 +92,7 @@ extension ObjectService {
         try await putPart(request, body: body, hasMemory: false)
     }
 
-    /// - Parameter hasMemory: Whether the caller holds what is needed.
+    /// - Parameter hasMemory: Whether the caller has already reserved the memory for the write.
     func putPart(
         _ request: PutPartRequest, body: sending some ByteSource, hasMemory: Bool
     ) async throws -> PartInfo {
@@ -189,12 +191,12 @@ extension ObjectService {
     package func abortUpload(
         _ address: UploadAddress, ifInitiated: WallTime? = nil
     ) async throws(ObjectStoreError) {
-        // That time never changes, so it still holds at the commit.
+        // The initiation time never changes, so this check still holds at the commit.
         if let ifInitiated, try await upload(address).initiated.seconds != ifInitiated.seconds {
             throw .preconditionFailed(condition: "x-amz-if-match-initiated-time")
         }
         try await withBucket(address.object.reference) { bucket throws(ObjectStoreError) in
-            // Clients may not abort an import's upload.
+            // `find` hides the uploads of a migration, which clients may not abort.
             if bucket.readsThrough { _ = try await find(address) }
             var command = ProtoAbortUpload()
             command.bucket = bucket.id.rawValue
@@ -204,7 +206,8 @@ extension ObjectService {
         }
     }
 
-    /// Looked up before a part's bytes are taken, so that gigabytes are not sent for nothing.
+    /// Looks up an open upload. UploadPart does so before it reads the body, so that a client does
+    /// not send gigabytes for an upload that does not exist.
     func find(
         _ address: UploadAddress
     ) async throws(ObjectStoreError) -> (BucketInfo, ProtoUpload) {

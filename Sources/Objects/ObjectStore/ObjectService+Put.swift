@@ -4,17 +4,18 @@ import Messages
 import NIOCore
 
 extension ObjectService {
-    /// PutObject: bytes first, name last. When it returns, the object is durable and visible.
+    /// PutObject. Stores the bytes first and commits the metadata last. When it returns, the object
+    /// is durable and visible.
     ///
-    /// - Throws: ``ObjectStoreError``, or what `body` throws; nothing is committed then, except
-    ///   that ``ObjectStoreError/uncertain(_:)`` leaves it open.
+    /// - Throws: ``ObjectStoreError``, or the error of `body`. Nothing is committed then, except
+    ///   after ``ObjectStoreError/uncertain(_:)``, where the outcome is unknown.
     package func put(
         _ request: PutRequest, body: sending some ByteSource
     ) async throws -> ObjectInfo {
         try await put(request, body: body, hasMemory: false)
     }
 
-    /// - Parameter hasMemory: Whether the caller holds what is needed.
+    /// - Parameter hasMemory: Whether the caller has already reserved the memory for the write.
     func put(
         _ request: PutRequest, body: sending some ByteSource, hasMemory: Bool
     ) async throws -> ObjectInfo {
@@ -71,12 +72,14 @@ extension ObjectService {
                 + ObjectStoreLimits.putStreamExtraBytes(for: profile))
     }
 
+    /// The bytes to reserve from the memory budget for writing a body of this length.
     package static func memoryForWrite(of length: Int, _ profile: ErasureProfile?) -> Int {
         let streamBytes =
             ObjectStoreLimits.putStreamBytes + ObjectStoreLimits.putStreamExtraBytes(for: profile)
         return min(streamBytes, max(ObjectStoreLimits.smallStreamBytesMin, 2 * length))
     }
 
+    /// Builds the object's head: the metadata that the catalogue stores beside the body.
     func head(_ stored: StoredBody, _ attributes: ObjectAttributes) -> ProtoObjectHead {
         var head = ProtoObjectHead()
         head.size = UInt64(stored.size)
@@ -88,7 +91,8 @@ extension ObjectService {
         return head
     }
 
-    /// Commits the command that names a stored body; discards the body where it was refused.
+    /// Commits the command that references a stored body. Deletes the body's chunks if the command
+    /// is rejected.
     package func name(
         _ stored: StoredBody, in bucket: BucketInfo, by kind: ProtoRangeCommand.OneOf_Kind,
         conditions: WriteConditions = WriteConditions()
@@ -96,14 +100,15 @@ extension ObjectService {
         do {
             return try await commitWithinQuota(kind, in: bucket, conditions: conditions)
         } catch .uncertain(let why) {
-            // The object may be there, or come yet: its chunks must stay. If it never comes, they
-            // are swept as chunks that no catalogue names.
+            // The command may have been applied or may still be, so the chunks must stay. If it
+            // never is, the sweep deletes them as unreferenced.
             if Mutation.isOn(.unknownIsDiscarded) { writer.discard(stored) }
             throw .uncertain(why)
         } catch .noSuchBucket {
             writer.discard(stored)
             guard try await lookUp(.named(bucket.name)).id != bucket.id else { throw .noSuchBucket }
-            // The owner records name the bucket of that name that is gone.
+            // The name belongs to a new bucket, but the chunks' owner records identify the deleted
+            // one. The client must send the bytes again.
             throw .slowDown("bucket \(bucket.name) was deleted and created again during the upload")
         } catch {
             writer.discard(stored)

@@ -3,7 +3,9 @@ import Foundation
 import Messages
 import Synchronization
 
-// Where operations turn to ``ReadThrough``. Without a migration, each costs one comparison.
+// The hooks by which operations delegate to ``ReadThrough`` while a bucket is being migrated from
+// another store. Clients then see the source's objects merged with the local ones ("visible"
+// objects). Without a migration, each hook costs one comparison.
 extension ObjectService {
     func requireReadThrough() throws(ObjectStoreError) -> any ReadThrough {
         guard let attached = readThrough.withLock({ $0 }) else { throw .migrationNotLoaded }
@@ -29,7 +31,7 @@ extension ObjectService {
         return try await requireReadThrough().listVersions(query, in: bucket, of: self)
     }
 
-    /// - Returns: In the order of `entries`; `nil` where the range alone decides.
+    /// - Returns: One outcome for each entry; `nil` if the caller should do a normal local delete.
     func deleteVisible(
         _ entries: [DeleteEntry], in bucket: BucketInfo, owner: String?
     ) async throws(ObjectStoreError) -> [DeleteOutcome]? {
@@ -37,9 +39,10 @@ extension ObjectService {
         return try await requireReadThrough().delete(entries, owner: owner, in: bucket, of: self)
     }
 
-    /// Before a change of a version's metadata. A request that will be refused imports nothing.
+    /// Copies a version from the source before its metadata is changed. A request that will be
+    /// rejected imports nothing.
     ///
-    /// - Parameter check: The request's conditions.
+    /// - Parameter check: Evaluates the request's conditions.
     func importForChange(
         _ address: ObjectAddress, in bucket: BucketInfo, withTags: Bool, needsLock: Bool = false,
         _ authorize: ObjectAuthorizer?,
@@ -55,10 +58,11 @@ extension ObjectService {
         }
     }
 
-    /// Checks a write's conditions against what clients see, and imports that if they hold. A write
-    /// does so before it reserves memory, since the import needs its own.
+    /// Evaluates a write's conditions against the visible object, and imports that object if they
+    /// hold. Call it before reserving memory for the write, because the import reserves its own.
     ///
-    /// - Returns: `nil` where the range alone decides.
+    /// - Returns: The version that the commit must require; `nil` if the range can evaluate the
+    ///   conditions by itself.
     @discardableResult
     func importForWrite(
         _ key: ObjectKey, if conditions: WriteConditions, in bucket: BucketInfo
@@ -68,7 +72,7 @@ extension ObjectService {
             key, if: conditions, in: bucket, of: self)
     }
 
-    /// Commits a client's write, whose conditions apply to what clients see.
+    /// Commits a client's write. During a migration, its conditions apply to the visible object.
     func commit(
         write kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {

@@ -3,12 +3,14 @@ import Foundation
 import Messages
 import NIOCore
 
-// Stores the ciphertext and rows of a backup. Chunks get new ids and the layout of their new
-// bucket. Data keys stay the same, so SSE-C and SSE-KMS objects need no customer's key.
+// Restores a bucket from a backup: stores its encrypted chunks and its catalogue rows. Chunks get
+// new ids and the layout of the new bucket. Data keys stay the same, so SSE-C and SSE-KMS objects
+// are restored without the customer's key.
 extension ObjectService {
     private static let restoredChunksAtOnce = 16
 
-    /// Encrypts the data keys of its rows, and applies the command.
+    /// Applies one step of a restore. The rows arrive with plaintext data keys (marked by an empty
+    /// nonce), which are wrapped with this cluster's key first.
     package func restore(_ command: ProtoRestoreBucket) async throws -> ProtoRestoreState {
         var command = command
         if case .append(var batch) = command.step {
@@ -27,7 +29,8 @@ extension ObjectService {
         }
     }
 
-    /// Nothing references the new chunks yet. After an error, none is left.
+    /// Writes chunks, which stay unreferenced until their rows are restored. After an error, all of
+    /// them are discarded.
     package func restore(
         _ chunks: [ProtoChunkToRestore], into bucket: BucketInfo
     ) async throws -> [ProtoRestoredChunk] {
@@ -112,8 +115,9 @@ extension ObjectService {
         return record
     }
 
-    /// The nonce is derived from the data key, so a body and the owner records of its chunks, which
-    /// arrive in separate requests, get the same result. It repeats only with the same plaintext.
+    /// Wraps a plaintext data key, deterministically. The nonce is derived from the data key, so a
+    /// body's row and its chunks' owner records, which arrive in separate requests, get the same
+    /// wrapped key. A nonce therefore repeats only with the same plaintext.
     private func wrapped(_ plain: ProtoWrappedKey) throws -> ProtoWrappedKey {
         guard plain.sealed.count == BlockCipher.keyBytes else {
             throw ObjectStoreError.invalidRequest("A data key does not have 32 bytes.")

@@ -1,7 +1,8 @@
 import Core
 import Messages
 
-// Versioning and object lock of a bucket. Its range keeps both, and no gateway caches them.
+// Reads and changes a bucket's versioning and object lock settings. They are stored in the bucket's
+// range, and gateways never cache them.
 extension ObjectService {
     package func settings(
         of bucket: some BucketReferring
@@ -44,7 +45,8 @@ extension ObjectService {
         }
     }
 
-    /// PutObjectLockConfiguration: permanent, but for the default. Versioning must be enabled.
+    /// PutObjectLockConfiguration. Object lock cannot be disabled again; only the default retention
+    /// can change. Versioning must be enabled.
     package func enableObjectLock(
         defaultRetention: ProtoDefaultRetention?, of bucket: some BucketReferring
     ) async throws(ObjectStoreError) {
@@ -63,7 +65,8 @@ extension ObjectService {
         }
     }
 
-    /// Refuses a large body before it is stored in vain. The commit checks again.
+    /// Rejects a large write that needs object lock in a bucket without it, before the body is
+    /// stored. The commit checks again.
     func checkLock(
         forBytes length: Int?, _ protection: ObjectProtection, in bucket: BucketInfo
     ) async throws(ObjectStoreError) {
@@ -72,9 +75,10 @@ extension ObjectService {
         guard try await settings(of: bucket).isLockEnabled else { throw .objectLockNotEnabled }
     }
 
+    /// Sets the requested retention and legal hold on a new head.
     func protect(_ head: inout ProtoObjectHead, by protection: ObjectProtection) {
         if let retention = protection.retention { head.retention = retention }
-        // Release 0.1.0 accepts a hold that is off, and stores nothing.
+        // Release 0.1.0 accepts a request with the legal hold off, but does not store that.
         if let isOn = protection.legalHold, cluster.snapshot.hasVersions {
             head.legalHold = isOn ? .on : .off
         }

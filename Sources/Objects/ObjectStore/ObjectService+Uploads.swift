@@ -2,9 +2,10 @@ import Core
 import Foundation
 import Messages
 
-// What is under way: lists of uploads and of their parts.
+// Looks up and lists open multipart uploads and their parts.
 extension ObjectService {
-    /// An open upload. Its initiator never changes, so a decision by it stays valid.
+    /// Returns an open upload. Its initiator never changes, so an authorization based on it stays
+    /// valid.
     package func upload(_ address: UploadAddress) async throws(ObjectStoreError) -> UploadInfo {
         try UploadInfo(try await find(address).1)
     }
@@ -39,7 +40,7 @@ extension ObjectService {
         question.afterNumber = UInt32(min(after, Limits.partCountMax))
         question.limit = UInt32(limit)
         let parts = try await ask(.listParts(question), bucket: bucket.id).parts
-        // A completed upload has its parts still, for readers: it can't be gone on with.
+        // A completed upload keeps its part rows for readers, but is no longer open.
         guard parts.hasUpload else { throw .noSuchUpload }
         if parts.upload.isImport, bucket.readsThrough { throw .noSuchUpload }
         return parts

@@ -2,7 +2,8 @@ import Core
 import Foundation
 import Messages
 
-// Usage and quotas, since feature version 3. The bucket's range keeps both.
+// Reads bucket usage, and sets and checks bucket quotas (since feature version 3). Both are stored
+// in the bucket's range.
 extension ObjectService {
     /// - Returns: In the order of `buckets`.
     package func usage(
@@ -34,7 +35,7 @@ extension ObjectService {
 
     private typealias UsageResult = Result<[ProtoBucketUsage], ObjectStoreError>
 
-    /// Each page is one query to one range.
+    /// Groups bucket ids into pages, each of which is one query to one range.
     private func usagePages(of ids: [UInt64]) -> [[UInt64]] {
         let starts = load?.rangeStarts.map(\.rawValue).sorted() ?? []
         let size = ObjectStoreLimits.pageEntriesMax
@@ -55,7 +56,8 @@ extension ObjectService {
         }
     }
 
-    /// Replaces both limits. What the bucket already holds stays, also if that is more.
+    /// Replaces both of the bucket's limits. Stored objects stay, even if they exceed the new
+    /// quota.
     package func setQuota(
         _ quota: ProtoQuota, of bucket: BucketInfo
     ) async throws(ObjectStoreError) {
@@ -65,7 +67,8 @@ extension ObjectService {
         _ = try await commit(.setQuota(command), bucket: bucket.id)
     }
 
-    /// Refuses a large body before it is stored in vain. The commit checks again.
+    /// Rejects a large write that exceeds the bucket or account quota, before the body is stored.
+    /// The commit checks again.
     package func checkQuota(
         forBytes length: Int?, _ key: ObjectKey, part: (upload: UploadID, number: Int)? = nil,
         in bucket: BucketInfo
@@ -87,6 +90,6 @@ extension ObjectService {
 }
 
 extension ProtoBucketUsage {
-    /// What quotas limit.
+    /// The bytes that count against a quota.
     package var storedBytes: Int { Int(clamping: objectBytes + noncurrentBytes + uploadBytes) }
 }

@@ -3,8 +3,12 @@ import Messages
 import NIOCore
 import Synchronization
 
-/// S3's operations on objects, without HTTP and without sockets. Any thread; holds no state that
-/// outlives an operation, but what nodes failed a moment ago.
+/// Implements the S3 operations on buckets and objects, independent of HTTP and the network. A
+/// gateway calls it with authenticated, parsed requests. It keeps metadata in the catalogue and
+/// bytes in chunks on storage nodes; the operations are in the `ObjectService+…` files.
+///
+/// Thread-safe. It holds no durable state, only soft state such as the memory budget and which
+/// nodes failed recently.
 package final class ObjectService: Sendable {
     package let cluster: any ClusterDoor
     let load: (any CatalogueLoadDoor)?
@@ -19,9 +23,10 @@ package final class ObjectService: Sendable {
     let keys: KeyRing
     private let watch: WriteWatch
     private let stragglers = StragglerWatch()
-    /// The high half of the newest upload id.
+    /// The high 64 bits of the newest upload id, so that ids ascend.
     let lastUpload = Mutex<UInt64>(0)
-    /// The ids of the last buckets that were created here, or are being created.
+    /// The ids of the buckets that this gateway created last, or is creating. Placement counts them
+    /// before the cached cluster view does.
     let createdBuckets = Mutex<[BucketID]>([])
     /// Set by the module `Migration`. Read only for buckets that have or had a migration.
     package let readThrough = Mutex<(any ReadThrough)?>(nil)
@@ -50,8 +55,8 @@ package final class ObjectService: Sendable {
             keys: keys, load: load)
     }
 
-    /// Watches over writes that stall, and requests that wait for memory. Runs until its task is
-    /// cancelled; without it a write waits for ever for a replica that says nothing.
+    /// Runs the timers for stalled transfers and for requests that wait for memory, until its task
+    /// is cancelled. Without it, a write waits forever for an unresponsive replica node.
     package func run() async {
         async let transfers: Void = stragglers.run(with: watch, clocks: clocks)
         while !Task.isCancelled {
@@ -64,7 +69,7 @@ package final class ObjectService: Sendable {
         await readThrough.withLock({ $0 })?.stopCopies(in: nil)
     }
 
-    /// One round of ``run()``.
+    /// Runs the periodic checks of ``run()`` once.
     func tick() {
         let now = clocks.monotonic
         watch.tick(now: now)
@@ -77,12 +82,11 @@ package final class ObjectService: Sendable {
         stragglers.slowNodes.persistentlySlow(now: clocks.monotonic)
     }
 
-    /// Fetches of copies that were abandoned for another copy.
+    /// The number of fetches that were abandoned as slow and sent to another copy.
     package var hedgedReadCount: UInt64 { stragglers.hedgeCount.load(ordering: .relaxed) }
 
-    /// Chunks being written just now.
     package var chunkWritesInFlight: Int { watch.count }
-    /// What operations hold just now, as counted against the limit.
+    /// The bytes that operations have reserved from the memory budget.
     package var memoryBytesUsed: Int { budget.usedBytes }
 
     package var erasureCounters: ErasureCounters { writer.writing.counters }
@@ -93,16 +97,17 @@ package final class ObjectService: Sendable {
     /// Whether a chunk would be refused for lack of free space.
     package var isClusterFull: Bool { writer.writing.isClusterFull }
 
-    /// The SSE-KMS keys of migration and replication, to which no policy applies.
+    /// The SSE-KMS key source for migration and replication, to which no access policy applies.
     package var importKeys: (any KMSKeySource)? {
         get { kms.withLock { $0 } }
         set { kms.withLock { $0 = newValue } }
     }
 
-    /// Bounds the memory for chunks whose profile is not known yet.
+    /// The widest erasure profile in use. It bounds the memory for a chunk whose profile is not
+    /// known yet.
     package var widestProfile: ErasureProfile? { cluster.snapshot.codedPartitions.keys.max() }
 
-    /// For reading a body of any size and profile while writing it again.
+    /// The bytes to reserve for reading a body of any size and profile while writing it again.
     package var memoryForCopy: Int {
         let profile = widestProfile
         let length = Limits.chunkBytesMax
@@ -111,18 +116,18 @@ package final class ObjectService: Sendable {
             + FragmentReader.memory(profile, stepBytes: stepBytes, length: length)
     }
 
-    /// Memory for a buffer that the caller holds, such as a document. A caller holds at most one
-    /// reservation at a time.
+    /// Reserves memory for a buffer that the caller holds, such as a request document. To avoid
+    /// deadlock, a caller holds at most one reservation at a time.
     ///
-    /// - Parameter isBrief: Most of it is returned before any client is waited for.
+    /// - Parameter isBrief: The caller releases most of it before waiting for any client.
     package func reserveMemory(
         _ bytes: Int, isBrief: Bool = false
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
-        // Under a low memory limit, what exceeds the whole budget runs alone.
+        // Cap the request, so that under a low memory limit it runs alone instead of failing.
         try await budget.reserve(min(bytes, budget.largeBytesMax), isBrief: isBrief)
     }
 
-    /// The same for a buffer that already exists, and so must not wait.
+    /// Reserves memory for a buffer that already exists. Throws instead of waiting.
     package func reserveMemoryNow(_ bytes: Int) throws(ObjectStoreError) -> MemoryBudget.Reservation
     {
         let isLarge: Bool = bytes > ObjectStoreLimits.smallStreamBytesMax
@@ -131,7 +136,7 @@ package final class ObjectService: Sendable {
         return held
     }
 
-    /// What a body in `bucket` is read with.
+    /// The dependencies for reading a body in `bucket`.
     func reading(_ bucket: BucketID) -> ChunkReading {
         ChunkReading(
             cluster: cluster, chunks: chunks, clocks: clocks, random: random, avoided: avoided,
@@ -141,7 +146,7 @@ package final class ObjectService: Sendable {
         }
     }
 
-    /// Reads a whole body. The caller has reserved ``memoryForCopy``.
+    /// Returns a reader for a whole body. The caller must have reserved ``memoryForCopy``.
     package func reader(
         of body: ProtoBody, size: Int, in bucket: BucketID, _ encryption: BodyEncryption
     ) throws(ObjectStoreError) -> BodyReader {

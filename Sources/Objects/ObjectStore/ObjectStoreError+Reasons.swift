@@ -1,11 +1,12 @@
-/// Texts of ``ObjectStoreError/slowDown(_:)`` by which the gateway tells the causes apart.
+/// Fixed error texts, mostly of ``ObjectStoreError/slowDown(_:)``. The gateway matches on them to
+/// distinguish the causes.
 extension ObjectStoreError {
     package static let memoryInUse = "all memory for requests is in use: see GATEWAY_MEMORY"
     package static let shareInUse = "the account's share of the memory for requests is in use"
-    /// The start of ``ObjectStoreError/quotaExceeded(_:)`` for an account.
+    /// The prefix of ``ObjectStoreError/quotaExceeded(_:)`` for an account quota.
     package static let accountQuota = "The bucket owner's account quota"
     package static let clockAhead = "this gateway's clock is ahead of the range leader's"
-    /// Details follow it.
+    /// A prefix, followed by details.
     package static let chunkTooOld =
         "storing the bytes took longer than SWEEP_AGE, or this gateway's clock is behind"
     package static let fenceAdopted =

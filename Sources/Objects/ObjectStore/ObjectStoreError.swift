@@ -1,20 +1,20 @@
 import Core
 import S3
 
-/// Why an operation was not done. Each case says what the caller answers (S3's code and status);
-/// the caller translates exhaustively.
+/// Why an operation of ``ObjectService`` failed. Each case documents the HTTP status and S3 error
+/// code that it maps to in `S3Error+ObjectStore.swift`.
 ///
-/// Operations that read a body throw this, or the source's own error as it is.
+/// An operation that consumes a ``ByteSource`` can also rethrow that source's own error.
 package enum ObjectStoreError: Error, Hashable, Sendable {
-    // MARK: The client's mistakes
+    // MARK: Client errors
     /// 404 NoSuchBucket.
     case noSuchBucket
     /// 404 NoSuchKey.
     case noSuchKey
     /// 404 NoSuchVersion.
     case noSuchVersion
-    /// The version is a delete marker: 404 NoSuchKey if it is the current one and the request
-    /// named none, else 405 MethodNotAllowed.
+    /// The version is a delete marker: 404 NoSuchKey if the request has no version id, else 405
+    /// MethodNotAllowed.
     case deleteMarker(VersionID, modified: WallTime, isNamed: Bool)
     /// 400 InvalidArgument.
     case invalidVersionID
@@ -22,17 +22,17 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case objectLocked(String)
     /// 400 InvalidRequest: a retention or legal hold in a bucket without object lock.
     case objectLockNotEnabled
-    /// 409 InvalidBucketState with this text for people.
+    /// 409 InvalidBucketState with this message.
     case invalidBucketState(String)
-    /// 400 InvalidRequest: it needs feature version 3.
+    /// 400 InvalidRequest: the request needs feature version 3.
     case upgradeNotFinished
     /// 404 NoSuchUpload.
     case noSuchUpload
     /// 403 AccessDenied: an ``ObjectAuthorizer`` refused, or the user has just been deleted.
     case accessDenied
-    /// 403 QuotaExceeded with this text for people.
+    /// 403 QuotaExceeded with this message.
     case quotaExceeded(String)
-    /// 409 BucketAlreadyExists: somebody else's.
+    /// 409 BucketAlreadyExists: the bucket has another owner.
     case bucketAlreadyExists
     /// 409 BucketAlreadyOwnedByYou.
     case bucketAlreadyOwnedByYou
@@ -40,9 +40,10 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case bucketNotEmpty
     /// 400 TooManyBuckets.
     case tooManyBuckets
-    /// 412 PreconditionFailed, naming the header that failed (`If-Match`, …) where it is known.
+    /// 412 PreconditionFailed, with the header that failed (`If-Match`, …) if it is known.
     case preconditionFailed(condition: String)
-    /// 409 ConditionalRequestConflict: other writes to the key kept overtaking a conditional one.
+    /// 409 ConditionalRequestConflict: a conditional write kept losing races with other writes to
+    /// the key.
     case conditionalConflict
     /// 304, with the object's headers, no body.
     case notModified(ObjectInfo)
@@ -54,7 +55,7 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case invalidPart(number: Int)
     /// 400 InvalidPartOrder.
     case invalidPartOrder
-    /// 400 EntityTooSmall: a part but the last below 5 MiB.
+    /// 400 EntityTooSmall: a part other than the last is below 5 MiB.
     case entityTooSmall(part: Int, size: Int)
     /// 400 EntityTooLarge.
     case entityTooLarge(bytesMax: Int)
@@ -64,37 +65,40 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case invalidKey
     /// 400 InvalidRedirectLocation.
     case invalidRedirectLocation
-    /// 400 BadDigest: the bytes received do not have the Content-MD5 or checksum declared.
+    /// 400 BadDigest: the bytes received do not match the declared Content-MD5 or checksum.
     case badDigest(declared: String)
-    /// 400 IncompleteBody: fewer or more bytes than were declared.
+    /// 400 IncompleteBody: the body has fewer or more bytes than declared.
     case incompleteBody
-    /// 400 InvalidRequest with this text for people.
+    /// 400 InvalidRequest with this message.
     case invalidRequest(String)
-    /// 400 InvalidArgument with this text for people.
+    /// 400 InvalidArgument with this message.
     case invalidArgument(String)
 
-    /// The key of SSE-KMS is refused or unavailable, which says nothing about the stored data.
+    /// The SSE-KMS key is denied or unavailable. This does not mean that the stored data is
+    /// damaged.
     case kms(S3Error)
 
-    // MARK: Ours
-    /// 503 SlowDown: overloaded, no quorum just now, a node failed at a bad moment. Nothing was
-    /// committed, or a repeat is harmless. The client retries; the text is for the log.
+    // MARK: Server errors
+    /// 503 SlowDown: a transient failure such as overload, no quorum, or a node that failed during
+    /// the request. Either nothing was committed or a retry is harmless. The text is for the log.
     case slowDown(String)
-    /// 500 InternalError: it may have been committed; the client retries. The text is for the log.
+    /// 500 InternalError: the operation may or may not have been committed, and the client retries.
+    /// The text is for the log.
     case uncertain(String)
-    /// 500 InternalError: no good copy of the object's bytes could be read, or a record that cannot
-    /// be understood. The text is for the log, at error level.
+    /// 500 InternalError: no good copy of the object's bytes could be read, or a stored record is
+    /// invalid. The text is logged at error level.
     case damaged(String)
 
-    /// A command's version is no longer the one that was read. The operation reads it again.
+    /// A compare-and-swap failed: the version changed after it was read. The operation reads it
+    /// again.
     package static let versionChanged = Self.preconditionFailed(
         condition: "the version as it was read")
 
-    /// The text of ``slowDown(_:)`` when too few storage nodes have free space; clients get it too.
+    /// The text of ``slowDown(_:)`` when too few storage nodes have free space. Clients see it too.
     package static let clusterFull =
         "The cluster is full. Add storage nodes or disk space, or delete objects."
 
-    /// The same when too few coordinators have free space.
+    /// The text of ``slowDown(_:)`` when too few coordinators have free space. Clients see it too.
     package static let coordinatorsFull =
         "The cluster is full: the coordinators are out of disk space. Enlarge their disks, or "
         + "delete objects."

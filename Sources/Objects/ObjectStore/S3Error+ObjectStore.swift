@@ -2,8 +2,8 @@ import Core
 import S3
 
 extension S3Error {
-    /// What the client is told of an operation that was not done. Exhaustive: a new case must not
-    /// compile until it is answered.
+    /// Maps a failed operation to the error that the client receives. The switch has no default, so
+    /// a new case does not compile until it is mapped.
     package init(answering error: ObjectStoreError) {
         switch error {
         case .noSuchBucket: self.init(.noSuchBucket)
@@ -73,7 +73,8 @@ extension S3Error {
 }
 
 extension ObjectStoreError {
-    /// What the operator should read, with how loud.
+    /// The text to log for a server error, and whether it reports damaged data; `nil` for a client
+    /// error.
     package var complaint: (text: String, isDamage: Bool)? {
         switch self {
         case .slowDown(let text), .uncertain(let text): (text, false)

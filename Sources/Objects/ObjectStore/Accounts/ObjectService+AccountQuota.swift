@@ -1,10 +1,11 @@
 import Core
 import Messages
 
-// An account's buckets lie in several ranges, so no transaction can check its quota. The gateway
-// does, just before the commit.
+// Enforces account quotas. An account's buckets are spread over several catalogue ranges, so no
+// single transaction can check its quota. Instead, the gateway checks it with the account's
+// `QuotaMeter` just before the commit.
 extension ObjectService {
-    /// Commits an object or a part, if the bucket's owner has space for it.
+    /// Commits an object or a part, if it fits the quota of the account that owns the bucket.
     func commitWithinQuota(
         _ kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
@@ -21,7 +22,7 @@ extension ObjectService {
         }
     }
 
-    /// Refuses a write before its body is read. It reserves nothing.
+    /// Rejects a write that would exceed the quota, before its body is read. Reserves nothing.
     func checkAccountQuota(growth: Int, in bucket: BucketInfo) async throws(ObjectStoreError) {
         guard growth > 0, let account = accountQuotas.owner(of: bucket) else { return }
         let verdict = try await account.meter.admit(
@@ -29,7 +30,9 @@ extension ObjectService {
         if verdict == .exceeds { throw Self.exceeded(account) }
     }
 
-    /// - Returns: The bytes to settle.
+    /// Waits until the write fits the quota, and reserves its bytes.
+    ///
+    /// - Returns: The reserved bytes, which the caller must settle after the commit.
     private func admit(
         _ write: ProtoCheckQuota, to account: AccountQuotas.Account
     ) async throws(ObjectStoreError) -> Int {
@@ -40,7 +43,8 @@ extension ObjectService {
                 bytes, quota: account.quota, measure: measure(account))
             if verdict == .fits { return bytes }
             if attempt == 0 {
-                // What it replaces is looked up only now that it matters.
+                // The write may replace stored data, so its net growth may still fit. That costs a
+                // query, which is made only when the full size does not fit.
                 let bucket = BucketID(rawValue: write.bucket)
                 bytes = Int(try await ask(.checkQuota(write), bucket: bucket).growthBytes)
                 if bytes < write.size { continue }

@@ -1,8 +1,9 @@
 import Core
 import Messages
 
-/// A conversion replaces the chunks of a version that is being read, and the old ones are deleted
-/// after GARBAGE_GRACE.
+/// Lets a read survive a conversion (a rewrite of chunks as copies or with another erasure
+/// profile). A conversion can replace the chunks of a version that is being read, and the old
+/// chunks are deleted after `GARBAGE_GRACE`.
 extension ObjectService {
     /// - Returns: `nil` if the version or its bucket was deleted.
     func currentBody(at address: ProtoBodyAddress) async throws(ObjectStoreError) -> ProtoBody? {
@@ -20,8 +21,10 @@ extension ObjectService {
         }
     }
 
-    /// - Parameter failed: The chunk that had the first byte of `rest`.
-    /// - Returns: A cursor over `rest`, if the same body now has another chunk there.
+    /// Looks the body up again after one of its chunks could not be read.
+    ///
+    /// - Parameter failed: The chunk that held the first byte of `rest`, the unread range.
+    /// - Returns: A cursor over `rest`, if the same body has a different chunk at that position.
     func relocate(
         _ found: FoundVersion, key: ObjectKey, in bucket: BucketID, rest: Range<Int>,
         failed: ChunkID

@@ -64,7 +64,7 @@ final class FragmentReader {
                 try? await reading.clocks.sleep(for: pause)
                 search = FragmentSearch(search.chunk, search.layout)
                 isSurveyed = false
-                rounds = rounds + 1
+                rounds += 1
             } else {
                 let verdict = search.verdict(in: reading.cluster.snapshot)
                 throw await reading.recording(search.damage, of: search.chunk, verdict)

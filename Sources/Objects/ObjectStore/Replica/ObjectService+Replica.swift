@@ -1,7 +1,8 @@
 import Core
 import Messages
 
-// Changes that another site replicates to this one. Each can be repeated. Since feature version 4.
+// The receiving side of bucket replication (since feature version 4). A *replica* is a version that
+// another site sends to this one. Every operation is idempotent, so the sender can retry.
 extension ObjectService {
     /// Stores a version that has no parts.
     package func putReplica(_ request: ReplicaRequest, body: sending some ByteSource) async throws {
@@ -31,11 +32,13 @@ extension ObjectService {
         do {
             _ = try await name(stored, in: bucket, by: .storeReplica(command))
         } catch {
+            // `versionChanged` means that the version is already stored: only merge its metadata.
             guard error == .versionChanged else { throw error }
             try await updateReplica(request)
         }
     }
 
+    /// Stores a delete marker.
     package func putReplicaMarker(_ request: ReplicaRequest) async throws(ObjectStoreError) {
         try await prepareBucket(for: request)
         do {
@@ -45,7 +48,7 @@ extension ObjectService {
         }
     }
 
-    /// Merges tags and locks.
+    /// Merges the sender's tags, retention and legal hold into a version that is already stored.
     ///
     /// - Throws: `noSuchVersion`.
     package func updateReplica(_ request: ReplicaRequest) async throws(ObjectStoreError) {
@@ -56,7 +59,8 @@ extension ObjectService {
         _ = try await commit(.storeReplica(request.command(.remove)), bucket: request.bucket.id)
     }
 
-    /// Lets clients name the version, if its id comes from another kind of store.
+    /// If the version id comes from another kind of store, enables such ids in the bucket, so that
+    /// clients can request the version.
     func prepareBucket(for request: ReplicaRequest) async throws(ObjectStoreError) {
         guard request.version.isForeign, !request.bucket.allowsForeignVersions else { return }
         var command = ProtoChangeBucketDocuments()

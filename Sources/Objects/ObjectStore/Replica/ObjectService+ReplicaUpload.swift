@@ -2,9 +2,12 @@ import Core
 import Foundation
 import Messages
 
-// A replica with parts arrives in an ordinary upload. Its owner field identifies the version, so a
-// later attempt resumes it.
+// Receives a multipart version from another site's bucket replication. Its parts arrive in an
+// ordinary multipart upload. The upload's owner field holds a hash that identifies the version, so
+// a later attempt finds the upload and resumes it.
 extension ObjectService {
+    /// Starts the upload for a version, or returns the existing one with the parts that it has.
+    ///
     /// - Parameter policyHeaders: See ``CreateUploadRequest/policyHeaders``.
     package func openReplicaUpload(
         _ request: ReplicaRequest, policyHeaders: [ProtoNameValue]
@@ -29,7 +32,8 @@ extension ObjectService {
             return upload
         }
         var create = CreateUploadRequest(request.address, owner: owner)
-        // For the chunks' owner records. The completion brings the whole head.
+        // The chunks' owner records need the content type. The other metadata arrives with the
+        // completion.
         create.attributes.headers = request.replica.head.headers.filter {
             $0.name == "content-type"
         }
@@ -42,6 +46,8 @@ extension ObjectService {
         return upload
     }
 
+    /// Verifies the uploaded parts and commits the version. If the version is already stored,
+    /// aborts the upload and only merges the metadata.
     package func completeReplicaUpload(_ request: ReplicaRequest) async throws(ObjectStoreError) {
         guard let id = UploadID(bytes: request.replica.upload) else { throw .noSuchUpload }
         let stored = try await allParts(of: id, request)
@@ -103,7 +109,8 @@ extension ReplicaRequest {
             + Hex.encode(Digest.of(Array(fields.joined(separator: "\n").utf8), .sha256))
     }
 
-    /// Checks that the listed parts are stored, and make up the version.
+    /// Checks that the listed parts are stored, and that they match the version's size and
+    /// checksum.
     fileprivate func verify(_ stored: [PartInfo]) throws(ObjectStoreError) {
         var rest = stored[...]
         var parts: [(value: [UInt8], size: Int)] = []

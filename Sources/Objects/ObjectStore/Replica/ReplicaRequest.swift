@@ -3,9 +3,10 @@ import Foundation
 import Messages
 import S3
 
-/// A version or delete marker as another site describes it, validated. Pure.
+/// A version or delete marker that another site's bucket replication sends to this one. The
+/// initializer validates the description before any of it reaches the catalogue. Does no I/O.
 package struct ReplicaRequest: Sendable {
-    /// The year 9999.
+    /// The last millisecond of the year 9999.
     private static let timeMax: Int64 = 253_402_300_799_999
     private static let tagBytesMax = 4 * (TagSet.keyLengthMax + TagSet.valueLengthMax)
 
@@ -14,7 +15,7 @@ package struct ReplicaRequest: Sendable {
     package let version: VersionID
     package let replica: ProtoReplica
     package var bypassesGovernance = false
-    /// The user who sends it.
+    /// The user who sent the request.
     package var initiator = ""
     package var kms: KMSOptions?
     package var kmsKeys: (any KMSKeySource)?
@@ -58,6 +59,7 @@ package struct ReplicaRequest: Sendable {
         return command
     }
 
+    /// - Returns: Why the replica is invalid; `nil` if it is valid.
     private static func flaw(in replica: ProtoReplica) -> String? {
         if replica.sequence >= VersionID.replicaSequenceEnd { return "its sequence is too high" }
         let tags = replica.tags.tags
@@ -83,7 +85,7 @@ package struct ReplicaRequest: Sendable {
         let classes = head.headers.filter { $0.name == StorageClass.headerName }
         guard classes.count <= 1, classes.allSatisfy({ StorageClass.stored($0.value) != nil })
         else { return "its storage class is unknown" }
-        // All of these become response headers.
+        // All of these become response headers, so they must not contain control characters.
         let texts = head.headers.map(\.value) + head.userMetadata.map(\.name) + [head.etag]
         guard head.etag.utf8.count <= ObjectStoreLimits.etagBytesMax,
             head.headers.allSatisfy({ ObjectAttributes.headerNames.contains($0.name) }),

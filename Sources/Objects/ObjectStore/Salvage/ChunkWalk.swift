@@ -1,7 +1,8 @@
 import Core
 
-/// Merges the chunk lists of all storage nodes, so that each chunk comes once. It ignores the map,
-/// which may be outdated. Holds one page per node.
+/// Enumerates every chunk in the cluster once, for ``Salvage``, by merging the sorted chunk lists
+/// of the storage nodes. It ignores the cluster map, which may be outdated after a restore. It
+/// holds one page per node in memory.
 struct ChunkWalk {
     private struct Cursor {
         let node: NodeID
@@ -27,6 +28,8 @@ struct ChunkWalk {
             cursors[index] = await refilled(cursors[index])
         }
         cursors.removeAll { $0.page.isEmpty }
+        // Stop at the smallest id that any node's share reaches. Up to that id every node's list is
+        // loaded, so each chunk is returned with all of its nodes.
         let share = max(1, SalvageLimits.copiesPerStep / max(1, cursors.count))
         guard let last = cursors.compactMap({ $0.page.prefix(share).last }).min() else {
             return nil

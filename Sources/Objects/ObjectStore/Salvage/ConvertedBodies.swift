@@ -1,18 +1,22 @@
 import Core
 import Messages
 
-/// After a restore, the chunks that were converted since the backup are unreferenced, although the
-/// catalogue has their objects. Such a body is lost only if its older chunks have been deleted.
+/// Keeps ``Salvage`` from mistaking converted chunks for lost objects.
+///
+/// A conversion rewrites a chunk in another layout under a new id. After a restore, the chunks that
+/// were converted since the backup are unreferenced, although the catalogue still has their objects
+/// and points to the old chunks. Such a body is lost only if those old chunks have been deleted.
 struct ConvertedBodies {
     private static let rowsPerPage: UInt32 = 100
 
     let objects: ObjectService
     let observer: any SalvageObserver
 
-    /// Leaves out the bodies that are still readable, and completes the others with their
-    /// unconverted chunks.
+    /// Removes from `write` the bodies that are still readable through the catalogue, and completes
+    /// the others with their unconverted chunks.
     ///
-    /// - Parameter parts: Those that the catalogue has of the write's upload.
+    /// - Parameter parts: The catalogue's parts of the write's multipart upload.
+    /// - Returns: The remaining write, and `parts` without those that a lost body replaces.
     func reconcile(
         _ write: LostWrite, parts: [ProtoPart]
     ) async throws -> (write: LostWrite, parts: [ProtoPart]) {
@@ -42,7 +46,8 @@ struct ConvertedBodies {
         return (result, parts.filter { !superseded.contains(Int($0.number)) })
     }
 
-    /// Of the version with the owner's data key; none if the catalogue does not have it.
+    /// Returns the catalogue's chunks of the version that has the record's data key; empty if there
+    /// is no such version.
     private func chunks(of owner: OwnerRecord) async throws -> [ProtoChunkRef] {
         var walk = ProtoWalkObjects()
         walk.limit = Self.rowsPerPage
@@ -63,7 +68,8 @@ struct ConvertedBodies {
         return chunks
     }
 
-    /// By their first blocks. In doubt they are not: a needless copy does no harm.
+    /// Tests each chunk by reading its first blocks. Any error counts as unreadable, because an
+    /// unnecessary copy is harmless.
     private func areReadable(
         _ positions: [Int], of chunks: [ProtoChunkRef], key: ProtoWrappedKey
     ) async throws -> Bool {

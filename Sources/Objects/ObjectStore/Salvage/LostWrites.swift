@@ -19,7 +19,8 @@ struct LostBody: Sendable {
     var bytes = 0
     var chunks: [Chunk] = []
 
-    /// One for each position. A chunk that was sent again has the same bytes under a newer id.
+    /// The readable chunks, one for each position. A chunk that was resent has the same bytes under
+    /// a newer id, and the newest is used.
     private var ordered: [Chunk] {
         Dictionary(chunks.filter(\.isReadable).map { ($0.index, $0) }) {
             $0.id.born >= $1.id.born ? $0 : $1
@@ -29,7 +30,7 @@ struct LostBody: Sendable {
 
     var foundBytes: Int { ordered.reduce(0) { $0 + $1.bytes } }
 
-    /// As the catalogue would have it; `nil` if a chunk is missing.
+    /// The body in the catalogue's format; `nil` if a chunk is missing.
     var whole: ProtoBody? {
         let ordered = ordered
         guard foundBytes == bytes, ordered.last?.index == ordered.count - 1 else { return nil }
@@ -46,8 +47,8 @@ struct LostBody: Sendable {
 
     private static let clockSkewMillisecondsMax: Int64 = 15 * 60_000
 
-    /// Whether all of its chunks were begun before `time`. A creation time in the future is that
-    /// of the sweep fence (``ChunkClock``), and is ignored.
+    /// Whether all of its chunks were created before `time`. A creation time in the future is
+    /// ignored: such a chunk was dated at the sweep fence, not by the clock (``ChunkClock``).
     func precedes(_ time: WallTime, now: WallTime) -> Bool {
         let future = now.milliseconds + Self.clockSkewMillisecondsMax
         return written < time
@@ -62,18 +63,20 @@ struct LostBody: Sendable {
 struct LostWrite: Sendable {
     /// The id of the PUT's body, or of the upload.
     let id: CommandID
-    /// Of any of its chunks.
+    /// The owner record of any one of its chunks.
     let owner: OwnerRecord
     var bodies: [CommandID: LostBody] = [:]
     var memoryBytes = 0
-    /// It alone exceeded the memory limit, and its chunks were dropped.
+    /// This write alone exceeded the memory limit, so its chunk list was dropped.
     var isTooLarge = false
 }
 
-/// Groups unreferenced chunks by write during one pass of the scan. Pure.
+/// Groups unreferenced chunks by the write that created them, during one scan of ``Salvage``. Does
+/// no I/O.
 ///
-/// Over the memory limit it drops the writes with the highest ids, and ignores their other chunks.
-/// So what it keeps lacks nothing, and the next pass goes on from ``next``.
+/// Above the memory limit it drops the writes with the highest ids and ignores their remaining
+/// chunks. The writes that it keeps are therefore complete, and the next pass continues from
+/// ``next``.
 struct LostWrites {
     private let first: CommandID?
     private let memoryBytesMax: Int
@@ -89,7 +92,7 @@ struct LostWrites {
 
     var sorted: [LostWrite] { writes.values.sorted { $0.id < $1.id } }
 
-    /// - Parameter nodeCount: Of the nodes that have a copy or a fragment of the chunk.
+    /// - Parameter nodeCount: The number of nodes that have a copy or a fragment of the chunk.
     mutating func add(_ chunk: ChunkID, _ owner: OwnerRecord, nodeCount: Int) {
         let id = owner.upload.map { CommandID(high: $0.high, low: $0.low) } ?? owner.write
         if let first, id < first { return }
@@ -120,7 +123,8 @@ struct LostWrites {
         if memoryBytes > memoryBytesMax { shrink() }
     }
 
-    /// Frees an eighth at once, since it sorts all ids.
+    /// Drops writes until an eighth of the limit is free. Each call sorts all ids, so calls must be
+    /// rare.
     private mutating func shrink() {
         var ids = writes.keys.sorted()
         while ids.count > 1, memoryBytes > memoryBytesMax - memoryBytesMax / 8 {

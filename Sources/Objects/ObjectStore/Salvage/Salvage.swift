@@ -1,18 +1,23 @@
 import Core
 import Messages
 
-/// Copies the objects whose chunks no range references into a bucket, by their owner records. It
-/// stores no state: a second run finds the copies of the first by their keys.
+/// Recovers objects that the catalogue has lost, such as those written after the backup that it was
+/// restored from.
+///
+/// It finds the chunks that no range references, groups them by their owner records (the encrypted
+/// metadata stored with each chunk), and copies each object into a separate bucket. It stores no
+/// state: a second run recognizes the copies of the first by their keys.
 ///
 /// ```
 /// ChunkWalk ─▶ unreferenced? ─▶ owner records ─▶ LostWrites ─▶ SalvagePlan ─▶ SalvageCopy
 /// ```
 package struct Salvage: Sendable {
     package struct Settings: Sendable {
-        /// Receives the copies; it exists, unless this is a dry run.
+        /// The bucket that receives the copies. It must exist, unless this is a dry run.
         package let bucket: String
         package let isDryRun: Bool
-        /// When the hold was set.
+        /// When the hold (the cluster-wide pause of background deletion) was set. Later writes are
+        /// ignored.
         package let hold: WallTime
         /// For owner records of version 1, which lack the bucket's name.
         package var bucketNames: [BucketID: String] = [:]
@@ -43,8 +48,10 @@ package struct Salvage: Sendable {
         self.observer = observer
     }
 
-    /// - Throws: If the observer stops it, a range does not answer, or the cluster is full. A copy
-    ///   that fails for another reason is reported.
+    /// Scans and copies, in as many passes as the memory limit requires.
+    ///
+    /// - Throws: If the observer stops it, a range does not respond, or the cluster is full. A copy
+    ///   that fails for another reason is reported to the observer.
     package func run() async throws {
         var first: CommandID?
         repeat {
@@ -81,7 +88,7 @@ package struct Salvage: Sendable {
                             chunk, try OwnerRecord(opening: record, by: objects.writer.keys),
                             nodeCount: holders[chunk]?.count ?? 0)
                     } catch {
-                        // Every pass meets it.
+                        // Every pass finds this chunk again, so only the first reports it.
                         guard first == nil, isBeforeHold(chunk) else { continue }
                         observer.note(.unreadableChunk(reason: "\(chunk): \(Self.text(error))"))
                     }
@@ -137,7 +144,7 @@ package struct Salvage: Sendable {
     private func salvage(_ write: LostWrite) async throws {
         try observer.checkRunning()
         let owner = write.owner
-        // No bucket's name has an underscore.
+        // A placeholder that cannot clash, because bucket names have no underscore.
         let unknown = "bucket_" + Hex.encode(owner.bucket.rawValue.bigEndianBytes)
         let bucket =
             owner.bucketName.isEmpty
@@ -172,20 +179,21 @@ package struct Salvage: Sendable {
             try await copy.write(if: conditions)
             return .copied
         } catch {
-            // Another run was faster.
+            // A concurrent run has written the copy first.
             guard case .preconditionFailed? = error as? ObjectStoreError else { throw error }
             return .alreadyCopied
         }
     }
 
-    /// Whether a PUT was merely in flight during the scan.
+    /// Whether a PUT was merely in flight during the scan, and has been committed since.
     private func wasCommitted(_ write: LostWrite) async throws -> Bool {
         guard write.owner.upload == nil, let body = write.bodies.values.first else { return false }
         let chunks = body.chunks.prefix(SalvageLimits.chunksPerQuery).map(\.id)
         return try await door.unreferenced(chunks).count < chunks.count
     }
 
-    /// An upload that began before the backup has its first parts in the catalogue.
+    /// Returns the upload's parts that the catalogue has. An upload that began before the backup
+    /// has its first parts there.
     private func knownParts(of owner: OwnerRecord) async throws -> [ProtoPart] {
         guard let upload = owner.upload else { return [] }
         var query = ProtoListParts()

@@ -2,16 +2,17 @@ import Core
 import Messages
 import NIOCore
 
-/// Writes one assembled object through the usual PUT path, so that the copy has an ETag, a checksum
-/// and chunks of its own. The lost chunks are only read.
+/// Writes the copy of one object that ``Salvage`` has assembled. It uses the normal PUT path, so
+/// the copy has its own ETag, checksum and chunks. The lost chunks are only read.
 struct SalvageCopy: Sendable {
     let objects: ObjectService
     let observer: any SalvageObserver
     let plan: SalvagePlan
     let address: ObjectAddress
 
-    /// - Returns: The condition of the write; `nil` if an earlier run has made the copy. Only a
-    ///   copy by salvage that has fewer parts than were found now is replaced.
+    /// - Returns: The condition for the write; `nil` if an earlier run has made the copy. An
+    ///   existing object is replaced only if salvage wrote it and it is smaller than what this run
+    ///   has found.
     func condition() async throws -> WriteConditions? {
         let info: ObjectInfo
         do {
@@ -38,6 +39,7 @@ struct SalvageCopy: Sendable {
         }
     }
 
+    /// Set for SSE-C and SSE-KMS, whose bodies are copied without decryption.
     private var ciphertext: CiphertextCopy? {
         plan.customerKey.map {
             CiphertextCopy(
@@ -46,7 +48,8 @@ struct SalvageCopy: Sendable {
         }
     }
 
-    /// An upload that fails stays open until the next run, or until it is stale.
+    /// Writes the copy as a multipart upload. After a failure, the upload stays open until the next
+    /// run aborts it or it expires.
     private func upload(if conditions: WriteConditions) async throws {
         try await abortEarlierUploads()
         var create = CreateUploadRequest(address, owner: Salvage.owner)
@@ -79,7 +82,8 @@ struct SalvageCopy: Sendable {
         }
     }
 
-    /// Reserves the memory of a copy, and retries while the cluster is busy.
+    /// Runs `body` with the memory of a copy reserved and exempt from account quotas. Retries on
+    /// SlowDown.
     private func copying<Value>(_ body: () async throws -> Value) async throws -> Value {
         var attempt = 1
         while true {
@@ -98,7 +102,7 @@ struct SalvageCopy: Sendable {
     }
 
     private func source(_ pieces: [SalvagePlan.Piece]) -> sending LostSource {
-        // Pieces are never multipart bodies, so no bucket is asked for their parts.
+        // Pieces are never multipart bodies, so the reader never uses this dummy bucket id.
         LostSource(pieces[...], reading: objects.reading(BucketID(rawValue: 0)), observer: observer)
     }
 }

@@ -1,8 +1,9 @@
 import Core
 
-/// What salvage needs of the cluster besides the operations on objects.
+/// The cluster calls that ``Salvage`` needs in addition to ``ObjectService``. ``Conversion`` also
+/// uses it to read owner records.
 package protocol SalvageDoor: Sendable {
-    /// One page of the ids that a node stores, in order.
+    /// Returns one page of the ids of the chunks that a node stores, in ascending order.
     func chunks(
         on node: NodeID, after: ChunkID?
     ) async throws -> (chunks: [ChunkID], isTruncated: Bool)
@@ -12,13 +13,13 @@ package protocol SalvageDoor: Sendable {
     func owners(of chunks: [ChunkID], on node: NodeID) async throws -> [ChunkID: [UInt8]]
 
     /// - Parameter chunks: At most ``SalvageLimits/chunksPerQuery``.
-    /// - Returns: Those that no range references now, however young they are.
+    /// - Returns: The chunks that no range references, regardless of their age.
     func unreferenced(_ chunks: [ChunkID]) async throws -> [ChunkID]
 }
 
 /// Receives the progress and the results of a salvage, and can stop it.
 package protocol SalvageObserver: Sendable {
-    /// Called often. What it throws ends the salvage.
+    /// Called often. Throwing stops the salvage.
     func checkRunning() throws
     /// May wait until there is space for the result.
     func report(_ result: SalvageResult) async throws
@@ -34,11 +35,11 @@ package enum SalvageEvent: Hashable, Sendable {
     case nodeSkipped(NodeID, reason: String)
     /// The owner record of an unreferenced chunk cannot be read.
     case unreadableChunk(reason: String)
-    /// A write was in flight when the hold was set, or began later.
+    /// A write was skipped because it was in flight when the hold was set, or began later.
     case leftOut
 }
 
-/// One lost write, and what was done with it.
+/// One lost write, and what salvage did with it.
 package struct SalvageResult: Hashable, Sendable {
     package enum Completeness: String, Sendable {
         case whole
@@ -58,26 +59,27 @@ package struct SalvageResult: Hashable, Sendable {
     package var size = 0
     package var completeness = Completeness.incomplete
     package var action = Action.skipped
-    /// Of the copy; `nil` if there is nothing to copy.
+    /// The key of the copy; `nil` if there is nothing to copy.
     package var destination: ObjectKey?
     /// What is missing, and why a copy failed.
     package var notes: [String] = []
 }
 
 package enum SalvageLimits {
-    /// Ids in one request to a range.
+    /// The most chunk ids in one request to a range.
     package static let chunksPerQuery = 1_000
-    /// Copies, over all nodes, that one step of the scan merges.
+    /// The most chunk copies, over all nodes, that one step of the scan merges.
     static let copiesPerStep = 10_000
-    /// Estimated memory for the lost writes of one pass, and what goes into the estimate.
+    /// The memory limit for the lost writes of one pass. Their size is estimated from the next
+    /// three values.
     package static let memoryBytesMax = 64 << 20
     static let writeBytes = 1_024
     static let bodyBytes = 384
     static let chunkBytes = 64
     static let copiesAtOnce = 4
-    /// Attempts to copy an object, or one part of it, while the cluster answers SlowDown.
+    /// Attempts to copy an object, or one part of it, while the cluster responds with SlowDown.
     static let attemptsMax = 3
     static let retryPause = Duration.seconds(1)
-    /// Numbers that a note about missing parts lists.
+    /// The most part numbers that one note lists.
     static let listedGapsMax = 10
 }

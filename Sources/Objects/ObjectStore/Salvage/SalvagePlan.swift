@@ -2,7 +2,8 @@ import Core
 import Messages
 import S3
 
-/// What can be assembled from one lost write, and the key of its copy. Pure.
+/// Decides, for one write that ``Salvage`` found in unreferenced chunks, which bodies can be
+/// assembled into an object, how complete it is, and which key its copy gets. Does no I/O.
 struct SalvagePlan: Sendable {
     struct Piece: Sendable {
         let body: ProtoBody
@@ -14,15 +15,15 @@ struct SalvagePlan: Sendable {
     private(set) var pieces: [Piece] = []
     private(set) var attributes = ObjectAttributes()
     let isMultipart: Bool
-    /// Of a write with SSE-C or SSE-KMS, whose bytes cannot be decrypted here.
+    /// Set for a write with SSE-C or SSE-KMS, whose bytes cannot be decrypted here.
     let customerKey: ProtoCustomerKeyCheck?
 
-    /// User metadata that every copy has.
+    /// The name of the user metadata entry that every salvaged copy has.
     static let completenessName = "salvage-completeness"
 
     /// - Parameters:
-    ///   - known: The parts that the catalogue has of the upload.
-    ///   - hold: When the hold was set.
+    ///   - known: The upload's parts that the catalogue has.
+    ///   - hold: When the hold (the cluster-wide pause of background deletion) was set.
     /// - Returns: `nil` if nothing that was written before the hold is lost.
     init?(_ write: LostWrite, bucket: String, known: [ProtoPart], hold: WallTime, now: WallTime)
         throws
@@ -30,7 +31,7 @@ struct SalvagePlan: Sendable {
         let owner = write.owner
         isMultipart = owner.upload != nil
         customerKey = owner.wrappedKey.hasCustomerKey ? owner.wrappedKey.customerKey : nil
-        // An upload's id begins with its time, which stays the same whatever parts are found.
+        // Date an upload by the time in its id, which does not depend on the parts that are found.
         let written = owner.upload.map { WallTime(milliseconds: Int64($0.high >> 16)) }
         result = SalvageResult(bucket: bucket, key: owner.key, written: written ?? owner.written)
         if write.isTooLarge {
@@ -65,7 +66,9 @@ struct SalvagePlan: Sendable {
         result.completeness = .whole
     }
 
-    /// - Parameter bodies: The oldest first.
+    /// Assembles a multipart upload from the newest complete write of each part.
+    ///
+    /// - Parameter bodies: Sorted with the oldest first.
     /// - Returns: `false` if the catalogue has a newer write of each of these parts.
     private mutating func assemble(_ bodies: [LostBody], _ known: [ProtoPart]) -> Bool {
         let modified = Dictionary(known.map { (Int($0.number), $0.modifiedMs) }) { max($0, $1) }
@@ -104,7 +107,9 @@ struct SalvagePlan: Sendable {
         result.notes.append("\(subject): \(listed.joined(separator: ", "))\(more)")
     }
 
-    /// `BUCKET/KEY~TIME-ID`, so that the writes of one key are listed together, the oldest first.
+    /// Sets the copy's key and metadata. The key is `BUCKET/KEY~TIME-ID`, so that the writes of one
+    /// key are listed together, the oldest first. If that is too long, the end of `KEY` moves into
+    /// user metadata.
     private mutating func name(_ write: LostWrite) throws {
         let fraction = String(1_000 + result.written.milliseconds % 1_000).suffix(3)
         let time = "\(ISODate.formatBasic(result.written).dropLast()).\(fraction)Z"
@@ -113,7 +118,7 @@ struct SalvagePlan: Sendable {
         let suffix = Array("~\(time)-\(Hex.encode(write.id.low.bigEndianBytes))\(mark)".utf8)
         let key = result.key.bytes
         var kept = min(key.count, Limits.objectKeyBytesMax - prefix.count - suffix.count)
-        // Not within a character.
+        // Do not cut inside a UTF-8 character.
         while kept < key.count, key[kept] & 0xC0 == 0x80 { kept -= 1 }
         result.destination = try ObjectKey(prefix + key[..<kept] + suffix)
         attributes.userMetadata = [Self.pair(Self.completenessName, result.completeness.rawValue)]
