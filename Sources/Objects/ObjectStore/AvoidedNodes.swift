@@ -1,10 +1,13 @@
 import Core
 import Synchronization
 
-/// Nodes that failed to answer a moment ago: until the watch tells more, others are asked first.
+/// The storage nodes on which a request of this gateway has just failed. Reads and writes prefer
+/// other nodes for ``ObjectStoreLimits/avoidance``, which bridges the time until the cluster's
+/// health state shows the failure.
 final class AvoidedNodes: Sendable {
-    // At most one entry a storage node: bounded by the cluster's size.
+    // Expiry times in monotonic milliseconds. At most one entry per storage node.
     private let until = Mutex<[NodeID: UInt64]>([:])
+    /// Lets the common case skip the lock.
     private let isEmpty = Atomic<Bool>(true)
 
     func note(_ node: NodeID, now: MonotonicTime) {

@@ -2,14 +2,15 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Decrypts consecutive blocks of a chunk as their bytes arrive, in pieces of any size. It neither
-/// retains nor copies a piece. Any thread.
+/// Decrypts and verifies consecutive blocks of a replicated chunk for `BodyReader`, as their bytes
+/// arrive in pieces of any size. If one copy fails, another can continue from the next block. It
+/// neither retains nor copies a piece. Thread-safe.
 final class BlockDecryptor: Sendable {
     private struct State: ~Copyable {
         var stream: BlockStream
         var nextBlock: Int
         var isCorrupt = false
-        /// The beginning of `nextBlock` lies beyond its writer index.
+        /// The verified blocks. The incomplete `nextBlock` is assembled beyond the writer index.
         var output = ByteBuffer()
     }
 
@@ -20,9 +21,9 @@ final class BlockDecryptor: Sendable {
     let verifies: Bool
 
     /// - Parameters:
-    ///   - blocks: Of the span's chunk.
+    ///   - blocks: Block numbers within the span's chunk.
     ///   - key: `nil` to collect whole blocks without decrypting or verifying them.
-    ///   - keepsCiphertext: Blocks are decrypted only to verify them.
+    ///   - keepsCiphertext: Outputs the ciphertext, and decrypts only to verify it.
     init(_ blocks: Range<Int>, of span: BlockSpan, key: [UInt8]?, keepsCiphertext: Bool = false) {
         self.span = span
         self.blocks = blocks

@@ -1,6 +1,8 @@
 import Core
 
-/// Decrypts one block after another from pieces of any size, each straight into its place.
+/// Incremental AES-GCM decryption of a chunk's blocks. Each block is its ciphertext followed by a
+/// tag, and arrives in network pieces of any size. The output is written directly to its final
+/// buffer.
 struct BlockStream: ~Copyable {
     private var cipher: BlockCipher?
     private let keepsCiphertext: Bool
@@ -10,7 +12,7 @@ struct BlockStream: ~Copyable {
 
     /// - Parameters:
     ///   - key: `nil` to collect the ciphertext without verifying it.
-    ///   - keepsCiphertext: Blocks are decrypted only to verify them.
+    ///   - keepsCiphertext: Outputs the ciphertext, and decrypts only to verify it.
     init(key: [UInt8]?, keepsCiphertext: Bool) {
         if let key { cipher = BlockCipher(key: key) }
         self.keepsCiphertext = keepsCiphertext || key == nil
@@ -23,8 +25,9 @@ struct BlockStream: ~Copyable {
 
     /// Consumes `input` up to the end of the block.
     ///
-    /// - Parameter place: Of ``outputBytes(ofPlain:)``, with the same content as the last call
-    ///   left for this block. It must not be used before the block is verified.
+    /// - Parameter place: The block's output, ``outputBytes(ofPlain:)`` long. It must keep its
+    ///   content between calls for the same block, and must not be read before the block is
+    ///   verified.
     /// - Returns: Whether the block is authentic; `nil` while it is incomplete.
     mutating func consume(
         _ input: inout UnsafeRawBufferPointer, block: Int, of span: BlockSpan,

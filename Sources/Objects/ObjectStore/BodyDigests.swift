@@ -2,7 +2,8 @@ import Core
 import NIOCore
 import S3
 
-/// The running digests of one body: MD5 for the ETag, and the checksums that were asked for.
+/// Computes the digests of one body while it is uploaded: the MD5 for the ETag, and the requested
+/// checksums.
 package struct BodyDigests: ~Copyable {
     package struct Values: Sendable {
         package let md5: [UInt8]
@@ -18,7 +19,7 @@ package struct BodyDigests: ~Copyable {
     private var hasher: ChecksumHasher?
     private var defaultCRC: CRC64NVME?
 
-    /// - Parameter lanes: Computes the MD5 together with those of other bodies.
+    /// - Parameter lanes: If set, computes the MD5 in a batch with those of other uploads.
     package init(_ claims: BodyClaims, lanes: MD5Lanes? = nil) {
         if let lanes {
             md5 = nil

@@ -3,11 +3,13 @@ import Foundation
 import Messages
 import S3
 
-/// How the bodies of one object or upload are encrypted: under the cluster's keys alone, or also
-/// under a customer's key (SSE-C). With SSE-KMS, a key from Vault takes that key's place. Pure.
+/// How the bodies of one object or upload are encrypted: under the cluster's keys alone (SSE-S3),
+/// or also under a customer's key (SSE-C). With SSE-KMS, a key from Vault acts as the customer's
+/// key. Does no I/O.
 ///
-/// With a customer's key, everything that depends on the plaintext depends on that key too. Each
-/// value is HKDF-SHA256 of the key, for a purpose of its own:
+/// With a customer's key, every stored value that depends on the plaintext also depends on that
+/// key, so the metadata reveals nothing without it. Each value is derived from the key with
+/// HKDF-SHA256, under a separate purpose:
 ///
 /// | value            | salt                       | bound to                |
 /// |------------------|----------------------------|-------------------------|
@@ -16,11 +18,11 @@ import S3
 /// | ETag             | the object's               | the MD5 of the bytes    |
 /// | checksum pad     | the object's               | the ETag, the algorithm |
 package struct BodyEncryption: Sendable {
-    /// `nil` with SSE-S3.
+    /// The stored salt and digest that verify the customer's key; `nil` with SSE-S3.
     private var check: ProtoCustomerKeyCheck?
-    /// It has passed `check`. `nil` also in the operations that may do without it.
+    /// The customer's key, verified against `check`. Also `nil` in operations that do not need it.
     private var key: CustomerKey?
-    /// Of a new object or upload with SSE-KMS.
+    /// Set for a new object or upload with SSE-KMS.
     private var parameters: ProtoKMSParameters?
 
     package static let standard = BodyEncryption()
@@ -29,7 +31,7 @@ package struct BodyEncryption: Sendable {
 
     // MARK: Keys
 
-    /// Of a new object or upload.
+    /// The encryption of a new object or upload: SSE-C with a key, else SSE-S3.
     static func new(_ key: CustomerKey?, random: Randomness) -> BodyEncryption {
         guard let key else { return .standard }
         var check = ProtoCustomerKeyCheck()
@@ -50,16 +52,16 @@ package struct BodyEncryption: Sendable {
         return encryption
     }
 
-    /// For bodies that are already encrypted with a key that is not at hand.
+    /// For bodies that are already encrypted with a key that is not available.
     static func withoutKey(_ check: ProtoCustomerKeyCheck) -> BodyEncryption {
         BodyEncryption(check: check)
     }
 
-    /// Of an object or upload that exists. The key is checked before anything is decrypted, so that
-    /// a wrong one is not taken for corruption.
+    /// The encryption of an existing object or upload. The key is verified before anything is
+    /// decrypted, so that a wrong key is not mistaken for corruption.
     ///
-    /// - Parameter needsKey: If `false`, a request without a key passes, and sees no checksums.
-    ///   That is always so with SSE-KMS.
+    /// - Parameter needsKey: If `false`, a request without a key is accepted but sees no checksums.
+    ///   That is always the case with SSE-KMS.
     static func of(
         _ head: ProtoObjectHead, key: CustomerKey?, needsKey: Bool = true
     ) throws(ObjectStoreError) -> BodyEncryption {
@@ -83,7 +85,7 @@ package struct BodyEncryption: Sendable {
         return BodyEncryption(check: check, key: key)
     }
 
-    /// The same with SSE-KMS.
+    /// The encryption of an existing SSE-KMS object or upload, given the key that Vault decrypted.
     static func of(
         _ head: ProtoObjectHead, decrypted key: KMSDataKey
     ) throws(ObjectStoreError) -> BodyEncryption {
@@ -100,7 +102,7 @@ package struct BodyEncryption: Sendable {
         isEqualInConstantTime(digest(of: key, salt: check.salt), Array(check.digest))
     }
 
-    /// Before plaintext is written.
+    /// Throws if the customer's key is needed but missing. Call it before writing plaintext.
     package func requireKey() throws(ObjectStoreError) {
         if check != nil, key == nil { throw Self.keyMissing }
     }
@@ -109,7 +111,7 @@ package struct BodyEncryption: Sendable {
         "The object was stored using a form of Server Side Encryption. The correct parameters must "
             + "be provided to retrieve the object.")
 
-    /// The key for a new body, and what is stored to get it again.
+    /// Returns the data key for a new body, and the wrapped secret to store for recovering it.
     func newDataKey(
         _ ring: KeyRing, random: Randomness
     ) -> (key: [UInt8], wrapped: ProtoWrappedKey) {
@@ -150,17 +152,19 @@ package struct BodyEncryption: Sendable {
 
     // MARK: ETags and checksums
 
-    /// A listing shows ETags without the key, so an MD5 would confirm a guess of the content. A
-    /// part that is sent again gets the same ETag again.
+    /// Returns the ETag for a body. With a customer's key it is not the MD5: listings show ETags
+    /// without the key, and an MD5 would confirm a guess of the content. It is deterministic, so a
+    /// resent part gets the same ETag.
     func etag(md5: [UInt8]) -> String {
         guard let check, let key else { return Hex.encode(md5) }
         return Hex.encode(
             Self.derive(key, salt: Array(check.salt), "etag " + Hex.encode(md5), byteCount: 16))
     }
 
-    /// The head as it is stored. Its ETag must be final.
+    /// Returns the head in its stored form, with the checksum encrypted. Its ETag must be final.
     package func encrypt(_ head: ProtoObjectHead) -> ProtoObjectHead {
         guard let check else { return head }
+        // The pad is an XOR, so encrypting and decrypting are the same operation.
         var head = decrypt(head)
         head.customerKey = check
         if let parameters { head.kms = parameters }
@@ -193,8 +197,9 @@ package struct BodyEncryption: Sendable {
         return part
     }
 
-    /// Encrypts or decrypts the value of a checksum; without the key, the result is empty. The ETag
-    /// identifies the content, so no pad is used for two different values.
+    /// Encrypts or decrypts a checksum by XOR with a derived pad. Without the key, the result is
+    /// empty. The pad depends on the ETag, which identifies the content, so no pad is used for two
+    /// different values.
     func pad(_ value: Data, _ algorithm: ProtoChecksumAlgorithm, etag: String) -> Data {
         guard let check, !value.isEmpty else { return value }
         let bytesMax = ObjectChecksum.Algorithm.sha512.byteCount

@@ -3,24 +3,27 @@ import Messages
 import NIOCore
 import Placement
 
-/// Reads a body step by step: fetches one step ahead, opens every block, and goes on with another
-/// copy where one fails. Used by one task.
+/// Reads the bytes of an object from the storage nodes, in steps of a few 64 KiB blocks. It fetches
+/// one step ahead, decrypts and verifies every block, and fails over to another copy at the block
+/// where one fails. Erasure-coded chunks are delegated to `FragmentReader`. Used by one task.
 package final class BodyReader {
     private let reading: ChunkReading
     private var cursor: ReadCursor
-    /// Of the next byte to return; the cursor is up to two steps ahead.
+    /// The object offset of the next byte to return. The cursor is up to two steps ahead.
     private var position: Int
     private let blocksMax: Int
     private var dataKey: (wrapped: ProtoWrappedKey, bytes: [UInt8])?
+    /// The prefetched step, with the cursor as it was before that step.
     private var ahead: (step: ReadStep, transfer: Transfer?, before: ReadCursor)?
-    /// Copies of `chunk` that failed in this reading.
+    /// The nodes whose copy of `chunk` has failed during this read.
     private var failed: (chunk: ChunkID, nodes: Set<NodeID>)?
-    /// Where blocks were found that no holder gave: it is asked for the rest of them, too.
+    /// Where a chunk was found that no replica node could serve. Its remaining blocks are read
+    /// there too.
     private(set) var stray: StrayCopy?
-    /// Of the last erasure-coded chunk that was begun.
+    /// The reader of the last erasure-coded chunk that was started.
     private var fragments: FragmentReader?
 
-    /// A copy on a node that is no holder.
+    /// A copy on a node that is not a replica node of the chunk's partition.
     struct StrayCopy: Equatable {
         let chunk: ChunkID
         let node: NodeID
@@ -47,14 +50,14 @@ package final class BodyReader {
         self.blocksMax = blocksMax
     }
 
-    /// From the next byte to return on.
+    /// A cursor at the next byte to return.
     var rest: ReadCursor { ahead?.before ?? cursor }
 
     deinit { ahead?.transfer?.cancel() }
 
-    /// - Returns: the next verified bytes; `nil` at the end.
+    /// - Returns: The next verified bytes; `nil` at the end.
     package func next(fetchesAhead: Bool = true) async throws(ObjectStoreError) -> ByteBuffer? {
-        // Before a fetch is taken or started: nobody would cancel it.
+        // Check before a fetch is taken or started, because nothing would cancel it afterwards.
         if Task.isCancelled { throw .slowDown("cancelled") }
         guard let (step, transfer) = try await takeStep() else { return nil }
         switch step {
@@ -83,7 +86,10 @@ package final class BodyReader {
         }
     }
 
-    /// - Returns: Whether the read can continue. That takes a new conversion each time.
+    /// Switches to the chunk's replacement, if a conversion has rewritten it during the read.
+    ///
+    /// - Returns: Whether the read can continue. Each `true` needs a new conversion, which bounds
+    ///   the retries.
     private func relocate(after chunk: ChunkID) async -> Bool {
         let mayBeConverted =
             chunk.profile != nil || !reading.cluster.snapshot.codedPartitions.isEmpty
@@ -104,7 +110,7 @@ package final class BodyReader {
         return (step, start(step))
     }
 
-    /// Starts the next fetch, if it is known what it is.
+    /// Starts the next step's fetch, unless that needs a catalogue lookup of more parts.
     func lookAhead() async throws(ObjectStoreError) {
         guard ahead == nil, !Task.isCancelled, cursor.position < cursor.end else { return }
         let before = cursor
@@ -127,7 +133,8 @@ package final class BodyReader {
         }
     }
 
-    /// - Returns: `nil` without a node or a key; reading the span then searches, or throws.
+    /// - Returns: `nil` if there is no candidate node or no key. Reading the span then searches for
+    ///   a copy, or throws.
     private func start(_ step: ReadStep) -> Transfer? {
         guard case .blocks(let span) = step else { return nil }
         if span.chunk.profile != nil { return try? .fragments(startFragments(span)) }
@@ -139,8 +146,9 @@ package final class BodyReader {
                 verifiesTags: decryptor.verifies, hedge: hedge(nodes)), decryptor)
     }
 
-    /// Only a span's first fetch is hedged, and only if the next node is healthy. So a slow node
-    /// with the last good copy gets its full timeout, and an overloaded cluster gets no more load.
+    /// Hedging abandons a slow fetch in favour of another copy. Only a span's first fetch is
+    /// hedged, and only if the next node is healthy. A slow node with the last good copy therefore
+    /// gets its full timeout, and an overloaded cluster gets no extra load.
     private func hedge(_ nodes: [NodeID]) -> PendingFetch.Hedge? {
         guard nodes.count > 1, reading.cluster.snapshot.health[nodes[1]]?.state == .up,
             !reading.avoidedNodes.contains(nodes[1])
@@ -181,13 +189,15 @@ package final class BodyReader {
         return PendingFetch(request, from: node, door: reading.chunks, hedge: hedge)
     }
 
+    /// The nodes to try for a replicated chunk, best first, without those that have failed.
     private func candidates(_ chunk: ChunkID, isFirstRound: Bool = true) -> [NodeID] {
         if let stray, stray.chunk == chunk { return [stray.node] }
         let snapshot = reading.cluster.snapshot
         var all = ReadOrder.candidates(
             snapshot, snapshot.place(of: chunk), avoiding: reading.avoidedNodes,
             spread: chunk.low, roundTrips: reading.chunks.roundTripMilliseconds)
-        // Each replaced node could cost a timeout before the nodes that have the chunk are asked.
+        // A restored map may list nodes that no longer exist. Each could cost a timeout before the
+        // nodes that have the chunk are tried.
         if snapshot.wasRestored, isFirstRound {
             all.removeAll { snapshot.health[$0]?.state ?? .down == .down }
         }
@@ -236,7 +246,8 @@ package final class BodyReader {
                     continue
                 }
                 if stray == StrayCopy(chunk: span.chunk, node: fetch.node) {
-                    // No holder has failed. It drops its copy once they have theirs.
+                    // This is not a replica node's failure: a stray is dropped once the replica
+                    // nodes have their copies.
                     stray = nil
                 } else {
                     search.note(outcome, from: fetch.node)
@@ -258,7 +269,7 @@ package final class BodyReader {
         return decryptor.output
     }
 
-    /// - Returns: `nil` after the pause between two rounds.
+    /// - Returns: The next node to fetch from; `nil` after the pause between two rounds.
     private func nextNode(
         for chunk: ChunkID, _ search: inout CopySearch
     ) async throws(ObjectStoreError) -> NodeID? {
@@ -275,6 +286,7 @@ package final class BodyReader {
         }
     }
 
+    /// Records a failed fetch, and requests a repair if the node should have had a good copy.
     private func note(_ failure: ChunkFetchFailure, of chunk: ChunkID, on node: NodeID) {
         if failed?.chunk != chunk { failed = (chunk, []) }
         failed?.nodes.insert(node)
@@ -284,7 +296,7 @@ package final class BodyReader {
         case .deleted, .otherSlot: break
         case .notFound, .corrupt:
             let nodes = reading.cluster.snapshot.place(of: chunk).nodes
-            // A node that the partition moves to, or has moved from, need not have the chunk.
+            // A node that the partition is moving to, or has moved from, need not have the chunk.
             guard nodes.contains(node) else { return }
             reading.chunks.report(
                 badCopyOf: chunk, on: node, goodSources: nodes.filter { $0 != node })

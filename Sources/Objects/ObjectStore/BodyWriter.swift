@@ -3,11 +3,11 @@ import Foundation
 import Messages
 import NIOCore
 
-/// Where a body belongs: what its chunks' owner records say.
+/// The object or part that a body belongs to, as recorded in each chunk's ``OwnerRecord``.
 package struct BodyOwner: Sendable {
     let bucket: BucketInfo
     let key: ObjectKey
-    /// Of the object.
+    /// The object's headers, of which the record keeps the content type.
     let headers: [ProtoNameValue]
     var upload: UploadID?
     var part: Int
@@ -26,7 +26,7 @@ package struct BodyOwner: Sendable {
     }
 }
 
-/// What the client said the bytes would be.
+/// The digests that the client declared or requested for a body.
 package struct BodyClaims: Sendable {
     var contentMD5: [UInt8]?
     var checksum: ObjectChecksum.Algorithm?
@@ -45,13 +45,14 @@ package struct BodyClaims: Sendable {
     }
 }
 
-/// A body that is durable and that nothing names yet.
+/// A body that is written, but that the catalogue does not reference yet.
 package struct StoredBody: Sendable {
     package var body = ProtoBody()
+    /// The copies that were not acknowledged. The commit queues them for repair.
     package var missing: [ProtoMissingCopy] = []
     let size: Int
     let etag: String
-    /// Not yet encrypted under a customer's key, like ``defaultCRC``.
+    /// In plaintext, like ``defaultCRC``: not yet encrypted under a customer's key.
     package var checksum: ObjectChecksum?
     /// See ``BodyClaims/needsDefaultCRC``; empty without it.
     var defaultCRC: [UInt8] = []
@@ -65,7 +66,7 @@ extension StoredBody {
             defaultCRC: digests.defaultCRC)
     }
 
-    /// The series has finished.
+    /// Takes over the chunks of a finished series.
     mutating func setChunks(_ series: ChunkSeries, key: ProtoWrappedKey) {
         body.chunked.key = key
         body.chunked.chunks = series.refs
@@ -74,7 +75,8 @@ extension StoredBody {
     }
 }
 
-/// Stores one body: plaintext in; sealed inline, or in chunks on a quorum of replicas.
+/// Encrypts and stores one body (the bytes of an object or part). A small body is returned inline,
+/// for the catalogue. A larger one is written as chunks to a write quorum of storage nodes.
 ///
 /// ```
 /// source ─▶ MD5, checksum ─▶ 64 KiB blocks, encrypted ─▶ pieces of 4 blocks ─▶ R replicas
@@ -85,12 +87,13 @@ package struct BodyWriter: Sendable {
     let load: (any CatalogueLoadDoor)?
     let md5Lanes = MD5Lanes()
 
-    /// - Parameter length: bytes that the source will give, exactly; `nil`: unknown.
-    /// - Throws: ``ObjectStoreError``, or what the source throws; nothing is left behind then.
+    /// - Parameter length: The exact number of bytes that the source will yield; `nil` if unknown.
+    /// - Throws: ``ObjectStoreError``, or the source's error. The chunks are discarded then.
     package func store(
         _ source: sending some ByteSource, length: Int?, owner: BodyOwner, claims: BodyClaims
     ) async throws -> StoredBody {
-        // A lane's segment is small beside the memory that such a body has reserved.
+        // Only large bodies use the shared MD5 lanes, whose buffer is small beside the memory that
+        // such a body has reserved.
         let isLarge = (length ?? .max) >= ObjectStoreLimits.chunkBytesMin
         var pieces = PieceReader(
             source, length: length, claims: claims, lanes: isLarge ? md5Lanes : nil)
@@ -113,7 +116,7 @@ package struct BodyWriter: Sendable {
         }
     }
 
-    /// The chunks of a new body, none of them begun.
+    /// Returns an empty chunk series for a new body.
     func series(for owner: BodyOwner, key: ProtoWrappedKey) -> ChunkSeries {
         var record = OwnerRecord(
             bucket: owner.bucket.id, key: owner.key, write: writing.random.identifier(),
@@ -125,7 +128,7 @@ package struct BodyWriter: Sendable {
         return ChunkSeries(writing, keys: keys, owner: record)
     }
 
-    /// The catalogue has refused the body.
+    /// Deletes the chunks of a body whose commit was rejected.
     package func discard(_ stored: StoredBody) {
         writing.discard(stored.chunks)
     }
@@ -160,7 +163,8 @@ package struct BodyWriter: Sendable {
         var chunk = 0
         while left > 0 {
             var block = chunk * blocksPerChunk
-            // Its length is announced with its first piece: by then the client's pace is known.
+            // A chunk's length is sent with its first piece. It is chosen after that piece has been
+            // read, when the client's upload speed is known.
             var remaining: Int?
             repeat {
                 let pieceBytes = min(
@@ -194,8 +198,8 @@ package struct BodyWriter: Sendable {
     }
 }
 
-/// A few buffers in turn: by the time one comes round again, the replicas mostly have its bytes,
-/// and its memory is used again; else it gets new memory.
+/// A small ring of reusable send buffers. By the time a buffer is reused, the streams have usually
+/// released it. Otherwise copy-on-write gives it new memory.
 private struct SendBuffers {
     private var buffers: [ByteBuffer] = []
     private var turn = 0
@@ -222,20 +226,20 @@ private struct SendBuffers {
     }
 }
 
-/// How long a chunk to make for a client that sends at some pace: it must be through well before
-/// ``ObjectStoreLimits/chunkWrite``, for as long as it is written its partition cannot move. Pure.
+/// Chooses a chunk's length from the client's upload speed. A partition cannot move while a chunk
+/// is being written to it, so each chunk must finish well within ``ObjectStoreLimits/chunkWrite``.
 struct ChunkPace: Hashable, Sendable {
     let bytes: Int
     let milliseconds: UInt64
 
-    /// - Parameter bytes: What came between the two times.
+    /// - Parameter bytes: The bytes received between the two times.
     init(bytes: Int, from: MonotonicTime, to: MonotonicTime) {
         self.bytes = bytes
         milliseconds = to.milliseconds - min(to.milliseconds, from.milliseconds)
     }
 
-    /// Plaintext bytes: the longest chunk, halved until it takes no longer than it should, or is as
-    /// short as it may be.
+    /// The plaintext length: the maximum, halved until the chunk would take at most
+    /// ``ObjectStoreLimits/chunkWriteWanted`` or has the minimum length.
     var chunkBytes: Int {
         var size = Limits.chunkBytesMax
         while size > ObjectStoreLimits.chunkBytesMin,

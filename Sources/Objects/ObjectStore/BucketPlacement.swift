@@ -1,27 +1,28 @@
 import Core
 import Messages
 
-/// Chooses the id of a new bucket, and with it the range that holds its objects. Pure.
+/// Chooses the id of a new bucket. Each catalogue range covers an interval of bucket ids, so the id
+/// decides which range holds the bucket's objects, and this balances the ranges. Does no I/O.
 package struct BucketPlacement: Sendable {
     private struct Range {
         /// The bucket ids that belong to it.
         let ids: ClosedRange<UInt64>
         var bucketCount = 0
-        /// Of these, the buckets that were created too recently to have been filled.
+        /// How many of those buckets were created too recently to have been filled.
         var newBucketCount = 0
-        /// `nil`: not known.
+        /// `nil` if the range did not report its usage.
         let objectCount: UInt64?
     }
 
     /// How long a bucket counts as new.
     private static let newMilliseconds: Int64 = 3_600_000
 
-    /// By id.
+    /// Sorted by bucket id.
     private var ranges: [Range]
 
     /// - Parameters:
     ///   - starts: The first bucket id of each range.
-    ///   - objectCounts: By start, as far as they are known.
+    ///   - objectCounts: The known object counts, keyed by the range's first bucket id.
     package init(starts: [BucketID], objectCounts: [BucketID: UInt64]) {
         let starts = Set(starts.map(\.rawValue)).sorted()
         let ends = starts.dropFirst().map { $0 - 1 } + [UInt64.max]
@@ -67,13 +68,13 @@ package struct BucketPlacement: Sendable {
     }
 }
 
-/// A ``ClusterDoor`` that also knows how to spare the coordinators' disks. With any other, the
-/// inline limit is the highest one and bucket ids are random.
+/// A ``ClusterDoor`` that also has the facts needed to limit the load on the coordinators' disks.
+/// With a plain ``ClusterDoor``, the inline limit is the maximum and bucket ids are random.
 package protocol CatalogueLoadDoor: ClusterDoor {
-    /// Encrypted bytes of a body that is stored in the catalogue just now, at most.
+    /// The current limit on the encrypted size of a body that is stored in the catalogue.
     var inlineBytesMax: Int { get }
-    /// The first bucket id of each range; none if the ranges cannot be asked for their usage.
+    /// The first bucket id of each range; empty if the ranges cannot report their usage.
     var rangeStarts: [BucketID] { get }
-    /// As last reported.
+    /// All buckets in the cached cluster view.
     var buckets: Dictionary<String, ProtoBucket>.Values { get }
 }

@@ -1,8 +1,9 @@
-/// How an operation finds its bucket.
+/// Identifies the bucket of an operation. A bucket can be deleted and its name reused, so an
+/// operation that was authorized for one bucket pins that bucket's id.
 package enum BucketReference: Hashable, Sendable {
     /// Whichever bucket has the name when the operation runs.
     case named(String)
-    /// The bucket that a request was authorized for. One that has taken its name is not touched.
+    /// The bucket that a request was authorized for. A newer bucket with its name is never touched.
     case pinned(BucketInfo)
 
     package var name: String {
@@ -12,7 +13,7 @@ package enum BucketReference: Hashable, Sendable {
         }
     }
 
-    /// Whether both can mean the same bucket.
+    /// Whether both references can denote the same bucket.
     func matches(_ other: BucketReference) -> Bool {
         guard case .pinned(let bucket) = self, case .pinned(let second) = other else {
             return name == other.name

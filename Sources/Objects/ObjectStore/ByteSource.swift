@@ -1,15 +1,15 @@
 import NIOCore
 
-/// Where an operation's bytes come from. One reader pulls; nothing is read ahead, so back-pressure
+/// The body of a write, as a stream that one reader pulls. Nothing is read ahead, so back-pressure
 /// reaches the client's socket.
 package protocol ByteSource {
-    /// - Returns: the next piece, of any size above 0; `nil` at the end.
-    /// - Throws: whatever is wrong with the body: a chunk's signature, the payload's SHA-256, a
-    ///   truncated body, a client that has gone. Nothing is committed then. All that can be
-    ///   verified must be verified before `nil` is returned.
+    /// - Returns: The next piece, of any size above 0; `nil` at the end.
+    /// - Throws: If the body is invalid or incomplete: a wrong chunk signature or payload SHA-256,
+    ///   a truncated body, or a disconnected client. Nothing is committed then. An implementation
+    ///   must finish all verification before it returns `nil`.
     mutating func next() async throws -> ByteBuffer?
 
-    /// The checksum that a trailer declared; asked for once, after ``next()`` has returned `nil`.
+    /// The checksum declared in an HTTP trailer. Read once, after ``next()`` has returned `nil`.
     var trailingChecksum: ObjectChecksum? { get }
 }
 
@@ -17,7 +17,7 @@ extension ByteSource {
     package var trailingChecksum: ObjectChecksum? { nil }
 }
 
-/// A body that is all here.
+/// A body that is entirely in memory.
 package struct BufferSource: ByteSource {
     private var buffer: ByteBuffer?
     package init(_ buffer: ByteBuffer) { self.buffer = buffer.readableBytes > 0 ? buffer : nil }

@@ -1,7 +1,8 @@
 import Messages
 
-/// What the change log records about the request that a task serves.
+/// Carries the requester of the current S3 request to the catalogue, whose change log (the queue
+/// for event notifications and replication) records it.
 package enum ChangeOrigin {
-    /// Goes into each command that the task sends to a data range.
+    /// Added to each command that the task sends to a data range.
     @TaskLocal package static var requester: ProtoRequester?
 }

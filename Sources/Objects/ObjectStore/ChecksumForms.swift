@@ -1,7 +1,8 @@
 import Core
 import S3
 
-/// Between the catalogue's form of checksums and S3's, which knows how to compute them.
+/// Converts between this module's checksum types, which mirror the catalogue's records, and those
+/// of the S3 module, which computes checksums.
 extension ObjectChecksum.Algorithm {
     package init(_ algorithm: ChecksumAlgorithm) {
         switch algorithm {
@@ -41,7 +42,8 @@ extension ObjectChecksum {
             isComposite: value.isComposite)
     }
 
-    /// - Parameter partCount: Of the object; counts for a checksum of checksums.
+    /// - Parameter partCount: The object's part count; used only for a composite checksum.
+    /// - Returns: `nil` if the value has the wrong length.
     package func named(partCount: Int) -> ChecksumValue? {
         guard value.count == algorithm.byteCount else { return nil }
         return ChecksumValue(
@@ -51,8 +53,9 @@ extension ObjectChecksum {
 
     /// The checksum of an object from those of its parts.
     ///
-    /// - Parameter parts: in order, all of `algorithm`.
-    /// - Returns: `nil` where there are none, or the algorithm cannot.
+    /// - Parameter parts: The parts' checksums in order, all of `algorithm`.
+    /// - Returns: `nil` if there are no parts, one lacks its checksum, or the algorithm does not
+    ///   support `type`.
     package static func ofParts(
         _ parts: [(value: [UInt8], size: Int)], _ algorithm: Algorithm, _ type: ChecksumType
     ) -> ObjectChecksum? {

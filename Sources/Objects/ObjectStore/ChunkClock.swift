@@ -1,11 +1,12 @@
 import Core
 import Synchronization
 
-/// The creation time in the ids of new chunks.
+/// Supplies the creation time for the ids of new chunks.
 ///
-/// Clocks that ran ahead leave the sweep fence in the future, and the fence never goes back. Until
-/// real time reaches it, new chunks are dated at the fence. The sweep is safe with any creation
-/// time (decision 7).
+/// A range rejects writes that reference chunks older than its sweep fence, the cut-off time before
+/// which unreferenced chunks may be deleted. Clocks that once ran ahead leave the fence in the
+/// future, and it never moves back. Until real time reaches it, new chunks are therefore dated at
+/// the fence. The sweep is safe with any creation time (decision 7).
 final class ChunkClock: Sendable {
     private let fenceSeconds = Atomic<UInt32>(0)
 

@@ -4,8 +4,9 @@ import NIOCore
 
 /// How a chunk is to be stored; a `nil` profile means copies.
 enum ChunkLayout: Hashable, Sendable {
-    /// Falls back to copies if the profile's nodes cannot take the chunk now.
+    /// Falls back to copies if no partition of the profile can accept the chunk. Used for writes.
     case preferring(ErasureProfile?)
+    /// Fails instead of falling back. Used for conversion.
     case exactly(ErasureProfile?)
 
     /// - Returns: `nil` for copies, which is also how the smallest chunks are stored.
@@ -23,13 +24,13 @@ enum ChunkLayout: Hashable, Sendable {
     }
 }
 
-/// Turns a chunk's encrypted blocks into what its nodes are sent: a copy or a fragment, followed by
-/// its CRC-32C. Pure.
+/// Turns a chunk's encrypted blocks into the byte streams for its storage nodes: a full copy or an
+/// erasure-coded fragment, followed by its CRC-32C. Does no I/O.
 struct ChunkEncoding {
     private var encoder: StripeEncoder?
-    /// One for each distinct stream; none while storage nodes of release 0.1.0 may run.
+    /// One for each distinct stream; empty while storage nodes of release 0.1.0 may be running.
     private var checksums: [CRC32C]
-    /// By slot: blocks that wait for more, so that each node is woken less often.
+    /// Encoded blocks by slot, held back and sent in batches so that each node is woken less often.
     private var batch: [[ByteBuffer]]
     private var batchBytes = 0
 
@@ -40,8 +41,8 @@ struct ChunkEncoding {
             repeating: CRC32C(), count: isChecksummed ? stripes?.profile.width ?? 1 : 0)
     }
 
-    /// - Returns: The next bytes of each slot, or one list for all nodes. At the end, no list is
-    ///   empty.
+    /// - Returns: The next bytes for each slot, or a single list for all nodes. With `end`, no list
+    ///   is empty.
     mutating func streams(for bytes: ByteBuffer, end: Bool) -> [[ByteBuffer]] {
         var streams = encoder?.encode(bytes) ?? [[bytes]]
         for index in checksums.indices {
@@ -65,7 +66,7 @@ struct ChunkEncoding {
     }
 
     private static func append(_ checksum: UInt32, to pieces: inout [ByteBuffer]) {
-        // Copying a small piece is cheaper than a frame of its own for the checksum.
+        // Copying a small piece is cheaper than sending the checksum in a separate frame.
         let isJoined = pieces.last?.readableBytes ?? .max <= Limits.sealedBlockBytes
         let joined = isJoined ? pieces.removeLast() : ByteBuffer()
         var last = ByteBufferAllocator().buffer(capacity: joined.readableBytes + 4)

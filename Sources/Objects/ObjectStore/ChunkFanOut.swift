@@ -2,19 +2,26 @@ import Core
 import NIOCore
 import Synchronization
 
-/// One chunk on its way to all its replicas at once: the shell around ``WriteQuorum``. No task a
-/// replica: the streams call back, and the one writer waits on one continuation.
+/// Streams one chunk to all nodes of its partition concurrently, for `ChunkUpload`. It feeds their
+/// replies and the timeouts into ``WriteQuorum``, which decides when the chunk is durable. A
+/// *straggler* is a node that has not replied when a write quorum has.
+///
+/// There is no task per node: the streams call back, and the single writer waits on one
+/// continuation.
 final class ChunkFanOut: Sendable {
     enum Decision: Hashable, Sendable {
+        /// A write quorum has the chunk. The `missing` nodes need a repair.
         case committed(missing: [NodeID])
+        /// A write quorum can no longer be reached, for the given reasons.
         case lost(String)
     }
 
     private struct Replica {
         let node: NodeID
         var stream: (any ChunkWriteStream)?
+        /// Also set when the node has timed out.
         var hasAnswered = false
-        /// Since when its queue is full.
+        /// When its send queue became full, in monotonic milliseconds; `nil` while it has space.
         var blockedSince: UInt64?
     }
 
@@ -27,6 +34,7 @@ final class ChunkFanOut: Sendable {
         /// When the last byte was queued, and when a write quorum had acknowledged.
         var sentAt: UInt64?
         var quorumAt: UInt64?
+        /// The deadline for all replies; set when the last byte is queued.
         var answerBy: UInt64?
         var isCancelled = false
         var awaitsDecision = false
@@ -34,7 +42,7 @@ final class ChunkFanOut: Sendable {
 
         var isBlocked: Bool { replicas.contains { $0.blockedSince != nil && !$0.hasAnswered } }
 
-        /// Takes the waiter out, if what it waits for is there.
+        /// Removes and returns the waiting writer, if it can be resumed.
         mutating func ready() -> CheckedContinuation<Void, Never>? {
             guard isReady else { return nil }
             defer { waiter = nil }
@@ -43,7 +51,7 @@ final class ChunkFanOut: Sendable {
         var isReady: Bool { decision != nil || isCancelled || (!awaitsDecision && !isBlocked) }
     }
 
-    /// What is to be done outside of the lock.
+    /// The actions to perform after the lock is released.
     private struct Effects {
         var waiter: CheckedContinuation<Void, Never>?
         var cancelled: [any ChunkWriteStream] = []
@@ -76,8 +84,9 @@ final class ChunkFanOut: Sendable {
                 replicas: choice.nodes.map { Replica(node: $0) }))
     }
 
-    /// Opens the streams. Once, before ``send(_:end:)``.
-    /// `request` gets the position of the node.
+    /// Opens the streams. Call it once, before ``send(_:end:)``.
+    ///
+    /// - Parameter request: Builds the request for the node at the given position.
     func start(door: any ChunkDoor, request: (Int) -> ChunkWriteRequest) {
         let nodes = state.withLock { $0.replicas.map(\.node) }
         for (index, node) in nodes.enumerated() {
@@ -88,7 +97,7 @@ final class ChunkFanOut: Sendable {
         }
     }
 
-    /// Sends to all replicas that still take part, and waits until each has room for more.
+    /// Sends to all nodes that have not replied yet, and waits until each queue has space again.
     ///
     /// - Parameter pieces: One list for each node, or one for all.
     /// - Returns: `.lost` as soon as that is known, else `nil`.
@@ -119,7 +128,7 @@ final class ChunkFanOut: Sendable {
         return try await wait(forDecision: false)
     }
 
-    /// Waits for the end, after the last piece was sent.
+    /// Waits for the outcome. Call it after the last piece was sent.
     ///
     /// - Throws: `CancellationError`.
     func decision() async throws -> Decision {
@@ -134,7 +143,7 @@ final class ChunkFanOut: Sendable {
         state.withLock { !$0.isCancelled && $0.replicas.contains { !$0.hasAnswered } }
     }
 
-    /// Gives up on all copies.
+    /// Cancels the writes to all nodes.
     func cancel() {
         perform(
             state.withLock { state in
@@ -172,7 +181,7 @@ final class ChunkFanOut: Sendable {
 
     private func answered(_ index: Int, _ reply: ChunkWriteReply) {
         let now = clocks.monotonic
-        // A copy that was given up is no loss, and no fault of its node.
+        // Replies after a cancellation must not count against the node.
         let (node, isCancelled) = state.withLock { ($0.replicas[index].node, $0.isCancelled) }
         if isCancelled { return }
         switch reply {
@@ -215,7 +224,7 @@ final class ChunkFanOut: Sendable {
             })
     }
 
-    /// Looks at the clock: called by ``WriteWatch`` every now and then.
+    /// Checks the timeouts. ``WriteWatch`` calls it periodically.
     func tick(now: MonotonicTime) {
         perform(state.withLock { tick(&$0, now) })
     }
@@ -227,13 +236,17 @@ final class ChunkFanOut: Sendable {
         return max(minimum, usual * ObjectStoreLimits.hedgeFactor)
     }
 
-    /// - Returns: `nil` while the stragglers are waited for.
+    /// Commits without the stragglers once their grace period is over, or earlier if all of them
+    /// are unresponsive.
+    ///
+    /// - Returns: `nil` if there is nothing to do yet.
     private func checkStragglers(since quorumAt: UInt64, _ state: inout State, _ now: MonotonicTime)
         -> Effects?
     {
         let late = state.replicas.filter { !$0.hasAnswered }
         if now.milliseconds >= quorumAt + ObjectStoreLimits.writeGrace {
-            // Each write would wait for them, and its bytes be kept for them, unaccounted for.
+            // Avoid these nodes. Otherwise every write would wait for them, and their send queues
+            // would hold memory outside the budget.
             for replica in late { avoided.note(replica.node, now: now) }
             var effects = commitWithout(late, &state, now)
             effects.cancelled = late.compactMap(\.stream)
@@ -250,7 +263,7 @@ final class ChunkFanOut: Sendable {
         return areUnresponsive && state.decision == nil ? commitWithout(late, &state, now) : nil
     }
 
-    /// The commit queues their copies for repair.
+    /// Ends the grace period. The object's commit queues the late nodes' copies for repair.
     private func commitWithout(_ late: [Replica], _ state: inout State, _ now: MonotonicTime)
         -> Effects
     {
@@ -283,7 +296,8 @@ final class ChunkFanOut: Sendable {
             if answerBy <= time { overdue = pending }
         } else {
             let stalled = pending.filter { isStalled(state.replicas[$0], state, now) }
-            // A few slow ones are left behind; if all are slow, it is not their fault alone.
+            // Drop stalled nodes at once if a quorum is still making progress. If not, the cause
+            // may lie elsewhere, so they get the longer timeout.
             let isWorthIt = pending.count - stalled.count >= ackedCountMin
             overdue = stalled.filter { index in
                 guard let since = state.replicas[index].blockedSince else { return false }
@@ -323,7 +337,8 @@ final class ChunkFanOut: Sendable {
                 return commitWithout(state.replicas.filter { !$0.hasAnswered }, &state, now)
             }
         case .commit(let missing):
-            // A straggler that has all its bytes may still finish: one repair less.
+            // Cancel only blocked streams. A straggler that has all its bytes may still finish,
+            // which saves a repair.
             effects.cancelled = state.replicas.filter { $0.blockedSince != nil }
                 .compactMap(\.stream)
             state.decision = .committed(missing: missing)

@@ -1,7 +1,8 @@
 import Core
 import Messages
 
-/// What reading chunks needs of the service.
+/// The dependencies and options of one read, which ``ObjectService`` passes to `BodyReader` and
+/// `FragmentReader`.
 struct ChunkReading: Sendable {
     let cluster: any ClusterDoor
     let chunks: any ChunkDoor
@@ -11,20 +12,20 @@ struct ChunkReading: Sendable {
     let stragglers: StragglerWatch
     let counters: ErasureCounters
     let keys: KeyRing
-    /// Parts of a completed upload from the one that holds this byte.
+    /// Looks up the parts of a completed upload, starting with the one that contains `offset`.
     let parts:
         @Sendable (_ upload: UploadID, _ offset: Int) async throws(ObjectStoreError) ->
             [ProtoPart]
-    /// Told of a chunk without a good copy. Returns why that could not be recorded.
+    /// Records a chunk that has no good copy. Returns the error text if that fails.
     var recordDamage: (@Sendable (ProtoDamage, ChunkID) async -> String?)?
     /// Returns a cursor over the rest of a read, if conversion has replaced the chunk that failed.
     var relocate: (@Sendable (_ failed: ChunkID, _ rest: Range<Int>) async -> ReadCursor?)?
     var encryption = BodyEncryption.standard
-    /// Blocks of chunks are returned whole and encrypted. Under a customer's key, only their node's
-    /// checksums verify them.
+    /// Returns blocks whole and still encrypted. Blocks under a customer's key cannot be decrypted
+    /// then, so only their node's checksums verify them.
     var keepsCiphertext = false
 
-    /// Nodes that failed or were slow a moment ago.
+    /// The nodes that recently failed or were slow.
     var avoidedNodes: Set<NodeID> {
         let now = clocks.monotonic
         let failed = avoided.current(now: now)
@@ -32,7 +33,7 @@ struct ChunkReading: Sendable {
         return slow.isEmpty ? failed : failed.union(slow)
     }
 
-    /// Starts a fetch whose bytes come with its reply.
+    /// Starts a fetch whose bytes are collected in its reply.
     func fetch(
         _ chunk: ChunkID, slot: Int? = nil, blocks: Range<Int>, from node: NodeID
     ) -> PendingFetch {

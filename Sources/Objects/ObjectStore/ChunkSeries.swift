@@ -3,8 +3,9 @@ import Foundation
 import Messages
 import NIOCore
 
-/// The chunks of one body, in order. While one is sent, the one before waits for its
-/// acknowledgements: two at a time, whatever the body's size. Used by one task.
+/// Writes the chunks of one body in order, and collects their references for the catalogue. While
+/// one chunk is sent, the previous one waits for its acknowledgements, so at most two are in flight
+/// whatever the body's size. Used by one task.
 struct ChunkSeries {
     private let writing: ChunkWriting
     private let keys: KeyRing
@@ -13,6 +14,7 @@ struct ChunkSeries {
     private var previous: (upload: ChunkUpload, plainBytes: Int)?
     private var settled: [(id: ChunkID, nodes: [NodeID])] = []
     private(set) var refs: [ProtoChunkRef] = []
+    /// The copies that were not acknowledged. The commit queues them for repair.
     private(set) var missing: [ProtoMissingCopy] = []
 
     init(_ writing: ChunkWriting, keys: KeyRing, owner: OwnerRecord) {
@@ -41,7 +43,7 @@ struct ChunkSeries {
         current = nil
     }
 
-    /// All chunks are durable afterwards.
+    /// Waits until all chunks are durable.
     mutating func finish() async throws {
         precondition(current == nil, "the last chunk was sent")
         try await settlePrevious()
@@ -67,7 +69,7 @@ struct ChunkSeries {
         self.previous = nil
     }
 
-    /// Nothing will name these chunks.
+    /// Cancels and deletes all chunks. Call it only if the catalogue will never reference them.
     func discard() {
         current?.upload.discard()
         previous?.upload.discard()

@@ -1,7 +1,7 @@
 import Core
 import NIOCore
 
-/// What writing chunks needs of the service.
+/// The dependencies and shared state that all chunk writes of an ``ObjectService`` use.
 struct ChunkWriting: Sendable {
     let cluster: any ClusterDoor
     let chunks: any ChunkDoor
@@ -20,7 +20,7 @@ struct ChunkWriting: Sendable {
             && PartitionChoice.choose(snapshot, avoiding: [], random: &random) == nil
     }
 
-    /// Nothing will name these chunks: one message a node.
+    /// Deletes chunks that will never be referenced, with the requests batched per node.
     func discard(_ unnamed: [(id: ChunkID, nodes: [NodeID])]) {
         var byNode: [NodeID: [ChunkID]] = [:]
         for chunk in unnamed {
@@ -35,15 +35,16 @@ struct ChunkWriting: Sendable {
     }
 }
 
-/// One chunk being written, and written again to another partition as long as all that was sent of
-/// it is still here. Used by one task.
+/// Writes one chunk: chooses a partition, and streams copies or fragments to its nodes. If the
+/// write quorum is lost while all bytes sent so far are still buffered, it resends them to another
+/// partition under a new chunk id. Used by one task.
 struct ChunkUpload {
-    /// The chunk under one id, in one partition.
+    /// One attempt to write the chunk, under one id and in one partition.
     private struct Attempt {
         let fanOut: ChunkFanOut
         let nodes: [NodeID]
         var encoding: ChunkEncoding
-        /// Copies, although the chunk's profile applies to it.
+        /// The chunk is written as copies although it should be erasure-coded.
         var isFallback: Bool
 
         mutating func send(_ bytes: ByteBuffer, end: Bool) async throws -> ChunkFanOut.Decision? {
@@ -56,6 +57,8 @@ struct ChunkUpload {
     private let owner: [UInt8]
     private let layout: ChunkLayout
     private var attempt: Attempt
+    /// The bytes sent so far, for a retry; `nil` once they exceed the limit or the chunk is
+    /// durable.
     private var kept: [ByteBuffer]? = []
     private var keptBytes = 0
     private var isEnded = false
@@ -168,9 +171,9 @@ struct ChunkUpload {
         }
     }
 
-    /// Waits until the chunk is durable enough.
+    /// Waits until a write quorum has stored the chunk, and retries elsewhere if necessary.
     ///
-    /// - Returns: nodes that lack it.
+    /// - Returns: The nodes that did not acknowledge it.
     mutating func settle() async throws -> [NodeID] {
         precondition(isEnded, "the chunk was sent")
         while true {
@@ -223,8 +226,9 @@ struct ChunkUpload {
 
     /// The error for a last attempt that lost its quorum.
     ///
-    /// Nodes can fill up between two heartbeats. This waits for their next ones, which show whether
-    /// the whole cluster is full, so that the error agrees with `dstnode status`.
+    /// Nodes can fill up between two heartbeats. If any refused the chunk as full, this waits for
+    /// their next heartbeats, which show whether the whole cluster is full. The error then agrees
+    /// with `dstnode status`.
     private func failure(_ reason: String) async throws -> ObjectStoreError {
         let full = fanOut.fullNodes
         guard !full.isEmpty else { return .slowDown(reason) }
@@ -236,7 +240,8 @@ struct ChunkUpload {
         return .slowDown(writing.isClusterFull ? ObjectStoreError.clusterFull : reason)
     }
 
-    /// The chunk will not be named: its copies may go. Harmless if repeated.
+    /// Cancels the write and deletes the copies of a chunk that will never be referenced.
+    /// Idempotent.
     func discard() {
         writing.watch.remove(fanOut)
         fanOut.cancel()

@@ -2,8 +2,8 @@ import Core
 import Messages
 import S3
 
-/// What an upload becomes when it is completed: checks the client's list against the parts that are
-/// there, and computes size, ETag and checksum. Pure.
+/// Validates a CompleteMultipartUpload request: matches the client's part list against the stored
+/// parts, and computes the object's size, ETag and checksum. Does no I/O.
 struct CompletionPlan {
     private let requested: [CompleteUploadRequest.Part]
     private let checksum: (algorithm: ObjectChecksum.Algorithm, type: ChecksumType)?
@@ -25,10 +25,10 @@ struct CompletionPlan {
         checksum = upload.checksum.map { ($0, upload.checksumType ?? .composite) }
     }
 
-    /// All that were asked for have been seen.
+    /// Whether every requested part has been matched.
     var isComplete: Bool { next == requested.count }
 
-    /// The parts that are there, in ascending order, page by page.
+    /// Matches the next page of stored parts, which must come in ascending order.
     mutating func add(_ parts: some Sequence<PartInfo>) throws(ObjectStoreError) {
         for part in parts {
             guard next < requested.count else { return }
@@ -67,17 +67,16 @@ struct CompletionPlan {
         checksums.append((stored.value, part.size))
     }
 
-    /// No more parts are there.
+    /// Throws if a requested part is missing. Call it after the last page.
     func finish() throws(ObjectStoreError) {
         guard isComplete else { throw .invalidPart(number: requested[next].number) }
     }
 
-    /// - Returns: `nil` if the client named a part by what is no MD5; no part has such an ETag.
+    /// The object's ETag; `nil` if a requested ETag is not an MD5, which no stored part matches.
     var etag: String? { MultipartETag.of(requested.map(\.etag)) }
 
-    /// CRC64NVME where the upload names no algorithm.
-    ///
-    /// - Returns: `nil` where it names none and release 0.1.0 wrote a part.
+    /// The object's checksum, which is CRC64NVME if the upload has no algorithm. In that case it is
+    /// `nil` if release 0.1.0 wrote one of the parts.
     var objectChecksum: ObjectChecksum? {
         ObjectChecksum.ofParts(
             checksums, checksum?.algorithm ?? .crc64nvme, checksum?.type ?? .fullObject)

@@ -2,19 +2,19 @@ import Core
 import Messages
 import S3
 
-/// What must hold for a read, or for the source of a copy (RFC 9110 section 13).
+/// The preconditions of a read, or of the source of a copy (RFC 9110 section 13).
 package struct ReadConditions: Hashable, Sendable {
     /// ETags without quotes; `*` for any. Empty: no condition.
     package var ifMatch: [String] = []
     package var ifNoneMatch: [String] = []
     package var ifModifiedSince: WallTime?
     package var ifUnmodifiedSince: WallTime?
-    /// Unless it holds, the whole object is read, not the range that was asked for.
+    /// If it does not hold, the whole object is read instead of the requested range.
     package var ifRange: IfRange?
     package init() {}
 }
 
-/// What must hold for a write, checked in the very transaction that does it.
+/// The preconditions of a write or delete. They hold atomically with its commit.
 package struct WriteConditions: Hashable, Sendable {
     /// ETag without quotes, or `*`; `nil`: no condition.
     package var ifMatch: String?
@@ -26,7 +26,8 @@ package struct WriteConditions: Hashable, Sendable {
     package var size: Int?
     /// Its Last-Modified, in whole seconds, if it exists. Since feature version 3.
     package var modified: WallTime?
-    /// The very version that an operation has read; else ``ObjectStoreError/versionChanged``.
+    /// Requires the exact version that an operation has read; a mismatch throws
+    /// ``ObjectStoreError/versionChanged``.
     var expected: ProtoExpectedVersion?
     package init(ifMatch: String? = nil, ifNoneMatchAny: Bool = false) {
         self.ifMatch = ifMatch
@@ -37,7 +38,7 @@ package struct WriteConditions: Hashable, Sendable {
 /// `Range: bytes=…`, as the client gave it (one range; the gateway ignores malformed and multiple
 /// ranges, as S3 does).
 package enum ByteRange: Hashable, Sendable {
-    /// `first-last`, both inclusive; last beyond the end is cut.
+    /// `first-last`, both inclusive. `last` is clamped to the end of the object.
     case closed(Int, Int)
     /// `first-`.
     case from(Int)

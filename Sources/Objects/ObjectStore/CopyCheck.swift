@@ -3,16 +3,19 @@ import Foundation
 import Messages
 import Placement
 
-/// The result of reading and decrypting every copy of one chunk, or one inline body. Pure.
+/// The result of a deep check (`dstnode fsck --deep`) of one chunk or inline body. From the state
+/// of each copy, it decides which damage to record in the catalogue or to clear. Does no I/O.
 package struct CopyCheck: Sendable {
     enum Copy: Sendable {
         case good
-        /// The census reports this.
+        /// The node has no copy. The census, which checks that copies exist, reports this.
         case absent
-        /// By the node's own checksums, so a repair replaces it.
+        /// The copy fails the node's own checksums, so a repair replaces it.
         case corrupt
-        /// It passes the node's checksums, so a repair would keep it.
+        /// The copy fails verification here but passes the node's checksums, so a repair would keep
+        /// it.
         case undecryptable
+        /// The node did not respond.
         case unknown
 
         init(_ failure: ChunkFetchFailure) {
@@ -24,9 +27,9 @@ package struct CopyCheck: Sendable {
         }
     }
 
-    /// What is to be recorded, if anything.
+    /// The finding to record in the catalogue, if any.
     package private(set) var finding: ProtoFinding?
-    /// The body's key-encryption key is not configured here, so nothing was checked.
+    /// Set if the body's key-encryption key is not configured here, so nothing was checked.
     package var lacksKey: ProtoBodyAddress?
     /// The bytes were verified without being decrypted.
     package var hasCustomerKey = false
@@ -42,7 +45,9 @@ package struct CopyCheck: Sendable {
         note(entry, witness, damage: isIntact ? .none : .undecryptable, isVerified: isIntact)
     }
 
-    /// - Parameter elsewhere: The best copy on the other storage nodes, if they were asked.
+    /// For a replicated chunk.
+    ///
+    /// - Parameter elsewhere: The best copy on the other storage nodes, if they were searched.
     init(
         _ entry: ProtoWalkEntry, _ chunk: ChunkID, bytes: Int,
         replicas: [(node: NodeID, copy: Copy)], elsewhere: Copy
@@ -83,6 +88,9 @@ package struct CopyCheck: Sendable {
             lacking: replicas.filter { $0.copy == .corrupt }.map(\.node))
     }
 
+    /// - Parameter witness: Identifies the checked data: the chunk id, or for an inline body the
+    ///   nonce of its wrapped key. The catalogue ignores the finding if the body no longer contains
+    ///   it.
     private mutating func note(
         _ entry: ProtoWalkEntry, _ witness: Data, damage: ProtoDamage, isVerified: Bool,
         lacking: [NodeID] = []

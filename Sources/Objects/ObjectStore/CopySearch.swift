@@ -1,23 +1,25 @@
 import Core
 import Messages
 
-/// Decides what a reader does when no holder of a chunk has given it. Pure.
+/// Decides where `BodyReader` looks next when none of a chunk's replica nodes has returned it, and
+/// when the read fails. Does no I/O. The order is:
 ///
 /// ```
-/// holders, pause, holders, all other nodes, pause, holders, give up
+/// replica nodes, pause, replica nodes, all other nodes, pause, replica nodes, fail
 /// ```
 ///
-/// The only copies can be on nodes that hold the partition no more: they were given up before a
-/// missing copy was made, and the partition moved on without the chunk (decision 32). The holders
-/// come last, for such a node drops its copy once they have theirs.
+/// The only copies can be strays, on nodes that no longer hold the partition. That happens when
+/// those nodes were marked lost before a missing copy was repaired, and the partition moved without
+/// the chunk (decision 32). The replica nodes are tried again last, because a stray is dropped once
+/// they have their copies.
 ///
-/// A restored map may name only nodes that were replaced long ago. Then the other nodes are asked
-/// after the first round, also if no holder has answered.
+/// A restored map may list only nodes that were replaced long ago. The other nodes are then
+/// searched after the first round, even if no replica node has responded.
 struct CopySearch {
     enum Step: Equatable {
-        /// This node is no holder, and may have a copy all the same.
+        /// Fetch from this node, which is not a replica node but may have a stray copy.
         case ask(NodeID)
-        /// Wait a moment, for the map may be about to tell of other nodes; then ask the holders.
+        /// Pause, because a map update may be about to arrive, then retry the replica nodes.
         case askHoldersAgain
         case giveUp(ObjectStoreError)
     }
@@ -25,29 +27,29 @@ struct CopySearch {
     private let chunk: ChunkID
     private var random: Randomness
     private(set) var rounds = 1
-    /// Of holders, in the order in which they came.
+    /// The failures of replica nodes, in order of arrival.
     private var failures: [(node: NodeID, failure: ChunkFetchFailure)] = []
-    /// Nodes that are no holders and are yet to be asked; `nil` until it is their turn.
+    /// The other nodes that remain to be tried; `nil` until their search begins.
     private var unasked: [NodeID]?
-    /// The one of them that is being asked.
+    /// The other node that is being tried.
     private(set) var stranger: NodeID?
-    /// From then on no more of them is asked.
+    /// When the search of other nodes ends.
     private var deadline = MonotonicTime(milliseconds: .max)
-    /// Those of them that are down, or did not answer.
+    /// The other nodes that are down or did not respond.
     private var silent: [NodeID] = []
     private var isDeleted = false
 
-    /// - Parameter random: Orders the nodes that are no holders. Two that hang use up the time:
-    ///   were they always the first, no reader would ever get to the others.
+    /// - Parameter random: Shuffles the other nodes. Two nodes that hang use up the search time, so
+    ///   in a fixed order they could keep every reader from reaching the rest.
     init(_ chunk: ChunkID, random: Randomness) {
         self.chunk = chunk
         self.random = random
     }
 
-    /// Holders that have answered, and have no good copy.
+    /// The replica nodes that responded but have no good copy.
     var lacking: [NodeID] { Set(failures.filter(\.failure.isAnswer).map(\.node)).sorted() }
 
-    /// For when the search has ended with ``ObjectStoreError/damaged(_:)``.
+    /// The damage to record if the search ends with ``ObjectStoreError/damaged(_:)``.
     var damage: ProtoDamage { failures.contains { $0.failure == .corrupt } ? .corrupt : .noCopy }
 
     mutating func note(_ failure: ChunkFetchFailure, from node: NodeID) {
@@ -56,7 +58,7 @@ struct CopySearch {
         if !failure.isAnswer { silent.append(node) }
     }
 
-    /// For when each holder has failed once more.
+    /// Returns the next step. Call it when every replica node has failed in the current round.
     mutating func next(in snapshot: ClusterSnapshot, now: MonotonicTime) -> Step {
         if rounds == (snapshot.wasRestored ? 1 : ObjectStoreLimits.readRoundsMax - 1),
             let node = nextStranger(in: snapshot, now: now)
@@ -71,7 +73,8 @@ struct CopySearch {
 
     private mutating func nextStranger(in snapshot: ClusterSnapshot, now: MonotonicTime) -> NodeID?
     {
-        // Where no holder answers, nothing says that the copies are anywhere else.
+        // If no replica node has responded, there is no reason to think that the copies are
+        // elsewhere.
         let mayBeElsewhere = !lacking.isEmpty || snapshot.wasRestored
         if isDeleted || !mayBeElsewhere || Mutation.isOn(.onlyHoldersAsked) { return nil }
         if unasked == nil {
@@ -86,7 +89,7 @@ struct CopySearch {
         return now < deadline ? unasked?.popLast() : nil
     }
 
-    /// Damage is told only where every node that could have a copy has answered.
+    /// The final error. It reports damage only if every node that could have a copy has responded.
     private var verdict: ObjectStoreError {
         let answers = failures.map { "\($0.node): \($0.failure)" }.joined(separator: "; ")
         let text = "chunk \(chunk): \(answers)"
@@ -100,7 +103,7 @@ struct CopySearch {
 }
 
 extension ChunkFetchFailure {
-    /// Whether the node itself has said so.
+    /// Whether the node responded, as opposed to being unreachable.
     var isAnswer: Bool {
         if case .unreachable = self { false } else { true }
     }

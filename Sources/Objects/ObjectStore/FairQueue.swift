@@ -1,10 +1,10 @@
-/// The user that a task works for, by which queues share out their turns.
+/// The user on whose behalf a task runs. A ``FairQueue`` gives each such client equal turns.
 package struct QueueClient: Sendable {
     /// Background work and anonymous requests count as one client.
     @TaskLocal package static var current: QueueClient = QueueClient(name: "")
 
     let name: String
-    /// Its requests go first.
+    /// An administrator's requests are served first.
     package let isAdministrator: Bool
 
     package init(name: String, isAdministrator: Bool = false) {
@@ -13,8 +13,9 @@ package struct QueueClient: Sendable {
     }
 }
 
-/// A bounded queue that serves its clients in rounds, one element of each in a round, so that a
-/// client with many elements delays another by one. Administrators precede all rounds.
+/// A bounded round-robin queue, used for example for requests that wait for memory. Each round
+/// serves one element per client, so a client with many elements delays another client by only one.
+/// Administrators are served before all rounds.
 package struct FairQueue<Element> {
     fileprivate struct Entry {
         let element: Element
@@ -23,7 +24,7 @@ package struct FairQueue<Element> {
         let round: UInt64
     }
 
-    /// By round, and then by arrival.
+    /// Sorted by round, then by arrival.
     private var entries: [Entry] = []
     private var currentRound: UInt64 = 1
 
@@ -33,8 +34,8 @@ package struct FairQueue<Element> {
     package var count: Int { entries.count }
     package var first: Element? { entries.first?.element }
 
-    /// - Returns: The element that would be served last, if the queue would exceed `countMax`. That
-    ///   is the new one, unless another client has more in the queue.
+    /// - Returns: The evicted element, if the queue would exceed `countMax`. That is the one that
+    ///   would be served last: the new one, unless another client has more elements queued.
     package mutating func add(_ element: Element, of client: QueueClient, countMax: Int) -> Element?
     {
         let previous: UInt64 = entries.last { $0.client == client.name }?.round ?? 0

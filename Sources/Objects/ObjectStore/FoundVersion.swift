@@ -3,19 +3,20 @@ import Foundation
 import Messages
 import S3
 
-/// One version of an object, as the catalogue returned it.
+/// The result of looking up one version of an object: its metadata, where its bytes are, and, after
+/// ``unlocked(by:at:)``, the keys to read them.
 struct FoundVersion: Sendable {
     private(set) var info: ObjectInfo
-    /// Empty unless it was asked for.
+    /// Empty unless the query requested it.
     let body: ProtoBody
     private(set) var encryption = BodyEncryption.standard
-    /// In place of ``body``, if a migration has not copied the version yet.
+    /// Replaces ``body`` if a migration has not copied the version from its source store yet.
     var remote: (any RemoteObject)?
-    /// What the source's HEAD shows in place of the ETag, if that is not the one of a GET.
+    /// The ETag that the source store returns for HEAD, if it differs from the one for GET.
     var headETag: String?
     private(set) var remoteParts: [ProtoPart] = []
 
-    /// - Throws: Why the response has no version.
+    /// - Throws: The response's failure, or ``ObjectStoreError/deleteMarker(_:modified:isNamed:)``.
     init(_ answer: ProtoRangeAnswer, to query: ProtoGetObject) throws(ObjectStoreError) {
         if answer.hasMarker {
             throw .deleteMarker(
@@ -24,7 +25,7 @@ struct FoundVersion: Sendable {
                 isNamed: query.hasVersion)
         }
         let found = answer.object
-        // A leader of release 0.1.0 ignores the version, and returns the key's only one.
+        // A leader of release 0.1.0 ignores the version id and returns the key's only version.
         if query.hasVersion, answer.failure == .none, found.head.version != query.version {
             throw .noSuchVersion
         }
@@ -46,8 +47,8 @@ struct FoundVersion: Sendable {
     /// Whether ``unlocked(by:at:)`` has work to do even for a request without a key.
     var needsKeys: Bool { remote != nil || info.head.hasCustomerKey }
 
-    /// Checks a request's key for SSE-C, or that it rightly has none, and fetches the key of
-    /// SSE-KMS. Needed before the body or a checksum is read.
+    /// Verifies that the request has the right SSE-C key, or none if none is needed, and fetches
+    /// the SSE-KMS key. Required before the body or a checksum is read.
     func unlocked(by keys: RequestKeys, at address: ObjectAddress) async throws(ObjectStoreError)
         -> FoundVersion
     {
@@ -79,7 +80,8 @@ extension ObjectInfo {
         if result.versioning != .never { version = try VersionID(stored: head.version) }
     }
 
-    /// Lets a command apply to this version only, with this ACL and, if they were read, these tags.
+    /// A precondition that matches only this version, with this ACL and, if they were read, these
+    /// tags.
     var expected: ProtoExpectedVersion {
         var expected = ProtoExpectedVersion()
         expected.version = head.version
@@ -93,7 +95,7 @@ extension ObjectInfo {
 }
 
 extension ObjectStoreError {
-    /// A look-up found no key, no such version, or a delete marker.
+    /// Whether a lookup found no key, no such version, or a delete marker.
     package var isAbsence: Bool {
         switch self {
         case .noSuchKey, .noSuchVersion, .deleteMarker: true

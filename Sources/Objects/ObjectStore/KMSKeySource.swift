@@ -2,9 +2,10 @@ import Core
 import Messages
 import S3
 
-/// The keys of SSE-KMS, as far as one request may use them.
+/// Generates and decrypts SSE-KMS data keys through Vault, limited to the keys that one request is
+/// authorized to use.
 package protocol KMSKeySource: Sendable {
-    /// A key for a new object or upload. Other objects may get the same one.
+    /// Returns a key for a new object or upload. Other objects may get the same key.
     func generate(
         _ options: KMSOptions, for address: ObjectAddress
     ) async throws(S3Error) -> KMSDataKey
@@ -14,8 +15,8 @@ package protocol KMSKeySource: Sendable {
         _ stored: KMSInfo, of address: ObjectAddress, isWrite: Bool
     ) async throws(S3Error) -> KMSDataKey
 
-    /// For an object that a migration has yet to copy: refuses a request that could not decrypt
-    /// the copy.
+    /// For an object that a migration has not copied yet: rejects a request that would not be
+    /// allowed to decrypt the copy.
     ///
     /// - Parameter name: The source's key id; empty for the default key.
     func authorizeRead(ofKeyNamed name: String, at address: ObjectAddress) throws(S3Error)
@@ -27,15 +28,16 @@ extension KMSKeySource {
     }
 }
 
-/// A key that Vault has generated, with the form in which it is stored.
+/// A data key that Vault has generated, in plaintext and in the encrypted form that is stored.
 package struct KMSDataKey: Sendable {
     let plaintext: CustomerKey
     package let encrypted: ProtoKMSDataKey
 
-    /// What an owner record has space for. Vault's symmetric keys give about 90 bytes.
+    /// The space for the ciphertext in an owner record. Vault's symmetric keys need about 90 bytes.
     static let ciphertextBytesMax = 160
 
-    /// - Returns: `nil` if the key has not 32 bytes, or cannot be stored.
+    /// - Returns: `nil` if the key is not 32 bytes long, or its name or ciphertext cannot be
+    ///   stored.
     package init?(_ plaintext: [UInt8], name: String, ciphertext: String) {
         guard let key = CustomerKey(plaintext), KMSKeyID.isName(name),
             (1...Self.ciphertextBytesMax).contains(ciphertext.utf8.count)
@@ -48,7 +50,7 @@ package struct KMSDataKey: Sendable {
     }
 }
 
-/// What is stored about the SSE-KMS of an object or upload.
+/// The stored SSE-KMS parameters of an object or upload.
 package struct KMSInfo: Hashable, Sendable {
     package let key: ProtoKMSDataKey
     package let parameters: ProtoKMSParameters
@@ -60,7 +62,7 @@ package struct KMSInfo: Hashable, Sendable {
         parameters = head.kms
     }
 
-    /// As the writer spelled it.
+    /// The key id in the form that the writer used.
     package var keyID: String { parameters.keyID.isEmpty ? key.name : parameters.keyID }
 }
 
@@ -75,7 +77,7 @@ package struct RequestKeys: Sendable {
         self.kms = kms
     }
 
-    /// Of a new object or upload.
+    /// Returns the encryption for a new object or upload.
     package func newEncryption(
         _ options: KMSOptions?, at address: ObjectAddress, random: Randomness
     ) async throws(ObjectStoreError) -> BodyEncryption {
@@ -86,7 +88,7 @@ package struct RequestKeys: Sendable {
         } catch { throw .kms(error) }
     }
 
-    /// Of an object or upload that exists.
+    /// Returns the encryption of an existing object or upload.
     ///
     /// - Parameter needsKey: Whether SSE-C requires the customer's key.
     package func encryption(

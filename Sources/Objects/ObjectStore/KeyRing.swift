@@ -3,15 +3,16 @@ import Foundation
 import Messages
 import Synchronization
 
-/// The key-encryption keys that a gateway knows: the values of its `ENCRYPTION_KEY`, and the keys
-/// of the cluster's ring. The current one encrypts, and all of them decrypt.
+/// The key-encryption keys (KEKs) that a gateway knows: the values of its `ENCRYPTION_KEY`, and the
+/// keys of the cluster's ring. A KEK wraps (encrypts) the data key of each body. Only the current
+/// one wraps, and all of them unwrap.
 ///
 /// Data keys are encrypted with AES-256-GCM under random nonces. SP 800-38D allows 2^32 such uses
 /// of one key; a rotation generates the next. Data keys are never re-encrypted.
 package final class KeyRing: Sendable {
     private struct Entry: Sendable {
         let key: [UInt8]
-        /// Seals owner records: bound to another purpose than the key it comes from.
+        /// Encrypts owner records. It is derived from `key`, so that each key has a single purpose.
         let ownerKey: [UInt8]
     }
 
@@ -22,7 +23,7 @@ package final class KeyRing: Sendable {
 
     private let state: Mutex<State>
     private let missing = MissingKeys()
-    /// Identifier of the key that seals.
+    /// The identifier of the key that wraps new data keys.
     package var current: UInt64 { state.withLock { $0.current } }
 
     /// - Parameters:
@@ -33,7 +34,7 @@ package final class KeyRing: Sendable {
         add([current] + older)
     }
 
-    /// Without a key. Nothing may be encrypted before ``select(_:)``.
+    /// Creates an empty ring. Nothing may be encrypted before ``select(_:)``.
     package init() { state = Mutex(State(current: 0)) }
 
     /// Keys are never removed: requests in flight may use them.
@@ -73,7 +74,7 @@ package final class KeyRing: Sendable {
         wrap(dataKey, nonce: random.bytes(BlockCipher.nonceBytes))
     }
 
-    /// - Parameter nonce: Never used with another data key.
+    /// - Parameter nonce: Must never be used with another data key.
     func wrap(_ dataKey: [UInt8], nonce: [UInt8]) -> ProtoWrappedKey {
         precondition(dataKey.count == BlockCipher.keyBytes)
         let current = current
@@ -86,8 +87,8 @@ package final class KeyRing: Sendable {
         return wrapped
     }
 
-    /// - Throws: ``ObjectStoreError/damaged(_:)`` for a key that is not on the ring, or a record
-    ///   that is not what was sealed.
+    /// - Throws: ``ObjectStoreError/damaged(_:)`` if the KEK is not on the ring, or the wrapped key
+    ///   fails authentication.
     package func unwrap(_ wrapped: ProtoWrappedKey) throws(ObjectStoreError) -> [UInt8] {
         guard let entry = entry(wrapped.kek) else {
             missing.insert(wrapped.kek)
@@ -107,7 +108,7 @@ package final class KeyRing: Sendable {
 
     func ownerKey(_ kek: UInt64) -> [UInt8]? { entry(kek)?.ownerKey }
 
-    /// For operators: that objects were met which no key of this ring opens; `nil` where none were.
+    /// A warning for operators if objects were read whose KEK is not on this ring; otherwise `nil`.
     package var problem: String? {
         let names = missing.all.filter { entry($0) == nil }
         if names.isEmpty { return nil }
@@ -117,7 +118,7 @@ package final class KeyRing: Sendable {
     }
 }
 
-/// Identifiers of keys that were looked for and are not on the ring; the first few.
+/// The first few identifiers of keys that were needed but are not on the ring.
 private final class MissingKeys: Sendable {
     private static let countMax = 4
     private let names = Mutex<Set<UInt64>>([])
@@ -129,8 +130,9 @@ private final class MissingKeys: Sendable {
     }
 }
 
-/// Nonce of one block of a body: four zero bytes, then the block's number, big-endian. Block `i` of
-/// chunk `j` has the number `j * 128 + i`; a data key seals one body only, so none comes twice.
+/// The GCM nonce of one block of a body: four zero bytes, then the block's number, big-endian.
+/// Block `i` of chunk `j` has the number `j * 128 + i`. A data key encrypts only one body, so no
+/// nonce repeats under a key.
 func blockNonce(_ block: Int) -> [UInt8] {
     precondition(block >= 0)
     return [UInt8](unsafeUninitializedCapacity: BlockCipher.nonceBytes) { buffer, count in

@@ -1,27 +1,27 @@
 import Core
 import Synchronization
 
-/// Bytes that all operations together may hold. Who finds no room waits in line for a moment, and
-/// is refused then.
+/// Admission control for a gateway's memory (`GATEWAY_MEMORY`). An operation reserves its buffers
+/// up front. If they do not fit, it is queued for a short time and then rejected with SlowDown.
 ///
-/// Large requests leave a share to small ones, which have a line of their own: so clients with slow
-/// lines and large bodies, however many there are, stop only their like.
+/// Part of the budget is reserved for small requests, which also have their own queue. Slow clients
+/// with large bodies can therefore block only other large requests, however many of them there are.
 package final class MemoryBudget: Sendable {
     private struct Waiter {
         let number: UInt64
         let bytes: Int
         let isLarge: Bool
         let deadline: MonotonicTime
-        /// Takes whether there is room.
+        /// Resumed with `true` if the memory was granted.
         let continuation: CheckedContinuation<Bool, Never>
     }
 
     private struct State {
         let bytesMax: Int
-        /// For all large requests together.
+        /// The limit for all large requests together.
         let largeBytesMax: Int
         var usedBytes = 0
-        /// Of them by large requests.
+        /// The part of `usedBytes` that large requests hold.
         var largeBytes = 0
         var smallLine = FairQueue<Waiter>()
         var largeLine = FairQueue<Waiter>()
@@ -36,7 +36,8 @@ package final class MemoryBudget: Sendable {
             return true
         }
 
-        /// Nobody overtakes who waits in the same line.
+        /// Takes the bytes only if the queue is empty, so that a new request never overtakes a
+        /// waiter.
         mutating func takeInTurn(_ bytes: Int, isLarge: Bool) -> Bool {
             (isLarge ? largeLine : smallLine).isEmpty && take(bytes, isLarge: isLarge)
         }
@@ -46,7 +47,7 @@ package final class MemoryBudget: Sendable {
             if isLarge { largeBytes -= bytes }
         }
 
-        /// Those for whom there is room now, which they have when this returns.
+        /// Grants memory to the waiters at the head of each queue that fit, and returns them.
         mutating func admit() -> [Waiter] {
             var admitted: [Waiter] = []
             while let first = smallLine.first, take(first.bytes, isLarge: false) {
@@ -58,8 +59,10 @@ package final class MemoryBudget: Sendable {
             return admitted
         }
 
-        /// - Returns: The waiter that is refused: this one if it can never fit, or the last one of
-        ///   a full line.
+        /// Enqueues a waiter.
+        ///
+        /// - Returns: The waiter to reject: this one if it can never fit, or the last one of a full
+        ///   queue.
         mutating func wait(_ waiter: Waiter, of client: QueueClient) -> Waiter? {
             guard waiter.bytes <= (waiter.isLarge ? largeBytesMax : bytesMax) else { return waiter }
             let countMax = ObjectStoreLimits.memoryWaitersMax
@@ -71,7 +74,7 @@ package final class MemoryBudget: Sendable {
                 countMax: min(countMax, ProcessMemory.current.waitingRequestsMax))
         }
 
-        /// Takes waiters out of their lines.
+        /// Removes and returns the matching waiters.
         mutating func leave(where isLeaving: (Waiter) -> Bool) -> [Waiter] {
             smallLine.remove(where: isLeaving) + largeLine.remove(where: isLeaving)
         }
@@ -108,19 +111,20 @@ package final class MemoryBudget: Sendable {
     /// Less than a quarter is in use: new readers of erasure-coded chunks take larger steps.
     var isPlentiful: Bool { state.withLock { $0.usedBytes < $0.bytesMax / 4 } }
 
-    /// Returns at once where there is room. Who holds memory already must not ask for more: all
-    /// might wait for each other.
+    /// Reserves memory, and waits if there is too little. A caller that holds a reservation must
+    /// not request another, because such callers could all wait for each other.
     ///
-    /// - Parameter isBrief: Most of it is returned before any client is waited for, so it counts as
-    ///   a small request.
-    /// - Throws: ``ObjectStoreError/slowDown(_:)`` where there is none in time.
+    /// - Parameter isBrief: The caller releases most of it before waiting for any client, so it
+    ///   counts as a small request.
+    /// - Throws: ``ObjectStoreError/slowDown(_:)`` if the memory is not granted in time.
     package func reserve(
         _ bytes: Int, isBrief: Bool = false
     ) async throws(ObjectStoreError) -> Reservation {
         let isLarge = !isBrief && bytes > ObjectStoreLimits.smallStreamBytesMax
         var share: Reservation?
         if let paced = PacedTransfer.current {
-            // Scarce memory counts twice, which leaves some for more accounts.
+            // While memory is scarce, charge the account's share double, which leaves memory for
+            // more accounts.
             share = try await paced.share.reserve(
                 isScarce ? 2 * bytes : bytes, isLarge: isLarge, streamsMax: paced.streamsMax,
                 timeout: paced.timeout)
@@ -131,7 +135,9 @@ package final class MemoryBudget: Sendable {
         return try await reserveInTurn(bytes, isLarge: isLarge, share: share)
     }
 
-    /// - Parameter share: Of a ``MemoryShare``; it is held as long as the result.
+    /// Reserves memory without waiting; `nil` if there is too little or others are queued.
+    ///
+    /// - Parameter share: A reservation from a ``MemoryShare``, which the result keeps alive.
     func reserveNow(_ bytes: Int, isLarge: Bool, share: Reservation? = nil) -> Reservation? {
         guard state.withLock({ $0.takeInTurn(bytes, isLarge: isLarge) }) else { return nil }
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
@@ -161,12 +167,12 @@ package final class MemoryBudget: Sendable {
                     deadline: MonotonicTime(milliseconds: deadline), continuation: continuation)
                 let client = QueueClient.current
                 let (refused, admitted) = state.withLock { state in
-                    // There may be room since it was looked for.
+                    // Memory may have been released since the caller's first attempt.
                     (state.wait(waiter, of: client), state.admit())
                 }
                 refused?.continuation.resume(returning: false)
                 for waiter in admitted { waiter.continuation.resume(returning: true) }
-                // Cancelled before it was in line: nobody found it there.
+                // The cancellation handler may have run before the waiter was enqueued.
                 if Task.isCancelled { refuse { $0.number == number } }
             }
         } onCancel: {
@@ -174,12 +180,12 @@ package final class MemoryBudget: Sendable {
         }
     }
 
-    /// Refuses who has waited long enough. To be called a few times a second.
+    /// Rejects the waiters whose deadline has passed. Call it a few times a second.
     func tick(now: MonotonicTime) { refuse { $0.deadline <= now } }
 
     private func refuse(where isRefused: (Waiter) -> Bool) {
         let (refused, admitted) = state.withLock { state in
-            // Who stood behind them may need less.
+            // The waiters behind the rejected ones may be small enough to fit.
             (state.leave(where: isRefused), state.admit())
         }
         for waiter in refused { waiter.continuation.resume(returning: false) }
@@ -194,7 +200,7 @@ package final class MemoryBudget: Sendable {
         for waiter in admitted { waiter.continuation.resume(returning: true) }
     }
 
-    /// Gives its bytes back when it goes.
+    /// Reserved memory, which returns to the budget when this object is released.
     package final class Reservation: Sendable {
         private let budget: MemoryBudget
         private let isLarge: Bool

@@ -3,7 +3,7 @@ package struct MemoryUsage: Equatable, Sendable {
     package let usedBytes: Int
     package let limitBytes: Int
     package let waitingRequests: Int
-    /// Since the start, without requests whose client has left.
+    /// Requests rejected since the start, not counting cancelled ones.
     package let refusals: UInt64
 }
 

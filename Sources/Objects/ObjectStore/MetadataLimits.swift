@@ -1,6 +1,7 @@
 import Messages
 
-/// The catalogue's limits for a version that comes from another store.
+/// The catalogue's limits on metadata, checked for versions that arrive from another store by
+/// migration or replication.
 package enum MetadataLimits {
     private static let headBytesMax = 32 << 10
     private static let tagsMax = 10

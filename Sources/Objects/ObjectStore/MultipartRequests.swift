@@ -2,6 +2,8 @@ import Core
 import Messages
 import S3
 
+// The request and result types of `ObjectService`'s multipart operations.
+
 package struct UploadAddress: Hashable, Sendable {
     package let object: ObjectAddress
     package let upload: UploadID
@@ -11,11 +13,11 @@ package struct UploadAddress: Hashable, Sendable {
     }
 }
 
-/// How the checksum of a multipart object comes from those of its parts (x-amz-checksum-type).
+/// How a multipart object's checksum is derived from its parts' (`x-amz-checksum-type`).
 package enum ChecksumType: Hashable, Sendable {
     /// Checksum of the parts' checksums: CRC32, CRC32C, SHA1, SHA256.
     case composite
-    /// As if sent in one piece: CRC32, CRC32C, CRC64NVME.
+    /// The checksum of the whole content, as if it had no parts: CRC32, CRC32C, CRC64NVME.
     case fullObject
 }
 
@@ -25,11 +27,11 @@ package struct CreateUploadRequest: Sendable {
     package var checksum: ObjectChecksum.Algorithm?
     /// `nil`: S3's default for the algorithm (CRC64NVME: full object, else composite).
     package var checksumType: ChecksumType?
-    /// Access key.
+    /// The access key that creates the upload. Salvage and replication store their own labels here.
     package var owner: String
     /// The user of that key; empty for the built-in user.
     package var initiator = ""
-    /// The request's headers by which policies also judge the parts and the completion.
+    /// The request's headers that access policies also evaluate for the parts and the completion.
     package var policyHeaders: [ProtoNameValue] = []
     /// As for ``PutRequest``.
     package var access: ProtoObjectAccess?
@@ -59,7 +61,7 @@ package struct PutPartRequest: Sendable {
     package var number: Int
     package var length: Int?
     package var contentMD5: [UInt8]?
-    /// As for ``PutRequest``; must be the upload's algorithm, which is computed where it is `nil`.
+    /// As for ``PutRequest``. It must match the upload's algorithm, which is used if this is `nil`.
     package var checksum: ObjectChecksum.Algorithm?
     package var declaredChecksum: ObjectChecksum?
     package var customerKey: CustomerKey?
@@ -98,11 +100,11 @@ package struct PartInfo: Hashable, Sendable {
     package let etag: String
     package let modified: WallTime
     package let checksum: ObjectChecksum?
-    /// CRC64NVME, where the upload names no algorithm: the object's checksum is made of these.
+    /// The CRC64NVME, if the upload has no algorithm. The object's checksum is combined from these.
     package var defaultChecksum: ObjectChecksum?
-    /// The ``ObjectInfo/version`` that it has just been copied from.
+    /// In the result of a copy, the ``ObjectInfo/version`` of the source.
     package var sourceVersion: VersionID?
-    /// Of its upload, if it has just been written.
+    /// In the result of a write, the SSE-KMS parameters of the upload.
     package var kms: KMSInfo?
 }
 
@@ -122,16 +124,16 @@ package struct CompleteUploadRequest: Sendable {
     /// As the client listed them, 1...10,000 of them.
     package var parts: [Part]
     package var conditions = WriteConditions()
-    /// From an `x-amz-checksum-…` header: of the whole object.
+    /// The whole object's checksum, from an `x-amz-checksum-…` header.
     package var declaredChecksum: ObjectChecksum?
-    /// x-amz-checksum-type.
+    /// From the `x-amz-checksum-type` header.
     package var declaredType: ChecksumType?
-    /// x-amz-mp-object-size.
+    /// From the `x-amz-mp-object-size` header.
     package var declaredSize: Int?
     /// Needed only for checksums. Without it, an SSE-C object gets none.
     package var customerKey: CustomerKey?
     package var kmsKeys: (any KMSKeySource)?
-    /// An SSE-C upload is refused as ``ObjectStoreError/accessDenied``.
+    /// Rejects an SSE-C upload with ``ObjectStoreError/accessDenied``.
     package var blocksCustomerKeys = false
     package init(_ address: UploadAddress, parts: [Part]) {
         self.address = address
@@ -144,7 +146,7 @@ package struct ListPartsRequest: Sendable {
     /// part-number-marker: exclusive.
     package var after = 0
     package var limit = 1000
-    /// Needed only if the upload names a checksum algorithm.
+    /// Needed only if the upload has a checksum algorithm.
     package var customerKey: CustomerKey?
     package var kmsKeys: (any KMSKeySource)?
     package init(_ address: UploadAddress) { self.address = address }
@@ -154,13 +156,13 @@ package struct UploadInfo: Hashable, Sendable {
     package let upload: UploadID
     package let key: ObjectKey
     package let initiated: WallTime
-    /// Access key.
+    /// See ``CreateUploadRequest/owner``.
     package let owner: String
     package let checksum: ObjectChecksum.Algorithm?
     package let checksumType: ChecksumType?
     /// The user who created the upload.
     package var initiator = UserName.builtIn
-    /// Of the object that it will be. A listing leaves out the grants, and the next two fields.
+    /// The future object's owner and grants. A listing omits the grants and the next two fields.
     package var access: ProtoObjectAccess?
     package var policyHeaders: [ProtoNameValue] = []
     package var tags: [ProtoTag] = []
@@ -200,6 +202,6 @@ package struct UploadPage: Sendable {
 
 package struct BucketPage: Sendable {
     package let buckets: [BucketInfo]
-    /// The name to go on after; `nil` at the end.
+    /// The name after which the next page begins; `nil` at the end.
     package let nextAfter: String?
 }

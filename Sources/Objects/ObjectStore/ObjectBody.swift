@@ -2,23 +2,26 @@ import Core
 import NIOCore
 import Synchronization
 
-/// The bytes of an object, or of a range of it: verified, in order, pulled by the reader. What is
-/// asked for is fetched one step ahead, so memory is bounded whatever the object's size.
+/// The response body of a GET: the verified bytes of an object or of a byte range, in order. The
+/// consumer pulls them, and only one step is fetched ahead, so memory is bounded whatever the
+/// object's size.
 package struct ObjectBody: AsyncSequence, Sendable {
     package typealias Element = ByteBuffer
 
-    /// Bytes in all.
+    /// The total number of bytes.
     package let length: Int
-    /// The first bytes, read before the operation answered.
+    /// The first bytes, read before the operation returned, so that an early failure can still
+    /// become an error response.
     private let first: ByteBuffer?
     private let rest: Rest?
-    /// In place of ``rest``, for a version that a migration has not copied yet.
+    /// Replaces ``rest`` for a version that streams from a migration's source store.
     private let download: (any RemoteStream)?
-    /// Of memory, for as long as somebody has the body: a slow client may take long with its bytes.
+    /// Held for as long as the body exists, because a slow client may keep its buffers in use.
     private let reservation: MemoryBudget.Reservation?
 
+    /// The state for reading the bytes after `first`.
     final class Rest: Sendable {
-        /// It passes through the lock to one iterator.
+        /// Safe because the `started` mutex hands the reader to exactly one iterator.
         private struct Started: @unchecked Sendable { let reader: BodyReader }
 
         private let started: Mutex<Started?>
@@ -64,14 +67,14 @@ package struct ObjectBody: AsyncSequence, Sendable {
         self.reservation = reservation
     }
 
-    /// All of the body, when it is here already: no iteration needed.
+    /// The whole body if it is already in memory, so that no iteration is needed; otherwise `nil`.
     package var whole: ByteBuffer? { rest == nil && download == nil ? first ?? ByteBuffer() : nil }
 
     package struct AsyncIterator: AsyncIteratorProtocol {
         private var first: ByteBuffer?
         private let reader: BodyReader?
         private let download: (any RemoteStream)?
-        /// Held as long as the reader reads.
+        /// Keeps the memory reserved for as long as the iterator exists.
         private let reservation: MemoryBudget.Reservation?
 
         fileprivate init(_ body: ObjectBody) {
@@ -81,8 +84,8 @@ package struct ObjectBody: AsyncSequence, Sendable {
             reservation = body.reservation
         }
 
-        /// - Throws: ``ObjectStoreError``: no good copy of the next bytes can be read. The answer
-        ///   has begun, so the caller breaks the connection.
+        /// - Throws: ``ObjectStoreError`` if no good copy of the next bytes can be read. The
+        ///   response has begun by then, so the caller closes the connection.
         package mutating func next() async throws(ObjectStoreError) -> ByteBuffer? {
             if let first {
                 self.first = nil

@@ -2,8 +2,8 @@ import Core
 import Foundation
 import Messages
 
-/// The key of an object: UTF-8 bytes, compared, ordered and hashed as bytes. Never a `String`,
-/// whose equality folds canonically equivalent names together.
+/// The key of an object: UTF-8 bytes, compared, ordered and hashed as bytes. It is not a `String`,
+/// which would treat different but canonically equivalent Unicode names as equal.
 package struct ObjectKey: Hashable, Sendable, Comparable, CustomStringConvertible {
     package let bytes: [UInt8]
 
@@ -22,7 +22,7 @@ package struct ObjectKey: Hashable, Sendable, Comparable, CustomStringConvertibl
 
     package init(_ text: String) throws(ObjectStoreError) { try self.init(text.utf8) }
 
-    /// A key that the catalogue holds: it was checked when it went in.
+    /// For a key from the catalogue, which was validated when it was written.
     package init(stored data: Data) { bytes = Array(data) }
 
     package var data: Data { Data(bytes) }
@@ -34,11 +34,11 @@ package struct ObjectKey: Hashable, Sendable, Comparable, CustomStringConvertibl
     }
 }
 
-/// Which object.
+/// Identifies an object, and optionally one of its versions.
 package struct ObjectAddress: Hashable, Sendable {
     package let reference: BucketReference
     package let key: ObjectKey
-    /// `nil`: the current one. Writes of new objects ignore it.
+    /// `nil` means the current version. Writes of new objects ignore it.
     package let version: VersionID?
     package init(bucket: some BucketReferring, key: ObjectKey, version: VersionID? = nil) {
         reference = bucket.bucketReference
@@ -50,14 +50,15 @@ package struct ObjectAddress: Hashable, Sendable {
     package var bucket: String { reference.name }
 }
 
-/// A bucket as the catalogue knows it.
+/// A bucket's record in the catalogue's system range.
 package struct BucketInfo: Hashable, Sendable {
     package let id: BucketID
     package let name: String
     package let created: WallTime
-    /// As stored; see ``user``.
+    /// The owner in its stored form; see ``user``.
     package let owner: String
-    /// Of the last change to its policy or other documents, or of its creation.
+    /// The revision at which its policy or other documents last changed, or at which it was
+    /// created.
     package let documentsRevision: UInt64
     package var migration = ProtoBucketMigration.none
     var hasForeignReplicas = false
@@ -87,7 +88,7 @@ package struct BucketInfo: Hashable, Sendable {
     package var user: String { UserName.user(ofOwner: owner) }
 }
 
-/// A checksum that S3 clients ask for, send and get back.
+/// An object's or part's checksum, as in S3's `x-amz-checksum-…` headers.
 package struct ObjectChecksum: Hashable, Sendable {
     package enum Algorithm: String, Hashable, Sendable, CaseIterable {
         case crc32, crc32c, crc64nvme, sha1, sha256, sha512, md5, xxhash64, xxhash3, xxhash128
@@ -98,7 +99,7 @@ package struct ObjectChecksum: Hashable, Sendable {
     package let algorithm: Algorithm
     /// Raw, big-endian; ``Algorithm/byteCount`` bytes.
     package let value: [UInt8]
-    /// Checksum of the parts' checksums; else of the whole object.
+    /// Whether it is a checksum of the parts' checksums, not of the whole content.
     package let isComposite: Bool
 
     package init(algorithm: Algorithm, value: [UInt8], isComposite: Bool = false) {
@@ -108,15 +109,16 @@ package struct ObjectChecksum: Hashable, Sendable {
     }
 }
 
-/// What is known of an object beside its bytes: a view of the catalogue's record, without copying.
+/// An object's metadata: a typed view of its *head*, the record that the catalogue stores for a
+/// version beside its body.
 package struct ObjectInfo: Hashable, Sendable {
     package internal(set) var head: ProtoObjectHead
-    /// `nil` in a bucket that was never versioned, where responses name no version.
+    /// `nil` in a bucket that was never versioned, where responses have no version id.
     package var version: VersionID?
     /// `nil` unless they were read or have just been written.
     package var tags: [ProtoTag]?
     package var isCurrent = true
-    /// The ``version`` that a copy was made of.
+    /// In the result of a copy, the ``version`` of the source.
     package var sourceVersion: VersionID?
     package init(_ head: ProtoObjectHead) { self.head = head }
 
@@ -131,14 +133,14 @@ package struct ObjectInfo: Hashable, Sendable {
     /// 0 unless uploaded in parts.
     package var partCount: Int { Int(head.partCount) }
     package var checksum: ObjectChecksum? { ObjectChecksum(head.checksum) }
-    /// SSE-C. Its ``checksum`` is meaningful only in the result of a request that takes the key.
+    /// Whether it uses SSE-C. Its ``checksum`` is then valid only if the request had the key.
     package var hasCustomerKey: Bool { head.hasCustomerKey && !head.customerKey.hasKms }
-    /// SSE-KMS, of whose checksum the same holds.
+    /// Set if it uses SSE-KMS. Its ``checksum`` is then valid only if the request had the key.
     package var kms: KMSInfo? { KMSInfo(head) }
-    /// Owner and grants; `nil`: the bucket's owner alone.
+    /// The owner and grants; `nil` if only the bucket's owner has access.
     package var access: ProtoObjectAccess? { head.hasAccess ? head.access : nil }
     package var tagCount: Int { Int(head.tagCount) }
-    /// Also one that has ended.
+    /// The retention, even if it has expired.
     package var retention: ProtoRetention? { head.retention.mode == .none ? nil : head.retention }
     /// `nil`: never set.
     package var legalHold: Bool? { head.legalHold == .none ? nil : head.legalHold == .on }
@@ -150,7 +152,7 @@ package struct ObjectInfo: Hashable, Sendable {
     }
 }
 
-/// Headers and metadata for an object to be.
+/// The headers and user metadata of an object that is being written.
 package struct ObjectAttributes: Hashable, Sendable {
     /// The names that ``headers`` can have.
     package static let headerNames: Set = [
@@ -171,7 +173,7 @@ package struct ObjectAttributes: Hashable, Sendable {
 }
 
 extension ObjectChecksum.Algorithm {
-    /// - Returns: `nil` for none, and for one that a newer version wrote.
+    /// - Returns: `nil` for no algorithm, and for an unknown one that a newer release wrote.
     package init?(_ proto: ProtoChecksumAlgorithm) {
         switch proto {
         case .crc32: self = .crc32
@@ -205,7 +207,7 @@ extension ObjectChecksum.Algorithm {
 }
 
 extension ObjectChecksum {
-    /// - Returns: `nil` where none is stored.
+    /// - Returns: `nil` if no checksum is stored.
     package init?(_ proto: ProtoObjectChecksum) {
         guard let algorithm = Algorithm(proto.algorithm), !proto.value.isEmpty else { return nil }
         self.init(

@@ -3,15 +3,19 @@ import Messages
 import NIOCore
 import S3
 
+// The request and result types of `ObjectService`'s object operations. The gateway builds them from
+// parsed S3 requests.
+
 /// PutObject.
 package struct PutRequest: Sendable {
     package var address: ObjectAddress
-    /// Bytes of the body, exactly; `nil` where only its end will tell.
+    /// The exact length of the body; `nil` if it is unknown until the body ends.
     package var length: Int?
-    /// Without a `length`: a bound that the source keeps. A small one lowers the memory reserved.
+    /// Without a `length`, an upper bound that the source enforces. A small bound lowers the memory
+    /// reserved.
     package var lengthMax: Int?
     package var attributes = ObjectAttributes()
-    /// Owner and grants; `nil`: the bucket's owner alone. Since feature version 3.
+    /// The owner and grants; `nil` if only the bucket's owner has access. Since feature version 3.
     package var access: ProtoObjectAccess?
     /// Since feature version 3, like ``protection``.
     package var tags: [ProtoTag] = []
@@ -19,8 +23,8 @@ package struct PutRequest: Sendable {
     package var conditions = WriteConditions()
     /// Content-MD5, 16 bytes; compared with the bytes received.
     package var contentMD5: [UInt8]?
-    /// Computed, stored and given back; compared if `declaredChecksum`, or the source's trailer,
-    /// says what it should be.
+    /// The checksum to compute, store and return. It is verified against `declaredChecksum` or the
+    /// source's trailer, if either has a value.
     package var checksum: ObjectChecksum.Algorithm?
     /// From an `x-amz-checksum-…` header.
     package var declaredChecksum: ObjectChecksum?
@@ -42,7 +46,7 @@ package struct GetRequest: Sendable {
     package var range: ByteRange?
     package var partNumber: Int?
     package var conditions = ReadConditions()
-    /// Whether ``ObjectInfo/tags`` is wanted, by the caller or by `authorize`.
+    /// Whether to read ``ObjectInfo/tags``, for the caller or for `authorize`.
     package var withTags = false
     package var authorize: ObjectAuthorizer?
     package var customerKey: CustomerKey?
@@ -52,12 +56,11 @@ package struct GetRequest: Sendable {
 
 package struct GetResult: Sendable {
     package let info: ObjectInfo
-    /// The bytes of the object that the body holds: all of them unless a range or a part was asked
-    /// for.
+    /// The bytes of the object that the body holds: all, unless a range or a part was requested.
     package let range: Range<Int>
-    /// A range or part was asked for and found: 206, unless it is empty.
+    /// A range or part was requested and found. The status is 206, unless it is empty.
     package let isPartial: Bool
-    /// Of the part that was asked for, if it has one.
+    /// The checksum of the requested part, if it has one.
     package var partChecksum: ObjectChecksum?
     /// The first bytes are verified already.
     package let body: ObjectBody
@@ -68,7 +71,7 @@ package struct HeadRequest: Sendable {
     package var range: ByteRange?
     package var partNumber: Int?
     package var conditions = ReadConditions()
-    /// Whether ``ObjectInfo/tags`` is wanted, by the caller or by `authorize`.
+    /// Whether to read ``ObjectInfo/tags``, for the caller or for `authorize`.
     package var withTags = false
     package var authorize: ObjectAuthorizer?
     package var customerKey: CustomerKey?
@@ -81,7 +84,7 @@ package struct HeadResult: Sendable {
     package let info: ObjectInfo
     package let range: Range<Int>
     package let isPartial: Bool
-    /// Of the part that was asked for, if it has one.
+    /// The checksum of the requested part, if it has one.
     package var partChecksum: ObjectChecksum?
 }
 
@@ -99,10 +102,10 @@ package struct CopyRequest: Sendable {
     package var source: ObjectAddress
     package var destination: ObjectAddress
     package var sourceConditions = ReadConditions()
-    /// Sees the source's tags too.
+    /// Also gets the source's tags.
     package var authorizeSource: ObjectAuthorizer?
     package var conditions = WriteConditions()
-    /// `nil`: directive COPY. Else REPLACE with these.
+    /// The new metadata for the directive REPLACE; `nil` for the directive COPY.
     package var replacement: ObjectAttributes?
     /// As for ``PutRequest``. Like the website redirect, it is never taken from the source.
     package var access: ProtoObjectAccess?
@@ -115,11 +118,12 @@ package struct CopyRequest: Sendable {
     package var protection = ObjectProtection()
     /// `nil`: the source's algorithm, or else CRC64NVME.
     package var checksum: ObjectChecksum.Algorithm?
-    /// The request names a storage class or an encryption, which makes a copy onto itself legal.
+    /// The request specifies a storage class or an encryption, which makes a copy onto itself
+    /// legal.
     package var setsStorage = false
-    /// Called as the bytes are read; what it throws ends the copy.
+    /// Called repeatedly as the bytes are read. Throwing aborts the copy.
     package var checkAccess: @Sendable () async throws -> Void = {}
-    /// SSE-C, of the copy; never taken from the source.
+    /// The SSE-C key for the copy; never taken from the source.
     package var customerKey: CustomerKey?
     package var sourceKey: CustomerKey?
     /// SSE-KMS of the new object, in place of ``customerKey``. Since feature version 4.
@@ -138,9 +142,9 @@ package struct ListRequest: Sendable {
     package var delimiter: [UInt8] = []
     /// Where the page begins.
     package var start: ListStart = .beginning
-    /// max-keys: 0...; cut at 1,000.
+    /// `max-keys`, clamped to 0...1,000.
     package var limit = 1000
-    /// Whether ``ListedObject/owner`` is wanted, for which every head is decoded.
+    /// Whether to fill in ``ListedObject/owner``, which requires decoding every object's head.
     package var withOwners = false
     package init(bucket: some BucketReferring) { reference = bucket.bucketReference }
 
@@ -152,7 +156,7 @@ package enum ListStart: Hashable, Sendable {
     case beginning
     /// v1 `marker`, v2 `start-after`: exclusive.
     case after([UInt8])
-    /// v2 `continuation-token`, as a former ``ListPage/continuationToken`` gave it.
+    /// v2 `continuation-token`: the ``ListPage/continuationToken`` of an earlier page.
     case continuing(token: String)
 }
 
@@ -163,7 +167,7 @@ package struct ListedObject: Hashable, Sendable {
     package let modified: WallTime
     package let checksumAlgorithm: ObjectChecksum.Algorithm?
     package let isChecksumComposite: Bool
-    /// `nil`: the bucket's owner, or not asked for.
+    /// `nil` for the bucket's owner, or if owners were not requested.
     package var owner: String?
     /// `nil`: `STANDARD`.
     package var storageClass: String?

@@ -3,8 +3,9 @@ import Foundation
 import Messages
 import S3
 
-/// What a chunk belongs to. It travels with the chunk, sealed, so that a catalogue can be checked
-/// against the data, or rebuilt from it. Big-endian:
+/// Identifies the object that a chunk belongs to. It is stored encrypted with the chunk, so that
+/// the catalogue can be checked against the data and lost objects can be salvaged. The format is
+/// big-endian:
 ///
 /// | offset | bytes | field      |                                              |
 /// |-------:|------:|------------|----------------------------------------------|
@@ -17,7 +18,7 @@ import S3
 /// | offset | bytes | sealed field |                                            |
 /// |-------:|------:|--------------|--------------------------------------------|
 /// |      0 |     8 | bucket       |                                            |
-/// |      8 |    16 | write        | one body: the id of its writing            |
+/// |      8 |    16 | write        | random id shared by the chunks of one body |
 /// |     24 |    16 | upload       | zero unless a part of a multipart upload   |
 /// |     40 |     4 | part         | 0 unless a part                            |
 /// |     44 |     4 | chunk        | position in the body, from 0               |
@@ -35,7 +36,7 @@ import S3
 ///
 /// Release 0.1.0 stores and copies a record of any version, and never decrypts one.
 ///
-/// The sealing key is HKDF-SHA256 of the key-encryption key for ``keyPurpose``.
+/// The record is encrypted under HKDF-SHA256 of the key-encryption key, for ``keyPurpose``.
 package struct OwnerRecord: Hashable, Sendable {
     package static let keyPurpose = "dstorage owner record v1"
     package static let version: UInt8 = 2
@@ -51,6 +52,7 @@ package struct OwnerRecord: Hashable, Sendable {
         + BlockCipher.tagBytes
 
     package var bucket: BucketID
+    /// A random id that all chunks of one body share.
     package var write: CommandID
     package var upload: UploadID?
     package var part = 0
@@ -64,7 +66,7 @@ package struct OwnerRecord: Hashable, Sendable {
     package var bucketName = ""
     package var contentType = ""
 
-    /// Whether a record can hold a key that this gateway did not create.
+    /// Whether a wrapped key from elsewhere, such as a backup, fits the record's fields.
     static func fits(_ key: ProtoWrappedKey) -> Bool {
         let check = key.customerKey
         guard key.hasCustomerKey else { return true }
@@ -116,8 +118,10 @@ package struct OwnerRecord: Hashable, Sendable {
         return plain
     }
 
-    /// - Throws: ``ObjectStoreError/damaged(_:)`` for another version, an unknown key, or bytes
-    ///   that are not what was sealed.
+    /// Decrypts and parses a record.
+    ///
+    /// - Throws: ``ObjectStoreError/damaged(_:)`` for an unknown version or key, or if the record
+    ///   fails authentication.
     package init(opening record: [UInt8], by ring: KeyRing) throws(ObjectStoreError) {
         guard record.count >= Self.headerBytes + BlockCipher.tagBytes else {
             throw .damaged("an owner record of \(record.count) bytes")

@@ -1,13 +1,14 @@
 import Core
 
-/// How an imported object is divided into parts. Pure.
+/// Divides an object into parts when migration or replication copies it. A multipart ETag depends
+/// on the part boundaries, so if the source does not report them, they are guessed. Does no I/O.
 package enum PartLayout {
     /// The default part sizes of common clients, in MiB.
     private static let commonSizes = [8, 5, 16, 64, 15, 10, 32, 128, 100, 50, 256, 512, 1024]
     private static let guessesMax = 4
     private static let hiddenPartBytes = 256 << 20
 
-    /// The number at the end of a multipart ETag.
+    /// The part count at the end of a multipart ETag; `nil` for any other ETag.
     package static func count(inETag etag: String) -> Int? {
         let fields = etag.split(separator: "-")
         guard fields.count == 2, let count = Int(fields[1]),
@@ -24,7 +25,8 @@ package enum PartLayout {
             && parts.reduce(0) { $0 + $1.size } == size
     }
 
-    /// Layouts of `count` parts, all but the last of one size, the likeliest first.
+    /// Returns likely layouts of `count` parts, the likeliest first. All parts but the last have
+    /// the same size.
     package static func guesses(size: Int, count: Int) -> [[SourcePart]] {
         guard count > 1 else { return [[SourcePart(number: 1, size: size)]] }
         let even = max(1, divide(size, by: count))
@@ -36,7 +38,8 @@ package enum PartLayout {
         return sizes.prefix(guessesMax).map { uniform(size: size, partBytes: $0) }
     }
 
-    /// For an object whose own parts, or whose whole body, cannot be stored as they are.
+    /// Returns internal parts for an object whose own parts, or whose whole body, cannot be stored
+    /// as they are.
     package static func hidden(size: Int, partBytesMax: Int) -> [SourcePart] {
         let wanted = min(hiddenPartBytes, partBytesMax)
         return uniform(size: size, partBytes: max(wanted, divide(size, by: Limits.partCountMax)))

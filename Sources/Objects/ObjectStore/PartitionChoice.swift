@@ -1,21 +1,27 @@
 import Core
 import Placement
 
-/// Where one chunk goes. Pure.
+/// The partition, and therefore the storage nodes, that a new chunk is written to. Choosing does no
+/// I/O.
 struct PartitionChoice: Hashable, Sendable {
     let partition: PartitionID
     /// The replicas, in the map's order.
     let replicas: [NodeID]
-    /// Those of them that are not to be asked: down, full, stopping.
+    /// The replicas that are not sent the chunk because they are down, full or stopping.
     let absent: [NodeID]
+    /// The write quorum.
     let ackedCountMin: Int
 
     var nodes: [NodeID] { replicas.filter { !absent.contains($0) } }
 
-    /// Picks at random, in this order of preference: all replicas can take the chunk and none has
-    /// failed a moment ago; all can take it; a write quorum can. Never a partition that moves.
+    /// Picks a random partition for a replicated chunk, in this order of preference:
+    /// 1. All replicas accept writes and none has failed recently.
+    /// 2. All replicas accept writes.
+    /// 3. A write quorum accepts writes.
     ///
-    /// - Returns: `nil` where there is none.
+    /// A partition that is moving is never chosen.
+    ///
+    /// - Returns: `nil` if no partition qualifies.
     static func choose(
         _ snapshot: ClusterSnapshot, avoiding: Set<NodeID>,
         random: inout some RandomNumberGenerator
@@ -27,7 +33,7 @@ struct PartitionChoice: Hashable, Sendable {
                 let number = Int.random(in: 0..<PartitionID.count, using: &random)
                 if let choice = tier.choice(number, snapshot, avoiding) { return choice }
             }
-            // Few partitions serve, or none.
+            // Few partitions qualify, if any, so scan them all.
             for offset in 0..<PartitionID.count {
                 let number = (start + offset) % PartitionID.count
                 if let choice = tier.choice(number, snapshot, avoiding) { return choice }
@@ -66,7 +72,7 @@ struct PartitionChoice: Hashable, Sendable {
         }
     }
 
-    /// Whether free space alone is missing: a write quorum of nodes is up, counting the full ones.
+    /// Whether only free space is missing: a write quorum of nodes is up, counting the full ones.
     static func isClusterFull(_ snapshot: ClusterSnapshot) -> Bool {
         let up = snapshot.health.values.filter {
             $0.state == .up && ($0.acceptsWrites || $0.isFull)
@@ -75,10 +81,12 @@ struct PartitionChoice: Hashable, Sendable {
             && up.contains(where: \.isFull)
     }
 
+    /// The three levels of preference for a replicated chunk, best first.
     private enum Tier: CaseIterable {
         case all, allOfMap, quorum
 
-        /// Whether there are nodes enough, wherever they are: spares a look at every partition.
+        /// Whether the cluster has enough usable nodes at all, which saves scanning every
+        /// partition.
         func isPossible(_ snapshot: ClusterSnapshot, _ avoiding: Set<NodeID>) -> Bool {
             let factor = snapshot.replicationFactor
             let count = snapshot.health.count { node, health in
@@ -93,7 +101,8 @@ struct PartitionChoice: Hashable, Sendable {
             _ number: Int, _ snapshot: ClusterSnapshot, _ avoiding: Set<NodeID>
         ) -> PartitionChoice? {
             let partition = snapshot.partitions[number]
-            // While the factor is raised, a partition's quorum follows its copies (decision 47).
+            // While the replication factor is being raised, a partition's quorum follows its own
+            // number of copies (decision 47).
             let factor = max(snapshot.replicationFactor, partition.nodes.count)
             let isAtRest = partition.next.isEmpty || Mutation.isOn(.writeDuringMove)
             guard isAtRest, partition.nodes.count > 0 else { return nil }
@@ -116,13 +125,15 @@ struct PartitionChoice: Hashable, Sendable {
     }
 }
 
-/// In which order the copies of a chunk are read. Pure.
+/// Decides in which order the copies of a chunk are read. Does no I/O.
 enum ReadOrder {
-    /// Nodes whose round trips differ by less share the load, as those of one region should.
+    /// Nodes whose round-trip times differ by less count as equally near and share the load, as the
+    /// nodes of one region should.
     private static let distanceStepMilliseconds = 5
 
-    /// All nodes that may hold a copy: healthy ones first, then local, same zone, nearest, and
-    /// spread by `spread`; those that failed a moment ago, or that are down, last.
+    /// Returns all nodes that may hold a copy. They are ordered by health, then by whether they
+    /// failed recently, then local before same zone before others, then by distance. `spread`
+    /// rotates ties to spread the load.
     ///
     /// - Parameter roundTrips: In milliseconds. A node without one counts as near, so that it is
     ///   tried and thereby measured.
@@ -136,7 +147,7 @@ enum ReadOrder {
         let turned = nodes[turn...] + nodes[..<turn]
         func rank(_ node: NodeID) -> Int {
             guard let health = snapshot.health[node] else { return 16 }
-            // Nodes that partition is moving to may not have it yet.
+            // A node that the partition is moving to may not have the chunk yet.
             let arrives = entry.nodes.contains(node) ? 0 : 1
             return health.state.rawValue * 16 + (avoiding.contains(node) ? 8 : 0) + arrives * 4
                 + (health.isLocal ? 0 : health.isSameZone ? 1 : 2)

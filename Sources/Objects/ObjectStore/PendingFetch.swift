@@ -2,14 +2,16 @@ import Core
 import NIOCore
 import Synchronization
 
-/// One fetch from one node, started before it is waited for. Its answer can be taken once.
+/// One fetch of blocks from one node, as a future. It starts when it is created, so that a reader
+/// can prefetch, and its reply can be taken once.
 final class PendingFetch: HedgedFetch {
-    /// For a fetch that is abandoned if it is slow.
+    /// Makes a fetch hedged: `StragglerWatch` abandons it if it is slow, and the reader then tries
+    /// another copy.
     struct Hedge: Sendable {
         let watch: StragglerWatch
         let clocks: any Clocks
         let began: UInt64
-        /// To the farther of its node and the one that would replace it.
+        /// The round-trip time to this node or to its replacement, whichever is longer.
         let roundTripMilliseconds: @Sendable () -> UInt64
     }
 
@@ -72,7 +74,9 @@ final class PendingFetch: HedgedFetch {
         waiter?.resume(returning: reply)
     }
 
-    /// - Returns: `nil` if it was taken before.
+    /// Waits for the reply.
+    ///
+    /// - Returns: `nil` if the reply was already taken.
     func take() async -> ChunkFetchReply? {
         let early = state.withLock { state -> ChunkFetchReply?? in
             switch state.0 {
@@ -101,6 +105,6 @@ final class PendingFetch: HedgedFetch {
         }
     }
 
-    /// The door calls back nevertheless.
+    /// Cancels the fetch. A reply still arrives.
     func cancel() { state.withLock { $0.1 }?.cancel() }
 }

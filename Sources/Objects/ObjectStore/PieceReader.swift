@@ -1,13 +1,14 @@
 import Core
 import NIOCore
 
-/// Takes a body from its source in the portions that the writer wants, and runs the digests.
+/// Pulls a request body from its ``ByteSource`` and encrypts it block by block for ``BodyWriter``.
+/// It computes the digests on the way, and verifies them and the length at the end.
 struct PieceReader<Source: ByteSource>: ~Copyable {
     private var source: Source
     private var piece = ByteBuffer()
     private var digests: BodyDigests
     private var receivedBytes = 0
-    /// `nil` until the source has ended, where the client did not announce it.
+    /// The body's length. If the client did not declare it, `nil` until the source has ended.
     private(set) var length: Int?
 
     init(_ source: Source, length: Int?, claims: BodyClaims, lanes: MD5Lanes?) {
@@ -17,8 +18,8 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
         digests = BodyDigests(claims, lanes: lanes)
     }
 
-    /// Bytes that can be encrypted next. Of a body of unknown length it buffers until it has more
-    /// than the shortest chunk, or the end: a chunk's length is announced before its bytes.
+    /// Returns how many bytes can be encrypted next. A chunk's length is sent before its bytes, so
+    /// a body of unknown length is buffered until it exceeds the shortest chunk or ends.
     mutating func available() async throws -> Int {
         while length == nil, piece.readableBytes <= ObjectStoreLimits.chunkBytesMin {
             guard let next = try await source.next() else {
@@ -73,7 +74,7 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
         digests.update(next)
     }
 
-    /// The body's end: what was declared is compared with what came.
+    /// Reads to the end of the body, and verifies the declared length and digests.
     consuming func finish(_ claims: BodyClaims) async throws -> BodyDigests.Values {
         while let next = try await source.next() { try receive(next) }
         guard receivedBytes == length else { throw ObjectStoreError.incompleteBody }

@@ -1,14 +1,15 @@
 import Core
 import S3
 
+// Evaluates the conditional headers and the byte range of a read against an object.
 extension ReadConditions {
     enum Verdict: Hashable {
         case proceed, notModified
         case failed(condition: String)
     }
 
-    /// RFC 9110 section 13.2.2: If-Match goes before If-Unmodified-Since, If-None-Match before
-    /// If-Modified-Since. HTTP's dates have whole seconds.
+    /// RFC 9110 section 13.2.2: If-Match takes precedence over If-Unmodified-Since, and
+    /// If-None-Match over If-Modified-Since. HTTP dates have whole seconds.
     func verdict(_ info: ObjectInfo) -> Verdict {
         let modified = info.modified.seconds
         if !ifMatch.isEmpty {
@@ -28,7 +29,9 @@ extension ReadConditions {
         tags.contains { $0 == "*" || $0.utf8.elementsEqual(etag.utf8) }
     }
 
-    /// - Returns: `range`, or `nil` where the object is not the one that it is wanted of.
+    /// Evaluates If-Range.
+    ///
+    /// - Returns: `range`, or `nil` if the object does not match and must be sent whole.
     func allow(_ range: ByteRange?, of info: ObjectInfo) -> ByteRange? {
         let isSame =
             switch ifRange {
@@ -48,7 +51,7 @@ extension ReadConditions {
         }
     }
 
-    /// For the source of a copy: what is not modified fails too.
+    /// For the source of a copy, where "not modified" is a failed precondition too.
     func checkSource(_ info: ObjectInfo) throws(ObjectStoreError) {
         switch verdict(info) {
         case .proceed: break
@@ -63,16 +66,16 @@ extension ReadConditions {
 }
 
 extension WallTime {
-    /// Rounded down.
+    /// Whole seconds since 1970, rounded down.
     var seconds: Int64 {
         milliseconds >= 0 ? milliseconds / 1000 : (milliseconds - 999) / 1000
     }
 }
 
 extension ByteRange {
-    /// The bytes meant, of an object of `size`.
+    /// Returns the offsets that this range selects in an object of `size` bytes.
     ///
-    /// - Throws: ``ObjectStoreError/invalidRange(size:)`` where there are none.
+    /// - Throws: ``ObjectStoreError/invalidRange(size:)`` if it selects none.
     func resolve(size: Int) throws(ObjectStoreError) -> Range<Int> {
         switch self {
         case .closed(let first, let last):

@@ -6,7 +6,7 @@ import Messages
 enum ReadStep: Sendable {
     /// Some blocks of one chunk.
     case blocks(BlockSpan)
-    /// One inline body, `taken` of its bytes.
+    /// An inline body (one stored in the catalogue), of which the bytes `taken` are wanted.
     case inline(ProtoInlineBody, plainBytes: Int, taken: Range<Int>)
 }
 
@@ -16,11 +16,11 @@ struct BlockSpan: Sendable {
     /// Plaintext bytes of the whole chunk.
     let chunkBytes: Int
     let key: ProtoWrappedKey
-    /// Number in the body of the chunk's first block.
+    /// The body-wide number of the chunk's first block, from which the nonces are derived.
     let firstBlock: Int
-    /// Blocks of the chunk.
+    /// Block numbers within the chunk.
     let blocks: Range<Int>
-    /// Plaintext bytes to pass over in the first block, and how many count from there.
+    /// The plaintext bytes to skip in the first block, and how many to return from there.
     let skippedBytes: Int
     let takenBytes: Int
 
@@ -29,7 +29,8 @@ struct BlockSpan: Sendable {
     }
 }
 
-/// Walks through a body in steps, without touching a byte of it. Pure.
+/// Divides a byte range of an object into read steps for `BodyReader`. Each step is an inline body
+/// or a run of blocks of one chunk. It uses only metadata and does no I/O.
 ///
 /// ```
 /// object   0 ───── part 1 ───── │ ─────── part 2 ───────
@@ -40,27 +41,29 @@ struct BlockSpan: Sendable {
 struct ReadCursor: Sendable {
     enum Next: Sendable {
         case step(ReadStep)
-        /// Ask for the parts that hold this byte of the object and what follows, and ``add(_:)``.
+        /// The caller must look up the parts from this object offset on, and ``add(_:)`` them.
         case needsParts(offset: Int)
         case end
     }
 
+    /// One part of a multipart object, or the only body of any other object.
     private struct Segment: Sendable {
         let body: ProtoBody
         /// Bytes of the object that it holds.
         let range: Range<Int>
     }
 
+    /// The upload id of a multipart object, under which its parts are stored; otherwise `nil`.
     let upload: Data?
     private var segments: [Segment] = []
     private var segment = 0
-    /// Chunk of the segment that the next byte is in, and where in the object the chunk begins.
+    /// The index of the segment's chunk that holds the next byte, and that chunk's object offset.
     private var chunk = 0
     private var chunkStart = 0
     private(set) var position: Int
     let end: Int
 
-    /// - Parameter range: within 0..<size.
+    /// - Parameter range: Must lie within `0..<size`.
     init(_ body: ProtoBody, size: Int, range: Range<Int>) throws(ObjectStoreError) {
         precondition(range.lowerBound >= 0 && range.upperBound <= size)
         position = range.lowerBound
@@ -74,7 +77,7 @@ struct ReadCursor: Sendable {
         }
     }
 
-    /// The parts that were asked for, in order.
+    /// Supplies the parts, in order, after ``Next/needsParts(offset:)``.
     mutating func add(_ parts: [ProtoPart]) throws(ObjectStoreError) {
         segments = parts.map { part in
             Segment(body: part.body, range: Int(part.offset)..<Int(part.offset + part.size))
@@ -91,7 +94,7 @@ struct ReadCursor: Sendable {
         }
     }
 
-    /// - Parameter blocksMax: most blocks of one step.
+    /// - Parameter blocksMax: The most blocks in one step.
     mutating func next(blocksMax: Int) throws(ObjectStoreError) -> Next {
         guard position < end else { return .end }
         while segment < segments.count, position >= segments[segment].range.upperBound {
@@ -136,10 +139,10 @@ struct ReadCursor: Sendable {
         let last = (wantedEnd - 1) / Limits.blockBytes
         let fetchable = ObjectStoreLimits.fetchBlocksMax * (id.profile?.dataCount ?? 1)
         var blocks = first..<min(last + 1, first + blocksMax, first + fetchable)
-        // A step ends with a stripe, so that a degraded read fetches no stripe twice.
+        // End the step at a stripe boundary, so that a degraded read fetches no stripe twice.
         if let count = id.profile?.dataCount, blocks.upperBound <= last, blocks.count >= count {
             let longest = blocks.upperBound / count * count - first
-            // Steps of equal length leave no last one that is hardly worth its K requests.
+            // Even out the steps, to avoid a short last one that still costs K requests.
             let steps = (last - first + longest) / longest
             let end = first + (last - first + steps) / steps
             blocks = first..<min(first + longest, (end + count - 1) / count * count)

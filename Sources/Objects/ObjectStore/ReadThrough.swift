@@ -2,9 +2,11 @@ import Core
 import Messages
 import NIOCore
 
-/// Serves the operations that depend on a migration's source. The module `Migration` implements it.
+/// Serves a bucket while it is being migrated from another S3 store, the *source*, so that clients
+/// also see the objects that have not been imported yet. The module `Migration` implements it, and
+/// ``ObjectService`` calls it.
 package protocol ReadThrough: AnyObject, Sendable {
-    /// GetObject. An imported version counts while the source is down.
+    /// Looks up a version. While the source is down, an imported version is served.
     func lookUp(
         _ query: ProtoGetObject, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> (
@@ -16,12 +18,14 @@ package protocol ReadThrough: AnyObject, Sendable {
         _ query: ProtoListObjects, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> ProtoObjectList?
 
-    /// Also after a migration, to translate its markers. `nil` before feature version 3.
+    /// Also called after a migration, to translate listing markers from that time.
+    ///
+    /// - Returns: `nil` before feature version 3.
     func listVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> ProtoVersionList?
 
-    /// - Returns: In the order of `entries`; `nil` if the range alone decides.
+    /// - Returns: One outcome for each entry; `nil` if the caller should do a normal local delete.
     func delete(
         _ entries: [DeleteEntry], owner: String?, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> [DeleteOutcome]?
@@ -41,7 +45,8 @@ package protocol ReadThrough: AnyObject, Sendable {
         of service: ObjectService
     ) async throws(ObjectStoreError) -> ProtoExpectedVersion
 
-    /// Cancels the copies that have outlived their requests, in one bucket or in all.
+    /// Cancels the background copies that requests have started, in one bucket or, for `nil`, in
+    /// all.
     func stopCopies(in bucket: BucketID?) async
 }
 
@@ -59,7 +64,8 @@ package protocol RemoteStream: AnyObject, Sendable {
 }
 
 extension BucketInfo {
-    /// As the system range has it. The bucket's range may have ended the migration since.
+    /// Whether a migration is active according to the system range. The bucket's own range may have
+    /// ended it since.
     package var readsThrough: Bool { migration == .active }
 
     /// The same bucket, for operations that see only what is stored here.
@@ -71,8 +77,8 @@ extension BucketInfo {
 }
 
 extension ObjectStoreError {
-    /// The start of ``slowDown(_:)`` when a migration's source did not serve a request. Clients get
-    /// this much; the details that follow are for the log.
+    /// The prefix of ``slowDown(_:)`` when a migration's source failed to serve a request. Clients
+    /// see only the prefix; the details that follow are for the log.
     package static let sourceFailed =
         "This bucket is being migrated, and its source did not serve the request. Retry later, or "
         + "ask the administrator to check the migration."
@@ -82,7 +88,7 @@ extension ObjectStoreError {
     }
 
     package static let migrationNotLoaded = source("this gateway has not loaded the migration yet")
-    /// The operation starts again.
+    /// The source replaced the object during a read. ``ObjectService`` restarts the operation.
     package static let changedAtSource = source("the object kept changing while it was read")
 
     package var isSourceFailure: Bool {

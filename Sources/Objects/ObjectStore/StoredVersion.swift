@@ -1,14 +1,15 @@
 import Core
 import Messages
 
-/// A version that replication has looked up, with the key that decrypts it. No policy applies.
+/// A local version that bucket replication reads in order to send it to another store, with the key
+/// that decrypts it. No access policy applies.
 package struct StoredVersion: Sendable {
     private let service: ObjectService
     private let found: FoundVersion
     private let bucket: BucketInfo
     private let key: ObjectKey
 
-    /// Fetches the key of SSE-KMS. A version with SSE-C cannot be read.
+    /// Fetches the SSE-KMS key if necessary. Throws for a version with SSE-C, which cannot be read.
     package init(
         _ item: ProtoReplicationItem, key: ObjectKey, in bucket: BucketInfo,
         of service: ObjectService
@@ -28,10 +29,10 @@ package struct StoredVersion: Sendable {
         self.key = key
     }
 
-    /// With its checksum decrypted.
+    /// The version's metadata, with the checksum decrypted.
     package var info: ObjectInfo { found.info }
 
-    /// In order; empty unless it was uploaded in parts.
+    /// Returns the parts in order; empty unless the version was uploaded in parts.
     package func parts() async throws(ObjectStoreError) -> [PartInfo] {
         var parts: [PartInfo] = []
         while parts.count < info.partCount {

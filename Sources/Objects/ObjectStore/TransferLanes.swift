@@ -1,7 +1,8 @@
 import Synchronization
 
-/// Limits the concurrent transfers of a pass. Each key in progress holds one lane, and borrows idle
-/// ones for its versions and parts, so nested work can neither deadlock nor exceed the limit.
+/// A semaphore that limits the concurrent transfers of a migration or replication; a *lane* is one
+/// permit. Each key in progress holds one lane, and borrows idle ones for its versions and parts,
+/// so nested work can neither deadlock nor exceed the limit.
 package final class TransferLanes: Sendable {
     private struct State {
         var idle: Int
@@ -12,7 +13,9 @@ package final class TransferLanes: Sendable {
 
     package init(idle: Int) { state = Mutex(State(idle: idle)) }
 
-    /// For the one task that starts keys. If it is cancelled, so are the holders that it waits for.
+    /// Waits for a lane. Only the one task that starts keys may call it. The wait is not
+    /// cancellable: cancelling that task also cancels the tasks that hold the lanes, which then
+    /// release them.
     package func acquire() async {
         await withCheckedContinuation { continuation in
             let isAcquired = state.withLock { state in
@@ -40,7 +43,8 @@ package final class TransferLanes: Sendable {
         }
     }
 
-    /// Runs on the caller's lane and on idle ones. The first error cancels the rest.
+    /// Maps `items` concurrently, on the caller's lane and on idle ones, and keeps their order. The
+    /// first error cancels the rest.
     package func map<Item: Sendable, Value: Sendable>(
         _ items: [Item], _ body: @escaping @Sendable (Item) async throws -> Value
     ) async throws -> [Value] {

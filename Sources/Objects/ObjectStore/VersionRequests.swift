@@ -2,21 +2,24 @@ import Core
 import Foundation
 import Messages
 
+// The request and result types for versioning, object lock and deletes.
+
 extension VersionID {
-    /// As a client sent it.
+    /// Parses an id from a client.
     package init(_ text: String) throws(ObjectStoreError) {
         guard let id = VersionID(text: text) else { throw .invalidVersionID }
         self = id
     }
 
-    /// As a client sent it. Only a bucket with migrated versions can have foreign ids.
+    /// Parses an id from a client. An id in another store's format is valid only in a bucket that
+    /// can have migrated or replicated versions.
     package init?(text: String, in bucket: BucketInfo) {
         guard let id = VersionID(anyText: text), !id.isForeign || bucket.allowsForeignVersions
         else { return nil }
         self = id
     }
 
-    /// An id that the catalogue holds.
+    /// Decodes an id from the catalogue.
     package init(stored data: Data) throws(ObjectStoreError) {
         guard let id = VersionID(bytes: data) else { throw .damaged("a version id is invalid") }
         self = id
@@ -29,7 +32,7 @@ package enum BucketVersioning: Hashable, Sendable {
     case unversioned, enabled, suspended
 }
 
-/// What a bucket's range reads when it applies a write.
+/// The bucket's settings that its range consults when it applies a write.
 package struct BucketSettings: Hashable, Sendable {
     package var versioning = BucketVersioning.unversioned
     package var isLockEnabled = false
@@ -47,17 +50,17 @@ package struct ObjectProtection: Hashable, Sendable {
         self.legalHold = legalHold
     }
 
-    /// A hold that is off asks for nothing, so any bucket accepts it.
+    /// Whether the bucket must have object lock. Any bucket accepts a legal hold that is off.
     var needsLock: Bool { retention != nil || legalHold == true }
 }
 
 /// One key of DeleteObjects.
 package struct DeleteEntry: Sendable {
     package var key: ObjectKey
-    /// `nil`: the current one, which a versioned bucket keeps behind a delete marker.
+    /// `nil` means the current version, which a versioned bucket keeps behind a delete marker.
     package var version: VersionID?
     package var conditions: WriteConditions
-    /// Only where the caller has authorized s3:BypassGovernanceRetention.
+    /// Set only if the caller has authorized s3:BypassGovernanceRetention.
     package var bypassesGovernance: Bool
 
     package init(
@@ -72,9 +75,9 @@ package struct DeleteEntry: Sendable {
 }
 
 package struct DeleteResult: Hashable, Sendable {
-    /// The version that was named, or else the delete marker that was added.
+    /// The requested version, or else the delete marker that was added.
     package var version: VersionID?
-    /// A delete marker was added, or the version that was named was one.
+    /// Whether a delete marker was added, or the requested version was one.
     package var isDeleteMarker: Bool
 
     package init(version: VersionID? = nil, isDeleteMarker: Bool = false) {
@@ -89,9 +92,9 @@ package struct ListVersionsRequest: Sendable {
     package var prefix: [UInt8] = []
     package var delimiter: [UInt8] = []
     package var keyMarker: [UInt8] = []
-    /// Only with `keyMarker`. It may have been deleted since.
+    /// Used only with `keyMarker`. That version may have been deleted since.
     package var versionMarker: VersionID?
-    /// max-keys: 0...; cut at 1,000.
+    /// `max-keys`, clamped to 0...1,000.
     package var limit = 1000
     package init(bucket: some BucketReferring) { reference = bucket.bucketReference }
 
@@ -100,7 +103,7 @@ package struct ListVersionsRequest: Sendable {
 }
 
 package struct ListedVersion: Hashable, Sendable {
-    /// Of a delete marker, the key, time and owner.
+    /// For a delete marker, only the key, time and owner are meaningful.
     package let object: ListedObject
     package let version: VersionID
     package let isLatest: Bool
@@ -108,7 +111,7 @@ package struct ListedVersion: Hashable, Sendable {
 }
 
 package struct VersionPage: Sendable {
-    /// By key, and each key's from the newest to the oldest.
+    /// Sorted by key, then from the newest version to the oldest.
     package let versions: [ListedVersion]
     package let commonPrefixes: [[UInt8]]
     package let isTruncated: Bool

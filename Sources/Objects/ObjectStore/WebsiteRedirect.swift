@@ -1,6 +1,7 @@
 import Messages
 
-// An object's website redirect is one of its stored headers.
+// An object's website redirect: the location to which the website endpoint redirects requests for
+// it. It is stored as one of the object's headers.
 extension ObjectAttributes {
     package static let websiteRedirectName = "x-amz-website-redirect-location"
 

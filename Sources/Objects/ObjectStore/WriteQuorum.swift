@@ -1,33 +1,35 @@
 import Core
 
-/// Decides when one chunk is durable enough. Pure: no clock, no sockets, no locks.
+/// The state machine that decides, from the replica nodes' replies, when one chunk is durable
+/// enough to commit. `ChunkFanOut` drives it; it has no clock, I/O or lock of its own.
 ///
 /// ```
 /// acked by all                        → commit, nothing missing
 /// answered by all, acked by a quorum  → commit, the others missing
-/// acked by a quorum                   → the grace begins; it passes: commit, the others missing
+/// acked by a quorum                   → grace period, then commit with the others missing
 /// a quorum can no longer ack          → lost
 /// ```
 package struct WriteQuorum: Hashable, Sendable {
     package enum Event: Hashable, Sendable {
         /// The copy is on stable storage.
         case acked(NodeID)
-        /// The node will not have it, or nobody knows.
+        /// The node did not store the copy, or the outcome is unknown.
         case failed(NodeID)
         case gracePassed
     }
 
     package enum Action: Hashable, Sendable {
         case none
-        /// Wait a little for the others, then say ``Event/gracePassed``.
+        /// Wait briefly for the other nodes, then send ``Event/gracePassed``.
         case startGrace
         /// Enough copies are durable. `missing`, in the order of the replicas, need repair.
         case commit(missing: [NodeID])
+        /// A write quorum can no longer be reached.
         case lost
     }
 
     private let replicas: [NodeID]
-    /// Disjoint; what is in neither has not answered.
+    /// Disjoint sets. A node in neither has not replied yet.
     private var acked: Set<NodeID> = []
     private var failed: Set<NodeID> = []
     private var hasGrace = false
@@ -35,8 +37,9 @@ package struct WriteQuorum: Hashable, Sendable {
     private let ackedCountMin: Int
 
     /// - Parameters:
-    ///   - replicas: distinct nodes that shall hold the chunk.
-    ///   - absent: those of them that are not asked at all.
+    ///   - replicas: The distinct nodes that should hold the chunk.
+    ///   - absent: The replicas that are not sent the chunk; they count as failed.
+    ///   - ackedCountMin: The write quorum.
     package init(replicas: [NodeID], absent: [NodeID] = [], ackedCountMin: Int) {
         precondition(ackedCountMin > 0)
         precondition(Set(replicas).count == replicas.count, "replicas are distinct")
@@ -49,9 +52,9 @@ package struct WriteQuorum: Hashable, Sendable {
 
     private var pendingCount: Int { replicas.count - acked.count - failed.count }
 
-    /// - Returns: `.commit` or `.lost` exactly once in the life of the value, `.startGrace` at most
-    ///   once and before them, else `.none`. An event of a node that has answered, or that is no
-    ///   replica, changes nothing.
+    /// - Returns: `.commit` or `.lost` exactly once, `.startGrace` at most once and before them,
+    ///   and otherwise `.none`. Events from a node that has already replied, or that is not a
+    ///   replica, are ignored.
     package mutating func handle(_ event: Event) -> Action {
         guard !isDecided else { return .none }
         switch event {

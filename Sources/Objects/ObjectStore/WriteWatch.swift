@@ -1,12 +1,12 @@
 import Core
 import Synchronization
 
-/// Looks at every chunk being written a few times a second, so that no write needs a timer of its
-/// own.
+/// The registry of chunk writes in flight. `StragglerWatch`'s timer checks their timeouts through
+/// it, so that no write needs its own timer.
 final class WriteWatch: Sendable {
-    // At most two chunks a stream: bounded by the memory budget.
+    // At most two chunks per upload, so the memory budget bounds their number.
     private let watched = Mutex<[ChunkID: ChunkFanOut]>([:])
-    /// Committed, with a copy still in flight.
+    /// Committed chunks that still have a copy in flight.
     private let lingering = Mutex<[ChunkFanOut]>([])
 
     func add(_ fanOut: ChunkFanOut) {
@@ -17,7 +17,8 @@ final class WriteWatch: Sendable {
         watched.withLock { _ = $0.removeValue(forKey: fanOut.chunk) }
     }
 
-    /// Removes a committed chunk, but lets its stragglers finish if there are not too many.
+    /// Removes a committed chunk. Its remaining copies may finish in the background, unless too
+    /// many chunks already linger.
     func finish(_ fanOut: ChunkFanOut) {
         defer { remove(fanOut) }
         guard fanOut.hasStragglers else { return }

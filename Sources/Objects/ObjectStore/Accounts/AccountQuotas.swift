@@ -2,7 +2,8 @@ import Core
 import Messages
 import Synchronization
 
-/// The accounts that have a limit on stored bytes, with their buckets. Any thread.
+/// Tracks the accounts that have a quota on stored bytes, with their buckets, so that
+/// ``ObjectService`` can find the quota that applies to a write. Thread-safe.
 package final class AccountQuotas: Sendable {
     struct Account {
         let quota: Int
@@ -10,16 +11,17 @@ package final class AccountQuotas: Sendable {
         var buckets: Set<BucketID> = []
     }
 
-    /// Set for the writes of an admin job.
+    /// Set by an admin job, such as salvage, whose writes ignore account quotas.
     @TaskLocal static var isExempt = false
 
     private let clocks: any Clocks
     private let accounts = Mutex<[String: Account]>([:])
+    /// Lets writes skip the lock when no account has a quota.
     private let isEmpty = Atomic(true)
 
     init(clocks: any Clocks) { self.clocks = clocks }
 
-    /// Call from one task, with all limits and buckets.
+    /// Replaces all limits and buckets. Call it from one task only.
     package func update(
         _ limits: [String: ProtoAccountLimits], buckets: some Sequence<ProtoBucket>
     ) {
@@ -44,7 +46,7 @@ package final class AccountQuotas: Sendable {
         guard !isEmpty.load(ordering: .relaxed), !Self.isExempt,
             var account = accounts.withLock({ $0[bucket.user] })
         else { return nil }
-        // The watch may not have reported a new bucket yet.
+        // The cached cluster view may not include a new bucket yet.
         if !account.buckets.contains(bucket.id) { account.buckets.insert(bucket.id) }
         return account
     }

@@ -1,17 +1,18 @@
 import Core
 
-/// A transfer of an account with a bandwidth limit. It holds memory for long, so it must fit into
-/// the account's share before it takes any of the gateway's.
+/// Marks a transfer of an account that has a bandwidth limit. A throttled transfer holds its memory
+/// for a long time, so it must fit into the account's ``MemoryShare`` before it reserves any of the
+/// gateway's memory.
 package struct PacedTransfer: Sendable {
     /// Applies to the operations of ``ObjectService`` that run while it is set.
     @TaskLocal package static var current: PacedTransfer?
 
     let share: MemoryShare
-    /// The account's large transfers that may run at once.
+    /// The most large transfers of the account that may run at once.
     let streamsMax: Int
-    /// How long it waits for its turn.
+    /// How long the transfer waits for space in the share.
     let timeout: Duration
-    /// Waits until a copy may move so many bytes.
+    /// Waits until the bandwidth limit allows a server-side copy to move this many bytes.
     let pace: @Sendable (Int) async throws -> Void
 
     package init(
@@ -36,14 +37,15 @@ package struct MemoryShare: Sendable {
         self.clocks = clocks
     }
 
-    /// One large transfer always fits, and no more than `streamsMax` do.
+    /// Reserves from the share. A large transfer's size is clamped so that one always fits, and no
+    /// more than `streamsMax` do.
     func reserve(
         _ bytes: Int, isLarge: Bool, streamsMax: Int, timeout: Duration
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
         let largeMax = budget.largeBytesMax
         let counted = isLarge ? min(largeMax, max(bytes, largeMax / streamsMax)) : bytes
         if let reservation = budget.reserveNow(counted, isLarge: isLarge) { return reservation }
-        // No timer runs for this budget, so each waiter has its own.
+        // Nothing calls `tick` on this budget, so each waiter runs its own timeout.
         let reservation = await withTaskGroup(of: MemoryBudget.Reservation?.self) { group in
             group.addTask { try? await budget.reserveInTurn(counted, isLarge: isLarge) }
             group.addTask {

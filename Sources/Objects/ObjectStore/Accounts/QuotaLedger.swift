@@ -1,25 +1,28 @@
 import Core
 
-/// What one gateway knows of an account's stored bytes: a measurement over all ranges, and the
-/// writes that it has admitted and that the measurement may lack. Pure.
+/// One gateway's estimate of an account's stored bytes, by which `QuotaMeter` enforces its quota.
+/// It combines the last measurement over all ranges with the writes that this gateway has admitted
+/// and that the measurement may not include. Does no I/O.
 struct QuotaLedger {
     enum Verdict {
         case fits, exceeds
-        /// It depends on writes in flight: measure again.
+        /// The result depends on writes in flight, so measure again.
         case undecided
     }
 
-    /// Taken before the ranges are asked.
+    /// The ledger's state just before a measurement starts. Writes settled by then are included in
+    /// the measurement.
     struct Mark {
         fileprivate let settledBytes: Int
         fileprivate let time: MonotonicTime
     }
 
-    /// A measurement is reused for this long, while it leaves more free space than one client can
-    /// commit in that time.
+    /// A measurement is reused for this long, provided that it leaves `reuseFreeBytesMin` of the
+    /// quota free, which is more than one client can commit in that time.
     static let reuseMilliseconds: UInt64 = 1_000
     static let reuseFreeBytesMin = 16 << 30
 
+    /// Running totals. Their difference is the size of the writes in flight.
     private var admittedBytes = 0
     private var settledBytes = 0
     private var measurement: (bytes: Int, mark: Mark)?
@@ -30,7 +33,7 @@ struct QuotaLedger {
 
     mutating func admit(_ bytes: Int) { admittedBytes += bytes }
 
-    /// An admitted write has been committed, or has failed.
+    /// Records that an admitted write has been committed or has failed.
     mutating func settle(_ bytes: Int) { settledBytes += bytes }
 
     func fitsWithoutMeasuring(_ bytes: Int, quota: Int, at now: MonotonicTime) -> Bool {

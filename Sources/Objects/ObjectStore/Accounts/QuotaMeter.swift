@@ -1,6 +1,7 @@
 import Core
 
-/// Admits one account's writes by a ``QuotaLedger``. Concurrent writes share a measurement, and
+/// Admits one account's writes against its quota, using a ``QuotaLedger``. Measuring the usage
+/// queries every range with a bucket of the account, so concurrent writes share a measurement and
 /// only one is in flight.
 actor QuotaMeter {
     typealias Measure = @Sendable () async throws(ObjectStoreError) -> Int
@@ -11,7 +12,7 @@ actor QuotaMeter {
 
     init(clocks: any Clocks) { self.clocks = clocks }
 
-    /// If the bytes fit, they count until ``settle(_:)``.
+    /// If the bytes fit, they count against the quota until ``settle(_:)``.
     func admit(
         _ bytes: Int, quota: Int, measure: @escaping Measure
     ) async throws(ObjectStoreError) -> QuotaLedger.Verdict {

@@ -3,16 +3,17 @@ import Messages
 import NIOCore
 import Placement
 
-/// Streams one chunk into a new one with the same ciphertext and owner record. Nothing references
-/// the result yet.
+/// Streams one chunk into a new chunk with the same ciphertext and owner record but another layout.
+/// The new chunk is unreferenced until ``Conversion`` swaps it into the catalogue.
 struct ChunkRewrite {
     struct Written {
         let chunk: ChunkID
         let nodes: [NodeID]
+        /// The nodes that did not acknowledge the chunk.
         let lacking: [NodeID]
     }
 
-    /// Trying again will not help before a node or a key returns.
+    /// The old chunk cannot be read, and a retry will not help until a node or a key returns.
     struct Unreadable: Error {
         let reason: String
     }
@@ -21,11 +22,11 @@ struct ChunkRewrite {
     let owners: any SalvageDoor
     let old: ChunkID
     let plainBytes: Int
-    /// In its body.
+    /// The chunk's index in its body.
     let position: Int
     let key: ProtoWrappedKey
 
-    /// - Throws: ``Unreadable`` or ``ObjectStoreError``; nothing is left behind then.
+    /// - Throws: ``Unreadable`` or ``ObjectStoreError``. The new chunk is discarded then.
     func write(as profile: ErasureProfile?) async throws -> Written {
         let reservation = try await objects.budget.reserve(objects.memoryForCopy)
         defer { withExtendedLifetime(reservation) {} }
@@ -59,7 +60,8 @@ struct ChunkRewrite {
         }
     }
 
-    /// An incomplete chunk replaces only one that survives no more losses than it does.
+    /// Throws if the new chunk lacks copies or fragments and tolerates fewer losses than the old
+    /// one.
     private func checkRedundancy(of written: Written) throws(ObjectStoreError) {
         let snapshot = objects.cluster.snapshot
         let new = Redundancy(
@@ -74,7 +76,8 @@ struct ChunkRewrite {
         }
     }
 
-    /// It is copied, because salvage groups a body's chunks by the write that their records name.
+    /// Reads the old chunk's owner record. It is copied unchanged, because salvage groups a body's
+    /// chunks by the write id in their records.
     private func ownerRecord() async throws -> [UInt8] {
         let snapshot = objects.cluster.snapshot
         let nodes = ReadOrder.candidates(
@@ -93,14 +96,14 @@ struct ChunkRewrite {
         throw failure
     }
 
-    /// Separates lost data from a temporary failure.
+    /// Runs a read, and throws ``Unreadable`` for lost data, as opposed to a temporary failure.
     private func reading<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()
         } catch ObjectStoreError.damaged(let reason) {
             throw Unreadable(reason: reason)
         } catch ObjectStoreError.slowDown(let reason) where hasNodeDown {
-            // A reader reports no damage while a lost node might still have the data.
+            // A reader throws SlowDown, not damage, while a node that is down might have the data.
             throw Unreadable(reason: reason)
         }
     }
@@ -111,7 +114,8 @@ struct ChunkRewrite {
 }
 
 extension ObjectService {
-    /// Returns a chunk's encrypted blocks, verified with GCM unless that needs a customer's key.
+    /// Returns a reader for a chunk's encrypted blocks. They are verified with GCM unless that
+    /// needs a customer's key.
     func ciphertextReader(
         of chunk: ProtoChunkRef, at position: Int, key: ProtoWrappedKey
     ) throws(ObjectStoreError) -> BodyReader {
@@ -119,7 +123,7 @@ extension ObjectService {
         reading.keepsCiphertext = true
         var body = ProtoBody()
         body.chunked.key = key
-        // Nonces depend on the position. A cursor passes over empty chunks.
+        // Nonces depend on the chunk's position, so pad with empty chunks, which the cursor skips.
         body.chunked.chunks = Array(repeating: ProtoChunkRef(), count: position) + [chunk]
         let size = Int(chunk.bytes)
         return BodyReader(

@@ -1,8 +1,11 @@
 import Core
 import Messages
 
-/// Rewrites stored chunks in another layout. It keeps no state, and any number may run at once:
-/// the catalogue accepts one replacement for a chunk, and the others are discarded.
+/// Rewrites stored chunks in their bucket's layout: as copies, or erasure-coded with its profile.
+/// It writes a new chunk and then swaps the reference in the catalogue.
+///
+/// It keeps no state, and any number may run at once: the catalogue accepts only one replacement
+/// for a chunk, and the others are discarded.
 package struct Conversion: Sendable {
     package enum Outcome: Hashable, Sendable {
         case converted
@@ -21,12 +24,12 @@ package struct Conversion: Sendable {
         self.owners = owners
     }
 
-    /// As this gateway knows it; `nil`: copies.
+    /// The bucket's profile in this gateway's cluster view; `nil` means copies.
     package func policy(of bucket: BucketID) -> ErasureProfile? {
         objects.cluster.snapshot.erasureProfile(of: bucket)
     }
 
-    /// The chunks to convert next, from the task's cursor on.
+    /// Returns the next chunks to convert, starting at the task's cursor.
     package func page(
         of task: ProtoConversionTask
     ) async throws(ObjectStoreError) -> ProtoConversionPage {
@@ -56,7 +59,9 @@ package struct Conversion: Sendable {
         }
     }
 
-    /// - Parameter entry: Of a ``page(of:)``.
+    /// Converts one chunk.
+    ///
+    /// - Parameter entry: An entry returned by ``page(of:)``.
     /// - Throws: ``ObjectStoreError`` if a later attempt may succeed.
     package func convert(
         _ entry: ProtoWalkEntry, to policy: ErasureProfile?
@@ -64,7 +69,8 @@ package struct Conversion: Sendable {
         guard let ref = entry.body.chunked.chunks.first, let old = ChunkID(bytes: ref.id) else {
             return .skipped("a chunk reference is invalid")
         }
-        // The range that lists a small chunk has feature version 5, which comes to gateways later.
+        // A range that lists a small chunk already has feature version 5, which reaches gateways
+        // later.
         let layout = ref.layout(under: policy, codesSmallChunks: true)
         guard layout != old.profile else { return .outdated }
         let codesSmallChunks = objects.cluster.snapshot.codesSmallChunks
@@ -101,7 +107,7 @@ package struct Conversion: Sendable {
         }
     }
 
-    /// Those that the body has now.
+    /// Returns the chunks that the body currently references.
     private func chunks(at address: ProtoBodyAddress) async throws -> [ProtoChunkRef] {
         guard let body = try await objects.currentBody(at: address) else { return [] }
         guard case .multipart(let multipart) = body.kind else { return body.chunked.chunks }
@@ -116,7 +122,7 @@ package struct Conversion: Sendable {
     }
 }
 
-/// Chunks, by their ``Conversion/Outcome``.
+/// The number of chunks with each ``Conversion/Outcome``.
 package struct ConversionTotals: Hashable, Sendable {
     package var converted = 0
     package var outdated = 0

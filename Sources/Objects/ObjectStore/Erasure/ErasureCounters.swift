@@ -1,13 +1,13 @@
 import Synchronization
 
-/// What this gateway has done with erasure-coded chunks since it started.
+/// Metrics on this gateway's erasure-coded reads and writes since it started.
 package final class ErasureCounters: Sendable {
     package struct Values: Equatable, Sendable {
         /// Chunks written as fragments.
         package var codedChunks: UInt64 = 0
-        /// Chunks written as copies, because no partition of their profile had all its nodes.
+        /// Chunks written as copies because no partition of their profile had all nodes available.
         package var fallbackChunks: UInt64 = 0
-        /// Blocks that reads computed from other fragments.
+        /// Blocks that reads reconstructed from other fragments.
         package var reconstructedBlocks: UInt64 = 0
         /// Fetches that were abandoned for other fragments because their node was slow.
         package var hedgedReads: UInt64 = 0

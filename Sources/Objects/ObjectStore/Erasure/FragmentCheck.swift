@@ -3,16 +3,18 @@ import ErasureCoding
 import NIOCore
 import Placement
 
-/// The deep check of one erasure-coded chunk. Parity cannot be decrypted, so the chunk is read and
-/// verified as for a GET, encoded again, and compared with what each node has.
+/// The deep check (`dstnode fsck --deep`) of one erasure-coded chunk. Parity fragments cannot be
+/// verified by decryption, so the chunk is read and verified as for a GET, encoded again, and
+/// compared with the fragment on each node.
 struct FragmentCheck {
     /// Fetches blocks of one slot from a node, with the caller's retries.
     typealias Fetch = (_ slot: Int, _ blocks: Range<Int>, NodeID) async -> ChunkFetchReply
 
     private(set) var fragments: [(node: NodeID, copy: CopyCheck.Copy)]
-    /// Of the chunk as a whole, from any nodes.
+    /// Whether the chunk as a whole can be read, from any nodes.
     private(set) var whole = CopyCheck.Copy.good
     private(set) var verifiedBytes = 0
+    /// The slot that each node of `fragments` holds: the map's, unless the node reports another.
     private var slots: [Int]
 
     /// - Parameters:
@@ -58,7 +60,7 @@ struct FragmentCheck {
     private mutating func compare(
         _ index: Int, _ expected: [[ByteBuffer]], from stripe: Int, _ fetch: Fetch
     ) async -> CopyCheck.Copy {
-        // The second attempt is for a node that has another slot than the map says.
+        // The second attempt is for a node that holds a different slot than the map assigns to it.
         for _ in 0..<2 where expected.indices.contains(slots[index]) {
             let blocks = expected[slots[index]]
             if blocks.isEmpty { return .good }

@@ -1,18 +1,20 @@
 import Core
 import Synchronization
 
-/// The concurrent fetches of one plan. Any thread; one task waits for them.
+/// Runs the fetches of one `FragmentPlan` concurrently and collects their outcomes for
+/// `FragmentReader`. Thread-safe; one task waits for the outcomes.
 final class FragmentFetches: HedgedFetch {
     enum Outcome: Equatable, Sendable {
         case complete
         case failed(ChunkFetchFailure)
-        /// Abandoned, because other fragments can replace it.
+        /// Abandoned as slow, because other fragments can replace it.
         case slow
-        /// Failed in a way that says nothing about the fragment: see ``ChunkFetchReply``.
+        /// Failed in a way that proves nothing about the fragment: see ``ChunkFetchReply``.
         case inconclusive
     }
 
     private struct State {
+        /// In the order of the plan; `nil` while a fetch is pending.
         var outcomes: [Outcome?]
         var handles: [Int: any ChunkFetch] = [:]
         var abandoned: [Int] = []
@@ -55,7 +57,7 @@ final class FragmentFetches: HedgedFetch {
         }
     }
 
-    /// - Returns: Whether it was the last.
+    /// - Returns: Whether it was the last pending fetch.
     private func finish(_ index: Int, _ reply: ChunkFetchReply, now: MonotonicTime) -> Bool {
         let receiver = receivers[index]
         for piece in reply.pieces { receiver.receive(piece) }
@@ -83,7 +85,7 @@ final class FragmentFetches: HedgedFetch {
         return isLast
     }
 
-    /// - Returns: In the order of the plan.
+    /// Waits for all fetches, and returns their outcomes in the order of the plan.
     func outcomes() async -> [Outcome] {
         await withTaskCancellationHandler {
             await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
@@ -104,8 +106,8 @@ final class FragmentFetches: HedgedFetch {
         for handle in handles { handle.cancel() }
     }
 
-    /// Abandons fetches that take much longer than the others. If all nodes are slow, too many are
-    /// pending to be replaced, and the read adds no load.
+    /// Abandons fetches that take much longer than the others, if spare fragments can replace them.
+    /// If all nodes are slow, there are too few spares, so the read adds no load.
     func abandonStragglers(usual _: UInt64, now: MonotonicTime) {
         let handles = state.withLock { state -> [any ChunkFetch] in
             let usual = state.milliseconds ?? ObjectStoreLimits.hedgeMin

@@ -3,7 +3,9 @@ import ErasureCoding
 import NIOCore
 import Placement
 
-/// Reads spans of one erasure-coded chunk: the shell around ``FragmentSearch``. Used by one task.
+/// Reads spans (runs of blocks) of one erasure-coded chunk, for `BodyReader`. ``FragmentSearch``
+/// decides which fragments to fetch. This class fetches them, reconstructs missing blocks from any
+/// K fragments, and requests repairs. Used by one task.
 final class FragmentReader {
     /// A span whose first fetches are in flight.
     struct Transfer {
@@ -12,14 +14,15 @@ final class FragmentReader {
         let fetches: FragmentFetches?
     }
 
-    /// No node has it, so each responds with its own slot and sends no bytes.
+    /// An invalid slot, used as a probe: each node responds with the slot it holds and sends no
+    /// data.
     private static let noSlot = ErasureProfile.widthMax
 
     private let reading: ChunkReading
     private(set) var search: FragmentSearch
-    /// Nodes that were told to repair their fragment; `nil` if none is to be told.
+    /// The nodes whose repair has been requested; `nil` if this reader requests no repairs.
     private var reported: Set<NodeID>?
-    /// Set by a failure whose cause is unknown: from then on, the nodes check what they send.
+    /// Set after an inconclusive fetch. From then on, the nodes verify their checksums and use TLS.
     private var needsChecks = false
 
     init(
@@ -33,7 +36,8 @@ final class FragmentReader {
         reported = requestsRepair ? [] : nil
     }
 
-    /// What a degraded read of `length` bytes holds beyond its plaintext: the stripes of two steps.
+    /// The memory that a degraded read of `length` bytes needs beyond its plaintext: the stripes of
+    /// up to two steps.
     static func memory(_ profile: ErasureProfile?, stepBytes: Int, length: Int) -> Int {
         guard let profile else { return 0 }
         let stripeBytes = profile.dataCount * Limits.blockBytes
@@ -44,7 +48,8 @@ final class FragmentReader {
         Transfer(reader: self, assembler: assembler, fetches: fetch(assembler, isSurveyed: false))
     }
 
-    /// Every pass excludes a node or a set of sources, or uses up a survey or a round.
+    /// Fetches until the span is complete. The loop terminates because every iteration excludes a
+    /// node or a set of sources, or uses up a survey or a round.
     ///
     /// - Returns: The whole blocks of the span.
     func finish(_ transfer: Transfer) async throws(ObjectStoreError) -> ByteBuffer {
@@ -59,7 +64,7 @@ final class FragmentReader {
                 await survey()
                 isSurveyed = true
             } else if rounds < ObjectStoreLimits.readRoundsMax, !search.isDeleted {
-                // The map may be about to name other nodes.
+                // A map update with other nodes may be about to arrive.
                 let pause = Duration.milliseconds(ObjectStoreLimits.readRoundPause)
                 try? await reading.clocks.sleep(for: pause)
                 search = FragmentSearch(search.chunk, search.layout)
@@ -80,7 +85,8 @@ final class FragmentReader {
 
     private func fetch(_ assembler: SpanAssembler, isSurveyed: Bool) -> FragmentFetches? {
         let avoided = reading.avoidedNodes
-        // A node that is down can cost a timeout, and a restored map may name only such nodes.
+        // Survey before using a node that is down: it can cost a timeout, and a restored map may
+        // list only such nodes.
         guard
             let plan = search.plan(
                 for: assembler.missingBlocks, in: reading.cluster.snapshot, avoiding: avoided),
@@ -155,8 +161,8 @@ final class FragmentReader {
         }
     }
 
-    /// Asks the storage nodes which fragment they have. After an incomplete move or a restore,
-    /// fragments are on nodes that the map does not name.
+    /// Probes the storage nodes for the fragment that each one holds. After an incomplete move or a
+    /// restore, fragments can be on nodes that the map does not list.
     private func survey() async {
         let snapshot = reading.cluster.snapshot
         var random = reading.random

@@ -2,7 +2,8 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Passes the data blocks of one fetch to the assembler as their bytes arrive. Any thread.
+/// Receives the bytes of one fragment fetch. It passes data blocks to the `SpanAssembler` as they
+/// arrive, and retains the ciphertext that reconstruction needs. Thread-safe.
 final class FragmentReceiver: Sendable {
     private struct State: ~Copyable {
         var stream: BlockStream
@@ -19,8 +20,9 @@ final class FragmentReceiver: Sendable {
     private let firstRetained: Int
     private let state: Mutex<State>
 
-    /// - Parameter retains: Keeps all bytes for reconstruction. Otherwise it keeps only its part of
-    ///   a split stripe.
+    /// - Parameter retains: Keeps all bytes for reconstruction. Otherwise only the bytes of the
+    ///   split stripe are kept: a small chunk's last stripe, which is cut into K equal parts
+    ///   instead of whole blocks.
     init(
         _ fetch: FragmentPlan.Fetch, _ layout: StripeLayout, into assembler: SpanAssembler,
         retains: Bool

@@ -2,34 +2,38 @@ import Core
 import Messages
 import Placement
 
-/// The fragments to fetch for some blocks of a chunk.
+/// The fragments to fetch for some blocks of an erasure-coded chunk. Any K fragments restore the
+/// chunk, and a *slot* is a fragment's position, with the K data slots first.
 struct FragmentPlan: Equatable, Sendable {
     struct Fetch: Equatable, Sendable {
         let node: NodeID
         let slot: Int
-        /// Empty for a source that has ended before the last stripe.
+        /// Empty if the fragment ends before the requested stripes.
         let stripes: Range<Int>
         /// Whether the read may abandon it for another fragment if it is slow.
         let isReplaceable: Bool
     }
 
     let fetches: [Fetch]
-    /// Data slots to reconstruct. With any, there are K fetches that begin at the same stripe.
+    /// The data slots to reconstruct. If there are any, K fetches begin at the same stripe.
     let targets: [Int]
-    /// Whether it reads the split stripe, which also takes K such fetches.
+    /// Whether it reads the split stripe: a small chunk's last stripe, which is cut into K equal
+    /// parts. That also takes K such fetches.
     let hasSplitStripe: Bool
-    /// Fragments on healthy nodes, beyond K.
+    /// How many more than K fragments are on healthy nodes.
     let spareCount: Int
     let usesDownNode: Bool
 
-    /// Whether each block comes from one node as it is, so that a wrong one shows its source.
+    /// Whether each block comes unchanged from one node, so that a bad block identifies its source.
     var isBlockwise: Bool { targets.isEmpty && !hasSplitStripe }
 }
 
-/// What a reader has learned about the fragments of one chunk, and which it fetches next. The map
-/// says which slot a node should have, and a node's response overrides that. Pure.
+/// Tracks what `FragmentReader` has learned about the fragments of one chunk, and plans the next
+/// fetches. The cluster map assigns a slot to each node, but the slot that a node reports takes
+/// precedence. Does no I/O.
 struct FragmentSearch {
-    /// From the best source to the worst.
+    /// From the best source to the worst. `arriving` is the destination of a move, which may not
+    /// have its fragment yet.
     private enum Rank: Comparable { case healthy, slow, arriving, suspect, down }
 
     private struct Source {
@@ -43,7 +47,7 @@ struct FragmentSearch {
     private var reportedSlots: [NodeID: Int] = [:]
     private(set) var failures: [NodeID: ChunkFetchFailure] = [:]
     private var slow: Set<NodeID> = []
-    /// Sources from which a block was reconstructed that failed verification.
+    /// The sets of nodes whose fragments yielded a block that failed verification.
     private var rejected: Set<Set<NodeID>> = []
 
     init(_ chunk: ChunkID, _ layout: StripeLayout) {
@@ -51,12 +55,12 @@ struct FragmentSearch {
         self.layout = layout
     }
 
-    /// Nodes that said which fragment they have, and have not failed since.
+    /// The nodes that reported which fragment they hold, and have not failed since.
     var foundNodes: [NodeID] { reportedSlots.keys.filter { failures[$0] == nil }.sorted() }
 
     mutating func note(_ failure: ChunkFetchFailure, from node: NodeID, asked: Int) {
         guard case .otherSlot(let slot) = failure else { return failures[node] = failure }
-        // One correction for each node, so that a search ends.
+        // Accept only one correction from each node, so that the search terminates.
         if layout.slots.contains(slot), slot != asked, reportedSlots[node] ?? slot == slot {
             reportedSlots[node] = slot
         } else {
@@ -68,9 +72,9 @@ struct FragmentSearch {
 
     mutating func reject(_ plan: FragmentPlan) { rejected.insert(Set(plan.fetches.map(\.node))) }
 
-    /// Reads data fragments alone, unless reconstruction would use healthier nodes.
+    /// Plans to read only data fragments, unless reconstruction would use healthier nodes.
     ///
-    /// - Parameter blocks: Of the chunk, ascending; at least one.
+    /// - Parameter blocks: Block numbers within the chunk, ascending; at least one.
     /// - Returns: `nil` if too few fragments are known.
     func plan(
         for blocks: [Int], in snapshot: ClusterSnapshot, avoiding: Set<NodeID>
@@ -131,8 +135,9 @@ struct FragmentSearch {
         return best.compactMap { $0 }.sorted { order($0) < order($1) }
     }
 
-    /// Goes through sets of K in the order of their bit masks. The first K+1 leave out one source
-    /// each, which finds a single bad fragment.
+    /// Returns the first set of K sources that has not been rejected, in the order of their bit
+    /// masks. The first K+1 sets each leave out one of the best K+1 sources, which isolates a
+    /// single bad fragment.
     private func untriedSet(of sources: [Source]) -> [Source]? {
         let count = layout.profile.dataCount
         guard sources.count >= count, rejected.count < ObjectStoreLimits.fragmentSetsMax else {
@@ -146,13 +151,13 @@ struct FragmentSearch {
         return nil
     }
 
-    /// Storage nodes of which it is not known whether they have a fragment.
+    /// The storage nodes that have neither failed nor reported a slot.
     func unasked(in snapshot: ClusterSnapshot) -> [NodeID] {
         snapshot.health.filter { !$1.hasLeft && failures[$0] == nil && reportedSlots[$0] == nil }
             .keys.sorted()
     }
 
-    /// Those, and the nodes that did not respond.
+    /// The nodes that did not respond, and those of ``unasked(in:)``.
     func unresponsive(in snapshot: ClusterSnapshot) -> [NodeID] {
         failures.filter { !$1.isAnswer }.keys.sorted() + unasked(in: snapshot)
     }
@@ -163,7 +168,8 @@ struct FragmentSearch {
         rejected.isEmpty && !failures.values.contains(.corrupt) ? .noCopy : .corrupt
     }
 
-    /// Why there is no plan. A chunk is damaged only if every node that could help has responded.
+    /// The error for when no plan is left. It reports damage only if every node that could help has
+    /// responded.
     func verdict(in snapshot: ClusterSnapshot) -> ObjectStoreError {
         let answers = snapshot.place(of: chunk).nodes.compactMap { node in
             failures[node].map { "; \(node): \($0)" }

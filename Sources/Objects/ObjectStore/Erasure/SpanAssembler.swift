@@ -2,15 +2,16 @@ import Core
 import NIOCore
 import Synchronization
 
-/// Verifies the blocks of a span in any order, and puts each in its place. Any thread, but only one
-/// at a time for each block.
+/// Assembles a span (a run of a chunk's blocks) from erasure-coded fragments. Blocks arrive in any
+/// order, and each is decrypted and verified directly into its position in one buffer. Thread-safe,
+/// provided that only one thread at a time adds a given block.
 final class SpanAssembler: Sendable {
     let span: BlockSpan
     private let key: [UInt8]?
     private let keepsCiphertext: Bool
     private let isPresent: Mutex<[Bool]>
-    /// Filled through `memory`, beyond its writer index: nothing is readable before all is
-    /// verified, and fragments are decrypted at the same time.
+    /// Filled through `memory`, beyond its writer index. That lets several fragments be decrypted
+    /// concurrently, and nothing is readable before all blocks are verified.
     private let buffer: ByteBuffer
     private nonisolated(unsafe) let memory: UnsafeMutableRawBufferPointer
 

@@ -1,7 +1,8 @@
 import Core
 import Synchronization
 
-/// The storage nodes that this gateway has seen fall behind the others.
+/// Tracks the storage nodes that this gateway has seen fall behind the others, so that reads and
+/// writes can avoid them.
 ///
 /// A *slow* node was late for a request, and others are preferred to it. A *stalled* node has also
 /// acknowledged no write since, so writes avoid it even if they must fall back to copies.
@@ -12,7 +13,7 @@ final class SlowNodes: Sendable {
         var lateCount: Int = 0
         var stalledAt: UInt64?
 
-        /// It was still late after it had been avoided.
+        /// The node was late repeatedly, and still after it had been avoided for a while.
         var isPersistent: Bool {
             lateCount >= 3 && lateAt >= firstLateAt + ObjectStoreLimits.avoidance
         }
@@ -39,7 +40,7 @@ final class SlowNodes: Sendable {
 
     func noteAck(from node: NodeID, now: MonotonicTime) {
         state.withLock { state in
-            // Replaced nodes accumulate.
+            // Entries of replaced nodes would otherwise accumulate.
             if state.ackedAt.count > Limits.nodeCountMax { state.ackedAt = [:] }
             state.ackedAt[node] = now.milliseconds
             if !state.records.isEmpty { state.records[node]?.stalledAt = nil }
@@ -59,7 +60,7 @@ final class SlowNodes: Sendable {
         }
     }
 
-    /// `status` names these.
+    /// The nodes that `dstnode status` reports as slow.
     func persistentlySlow(now: MonotonicTime) -> Set<NodeID> {
         nodes(now: now, where: \.isPersistent)
     }

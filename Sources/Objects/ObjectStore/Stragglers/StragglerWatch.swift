@@ -1,29 +1,32 @@
 import Core
 import Synchronization
 
-/// Fetches in flight that other nodes could serve instead.
+/// A read in flight that can be abandoned if it is slow, because other nodes could serve it.
 protocol HedgedFetch: AnyObject, Sendable {
-    /// - Parameter usual: The milliseconds that this gateway's fetches of copies have taken lately.
+    /// - Parameter usual: The recent average duration of this gateway's fetches of copies, in
+    ///   milliseconds.
     func abandonStragglers(usual: UInt64, now: MonotonicTime)
 }
 
-/// Checks the fetches in flight on one shared timer, which runs only while there are transfers.
+/// Detects stragglers: fetches and chunk writes that take much longer than usual. It checks all of
+/// them on one shared timer, which runs only while there are transfers.
 final class StragglerWatch: Sendable {
     private struct State {
         /// At most two for each stream, so the memory budget bounds them.
         var fetches: [UInt64: any HedgedFetch] = [:]
         var lastTicket: UInt64 = 0
-        /// An exponentially weighted mean.
+        /// An exponentially weighted moving average of the durations of fetches.
         var usualMilliseconds: Double = 0
     }
 
     let slowNodes: SlowNodes = SlowNodes()
-    /// Fetches of copies that were abandoned.
+    /// The number of fetches of copies that were abandoned.
     let hedgeCount: Atomic<UInt64> = Atomic(0)
     private let state: Mutex<State> = Mutex(State())
     private let hasNewTransfer: Atomic<Bool> = Atomic(false)
     private let wakeUps = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
 
+    /// - Returns: A ticket for ``remove(_:after:)``.
     func add(_ fetch: any HedgedFetch) -> UInt64 {
         defer { startTimer() }
         return state.withLock { state in
@@ -41,7 +44,7 @@ final class StragglerWatch: Sendable {
         }
     }
 
-    /// To be called after a transfer has become visible to the checks.
+    /// Wakes the timer. Call it after registering a transfer, so that the next check sees it.
     func startTimer() {
         if !hasNewTransfer.exchange(true, ordering: .sequentiallyConsistent) {
             wakeUps.continuation.yield()
@@ -65,7 +68,8 @@ final class StragglerWatch: Sendable {
                 guard (try? await clocks.sleep(for: .milliseconds(period))) != nil else { return }
                 let now = clocks.monotonic
                 hasNewTransfer.store(false, ordering: .sequentiallyConsistent)
-                // After a pause of this process, the responses may not have been read yet.
+                // After a pause of this process, responses may be waiting unread. Skip one check,
+                // so that their nodes are not taken for slow.
                 hasSkipped = !hasSkipped && now.milliseconds > before + 2 * period
                 if hasSkipped { continue }
                 writes.tick(now: now)
