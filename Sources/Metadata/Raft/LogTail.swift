@@ -1,8 +1,9 @@
 import Core
 import DequeModule
 
-/// What of the log is in memory: the terms of all entries since the last compaction, and the
-/// newest entries themselves.
+/// The in-memory part of a ``RaftNode``'s log: the newest entries, and the terms of all entries
+/// since the last compaction. Applied entries may be evicted; the caller then reads them from disk
+/// for followers that need them.
 struct LogTail: Hashable, Sendable {
     /// The entry before the first of `entries`.
     private(set) var start: LogPosition
@@ -11,8 +12,8 @@ struct LogTail: Hashable, Sendable {
     private(set) var byteCount = 0
     /// The first entry that the log on disk has. At most `start.index.next`.
     private(set) var firstOnDisk: LogIndex
-    /// First position of each term that is known, from `firstOnDisk.previous` or `start` on; never
-    /// empty. There are few: one for each leader.
+    /// The first known position of each term, from `firstOnDisk.previous` or `start` on. Never
+    /// empty, and short: there is one element for each leader.
     private var runs: [LogPosition]
 
     init(start: LogPosition, firstOnDisk: LogIndex) {
@@ -27,7 +28,7 @@ struct LogTail: Hashable, Sendable {
 
     var firstKnownTerm: Term { runs[0].term }
 
-    /// Nil beyond the log's end, and before what is known.
+    /// `nil` beyond the end of the log and before the oldest known position.
     func term(at index: LogIndex) -> Term? {
         guard index <= last.index else { return nil }
         return runs.last { $0.index <= index }?.term
@@ -37,8 +38,10 @@ struct LogTail: Hashable, Sendable {
         entries[index - start.index - 1]
     }
 
-    /// The newest entry not after `index` whose term is at most `term`: where a log that has this
-    /// term at `index` may agree with this one (thesis 3.5). Nil if it is before what is known.
+    /// The newest entry at or before `index` whose term is at most `termMax`. That is the latest
+    /// point at which a log with `termMax` at `index` can match this one (Raft thesis §3.5).
+    ///
+    /// - Returns: `nil` if that entry precedes the oldest known position.
     func newestPosition(notAfter index: LogIndex, termMax: Term) -> LogPosition? {
         var end = min(index, last.index)
         for run in runs.reversed() where run.index <= end {
@@ -49,8 +52,8 @@ struct LogTail: Hashable, Sendable {
         return nil
     }
 
-    /// Entries from `from` (after `start`) to `through`, at least one if there is one, else as
-    /// many as fit in `bytesMax`.
+    /// As many of the entries `from...through` as fit in `bytesMax`, but at least one if there are
+    /// any. `from` must be after `start`.
     func slice(from: LogIndex, through: LogIndex, bytesMax: Int) -> (
         entries: [RaftEntry], bytes: Int
     ) {
@@ -92,7 +95,7 @@ struct LogTail: Hashable, Sendable {
         return removed
     }
 
-    /// Forgets the oldest entries, none after `limit`, while there are more than `bytesMax`.
+    /// Evicts the oldest entries from memory, none after `limit`, while they total over `bytesMax`.
     mutating func evict(through limit: LogIndex, bytesMax: Int) {
         while byteCount > bytesMax, let entry = entries.first, entry.index <= limit {
             byteCount -= entry.byteCount
@@ -101,7 +104,7 @@ struct LogTail: Hashable, Sendable {
         }
     }
 
-    /// The disk will forget `index` and all before it.
+    /// Drops the entries up to `index`, which the log on disk is about to drop too.
     mutating func compact(to index: LogIndex) {
         guard index >= firstOnDisk, let term = term(at: index) else { return }
         firstOnDisk = index.next
@@ -114,7 +117,7 @@ struct LogTail: Hashable, Sendable {
         runs[0].index = index
     }
 
-    /// A snapshot has replaced everything.
+    /// Empties the log after a snapshot that ends at `position` was installed.
     mutating func reset(to position: LogPosition) {
         self = LogTail(start: position, firstOnDisk: position.index.next)
     }

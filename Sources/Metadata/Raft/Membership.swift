@@ -1,10 +1,11 @@
 import Core
 
-/// Who takes part in a group. Voters elect and commit; learners only receive (thesis 4.2.1).
+/// The members of a group. Voters elect leaders and count towards commits; learners only receive
+/// the log (Raft thesis §4.2.1).
 package struct Membership: Hashable, Sendable {
-    /// Sorted, each once; disjoint from `learners`.
+    /// Sorted, without duplicates, and disjoint from `learners`.
     package private(set) var voters: [NodeID]
-    /// Sorted, each once.
+    /// Sorted, without duplicates.
     package private(set) var learners: [NodeID]
 
     package static let none = Membership(voters: [], learners: [])
@@ -19,9 +20,9 @@ package struct Membership: Hashable, Sendable {
     package func isLearner(_ node: NodeID) -> Bool { learners.contains(node) }
     package func contains(_ node: NodeID) -> Bool { isVoter(node) || isLearner(node) }
 
-    /// The membership after `change`, which differs by at most one voter (thesis 4.1).
+    /// The membership after `change`, which differs by at most one voter (Raft thesis §4.1).
     ///
-    /// - Returns: `nil` if the change changes nothing or would leave no voter.
+    /// - Returns: `nil` if the change has no effect or would leave no voter.
     package func applying(_ change: MembershipChange) -> Membership? {
         switch change {
         case .addLearner(let node):
@@ -38,16 +39,16 @@ package struct Membership: Hashable, Sendable {
     }
 }
 
-/// One step of a membership change. Safe because any two majorities of neighbouring memberships
-/// share a node (thesis 4.1).
+/// A single-server membership change. It is safe because any majority of the old membership
+/// overlaps any majority of the new one (Raft thesis §4.1).
 package enum MembershipChange: Hashable, Sendable {
     case addLearner(NodeID)
-    /// Learner to voter. When the learner has caught up far enough is the shell's decision.
+    /// Makes a learner a voter. The caller decides when the learner has caught up far enough.
     case promote(NodeID)
-    /// For the only voter: promotes the first learner, and the second once that entry is durable
-    /// here. Two voters need each other to commit, so waiting for the commit would leave the group
-    /// stuck if the first learner failed just then.
+    /// For a sole voter: promotes the first learner, and the second once that entry is durable
+    /// locally. Two voters need each other to commit, so waiting for the commit would leave the
+    /// group stuck if the first learner failed just then.
     case promotePair(NodeID, NodeID)
-    /// Voter or learner.
+    /// Removes a voter or a learner.
     case remove(NodeID)
 }

@@ -1,7 +1,8 @@
 import Core
 
-/// The memberships in the log, oldest first. The last one is in effect, committed or not
-/// (thesis 4.1); when its entry is cut off, the one before is again.
+/// The memberships in the log, oldest first. The last one is in effect, committed or not (Raft
+/// thesis §4.1). The earlier ones are kept because truncating the log can bring one back into
+/// effect.
 struct MembershipHistory: Hashable, Sendable {
     private struct Item: Hashable, Sendable {
         var index: LogIndex
@@ -29,13 +30,16 @@ struct MembershipHistory: Hashable, Sendable {
         items.append(Item(index: index, membership: membership))
     }
 
-    /// - Returns: whether the membership in effect has changed.
+    /// Removes the memberships at `index` and later, but never the oldest.
+    ///
+    /// - Returns: Whether the membership in effect has changed.
     mutating func truncate(from index: LogIndex) -> Bool {
         let count = items.count
         while items.count > 1, currentIndex >= index { items.removeLast() }
         return items.count != count
     }
 
+    /// Drops the memberships that were already superseded at `index`.
     mutating func compact(to index: LogIndex) {
         while items.count > 1, items[1].index <= index { items.removeFirst() }
     }

@@ -1,35 +1,38 @@
 import Core
 import DequeModule
 
-/// What a leader knows of one member. The leader's own entry only counts its durable log.
+/// A leader's view of one member's replication progress, with flow control as in etcd's raft. The
+/// leader has one for itself too, which only tracks its durable log.
 struct Progress: Hashable, Sendable {
     enum State: Hashable, Sendable {
-        /// Where the logs agree isn't known: one append at a time.
+        /// The point where the logs match is unknown, so only one append is in flight at a time.
         case probe
-        /// Appends go out without waiting (thesis 10.2.1).
+        /// Appends are pipelined, up to the in-flight limits (Raft thesis §10.2.2).
         case replicate
-        /// The log does not reach back far enough: the shell is sending a snapshot.
+        /// The member needs entries that were compacted, so the caller is sending it a snapshot.
         case snapshot
     }
 
     let node: NodeID
     var isVoter: Bool
-    /// The last entry known to be durable there.
+    /// The last entry known to be durable on the member.
     var match = LogIndex.zero
     /// The next entry to send. Greater than `match`.
     var next: LogIndex
     private(set) var state = State.probe
-    /// While probing: one append is out. A heartbeat's reply allows another.
+    /// While probing: an append is in flight. A heartbeat reply allows another.
     var isProbeOut = false
-    /// The shell was asked for entries from `next`.
+    /// The entries from `next` are not in memory, and the caller is reading them from disk.
     var isWaitingForDisk = false
-    /// The leader's clock when it sent what was answered last; nil: nothing was.
+    /// When the leader sent the latest message that the member replied to; `nil` before any reply.
     private(set) var ackedAt: UInt64?
-    /// When the leader began to count this member.
+    /// When the leader began to track this member. Check-quorum uses it until `ackedAt` is set.
     let since: UInt64
+    /// The latest ReadIndex round that the member has acknowledged.
     private(set) var ackedRound: UInt64 = 0
     private var window = InflightWindow()
-    /// `match` at the last heartbeat reply: if it stands still, something may be lost.
+    /// `match` at the last heartbeat reply. If it has not advanced by the next, appends may be
+    /// lost.
     private var matchAtHeartbeat: LogIndex?
 
     init(node: NodeID, isVoter: Bool, next: LogIndex, since: UInt64) {
@@ -56,7 +59,7 @@ struct Progress: Hashable, Sendable {
         }
     }
 
-    /// An append with entries up to `last` left.
+    /// Records that an append with entries up to `last` was sent.
     mutating func sent(through last: LogIndex, bytes: Int) {
         switch state {
         case .probe: isProbeOut = true
@@ -68,7 +71,9 @@ struct Progress: Hashable, Sendable {
         }
     }
 
-    /// - Returns: whether `match` grew.
+    /// Records that the member's log matches up to `index`.
+    ///
+    /// - Returns: Whether `match` advanced.
     mutating func matched(_ index: LogIndex) -> Bool {
         window.release(through: index)
         let isNews = index > match
@@ -97,9 +102,9 @@ struct Progress: Hashable, Sendable {
         window = InflightWindow()
     }
 
-    /// A heartbeat was answered: the follower lives.
+    /// Records a heartbeat reply. `last` is the leader's last index.
     ///
-    /// - Returns: whether an append, even an empty one, should find out if something was lost.
+    /// - Returns: Whether to send an append, even an empty one, to detect lost messages.
     mutating func heartbeatAnswered(last: LogIndex) -> Bool {
         defer { matchAtHeartbeat = match }
         switch state {
@@ -112,7 +117,7 @@ struct Progress: Hashable, Sendable {
     }
 }
 
-/// Appends on their way, oldest first.
+/// The unacknowledged appends to one member, oldest first.
 struct InflightWindow: Hashable, Sendable {
     private struct Item: Hashable, Sendable {
         var last: LogIndex

@@ -1,8 +1,10 @@
-/// Majorities. Groups are small, so counting beats sorting, and nothing is allocated.
+/// Majority arithmetic for elections, commits, reads and leases. Groups are small, so it counts
+/// instead of sorting and allocates nothing.
 enum Quorum {
     static func majority(of count: Int) -> Int { count / 2 + 1 }
 
-    /// The greatest value that a majority of `values` reaches; nil if there are no values.
+    /// The greatest value that a majority of `values` equals or exceeds; `nil` if there are none.
+    /// For the voters' match indexes, this is the highest index that a majority has stored.
     static func reached<Value: Comparable>(_ values: some Sequence<Value>) -> Value? {
         var best: Value?
         var count = 0

@@ -1,34 +1,36 @@
 import Core
 
 /// One member's settings. All members of a group must agree on `electionTimeoutMilliseconds` and
-/// `clockDriftPercentMax`, or a lease may outlive its leader.
+/// `clockDriftPercentMax`, or a new leader could be elected while the old one's lease is valid.
 package struct RaftConfiguration: Hashable, Sendable {
     package var id: NodeID
-    /// A follower campaigns after 1 to 2 times this without a leader, votes for nobody within 1
-    /// time of hearing a leader, and a leader without a majority for this long steps down.
+    /// A follower campaigns after 1 to 2 timeouts without a message from a leader, and refuses
+    /// votes within one timeout of such a message. A leader steps down after one timeout without
+    /// replies from a majority.
     package var electionTimeoutMilliseconds: UInt64 = 1000
     package var heartbeatMilliseconds: UInt64 = 200
     /// How much slower the slowest clock may run than the fastest: a lease lasts
     /// (100 - this) % of the election timeout.
     package var clockDriftPercentMax: UInt64 = 10
-    /// Append messages to one follower that are not answered yet.
+    /// The most unacknowledged append messages to one follower.
     package var inflightAppendsMax = 64
     /// Bytes of entries in one append message; one entry may exceed it.
     package var appendBytesMax = 256 << 10
-    /// Bytes of entries in all unanswered appends to one follower.
+    /// Bytes of entries in all unacknowledged appends to one follower.
     package var inflightBytesMax = 4 << 20
     /// Bytes of entries not yet applied; beyond it, proposals are refused.
     package var unappliedBytesMax = 16 << 20
-    /// Bytes of entries in one batch of committed ones; also of those handed out and not applied.
+    /// Bytes of committed entries in one batch, and in all batches that the caller has yet to
+    /// apply.
     package var commitBatchBytesMax = 1 << 20
     /// Bytes of entries kept in memory after they were applied, for slow followers.
     package var tailBytesMax = 4 << 20
-    /// Reads that wait for confirmation; beyond it they are refused.
+    /// The most ReadIndex reads that may wait for confirmation; further ones are refused.
     package var pendingReadsMax = 4096
 
     package init(id: NodeID) { self.id = id }
 
-    /// Relations between the settings; a violation is a programmer error.
+    /// Traps if the settings are inconsistent, which is a programmer error.
     package func check() {
         precondition(heartbeatMilliseconds > 0)
         precondition(heartbeatMilliseconds * 3 <= electionTimeoutMilliseconds, "two may get lost")

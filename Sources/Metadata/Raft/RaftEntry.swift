@@ -1,10 +1,10 @@
 /// One entry of the replicated log.
 package struct RaftEntry: Hashable, Sendable {
     package enum Payload: Hashable, Sendable {
-        /// A new leader's first entry (thesis 6.4): nothing to apply.
+        /// The no-op entry that a new leader appends (Raft thesis §6.4).
         case empty
         case command([UInt8])
-        /// Takes effect as soon as it is in the log, committed or not (thesis 4.1).
+        /// Takes effect as soon as it is in the log, committed or not (Raft thesis §4.1).
         case membership(Membership)
     }
 
@@ -19,7 +19,7 @@ package struct RaftEntry: Hashable, Sendable {
         self.payload = payload
     }
 
-    /// What the entry counts for in all byte limits.
+    /// The size that all byte limits charge for the entry. A node id takes 16 bytes.
     package var byteCount: Int {
         switch payload {
         case .empty: RaftLimits.entryOverheadBytes

@@ -1,20 +1,20 @@
 import Core
 
-/// Why a request was not taken. Nothing was done; each says what the caller does next.
+/// Why ``RaftNode`` rejected a request. The request had no effect.
 package enum RaftError: Error, Hashable, Sendable {
-    /// Ask `leader`, or any other member if it isn't known.
+    /// Retry on `leader`, or on any other member if the leader is unknown.
     case notLeader(leader: NodeID?)
-    /// Too much waits already. Shed the request.
+    /// Too many unapplied bytes or pending reads. Shed the request.
     case overloaded
-    /// Leadership is on its way to `to`. Ask that node, shortly.
+    /// Leadership is being transferred to `to`. Retry on that node shortly.
     case transferring(to: NodeID)
-    /// The leader hasn't committed an entry of its term, or the last membership change. Repeat
+    /// The leader has yet to commit an entry of its term, or the previous membership change. Retry
     /// later.
     case membershipBusy
-    /// The change changes nothing, or would leave no voter or too many members. Do not repeat.
+    /// The change has no effect, or would leave no voter or too many members. Do not retry.
     case membershipPointless
-    /// Only a voter that isn't the leader can become the leader. Do not repeat.
+    /// The target of a leadership transfer must be a voter other than the leader. Do not retry.
     case notAnotherVoter
-    /// One command exceeds ``RaftLimits/commandBytesMax``. Do not repeat.
+    /// A command exceeds ``RaftLimits/commandBytesMax``. Do not retry.
     case commandTooLarge
 }

@@ -1,22 +1,24 @@
 /// Limits of every group, whatever its configuration.
 package enum RaftLimits {
-    /// What an entry counts for beside its bytes.
+    /// The bytes charged for an entry in addition to its payload.
     package static let entryOverheadBytes = 32
-    /// One command, at most.
     package static let commandBytesMax = 1 << 20
-    /// Voters and learners of one group, at most: progress is searched one by one.
+    /// The most voters and learners in one group. It is small because progress is searched
+    /// linearly.
     package static let membersMax = 31
-    /// Writes handed to the shell and not yet durable, at most.
+    /// The most writes that may be with the caller and not yet durable.
     package static let pendingWritesMax = 1024
-    /// Election timeouts that a write may wait for the disk: then others lead, if they can.
+    /// Election timeouts after which a pending write means that the disk has stalled. A leader then
+    /// steps down if a majority can continue without it.
     package static let stuckTimeoutsMax: UInt64 = 5
     /// Election timeouts that slow writes may add to an election or to ``stuckTimeoutsMax``.
     static let slowTimeoutsMax: UInt64 = 10
-    /// A leader's disk lags if a write takes this many times what a majority needed. Equal disks
-    /// differ too: a write may wait for the sync before it, and for a new log segment.
+    /// A leader's disk lags if a write takes this many times as long as the followers needed to
+    /// commit it. The margin is wide because identical disks vary too: a write may wait for the
+    /// previous sync, and for a new log segment.
     static let lagFactor: UInt64 = 5
 
-    /// Relations between limits. Run once at start-up and once in a test.
+    /// Traps if the limits are inconsistent. Run once at start-up and once in a test.
     package static func check() {
         precondition(commandBytesMax > entryOverheadBytes)
         precondition(membersMax >= 3)

@@ -1,10 +1,11 @@
 import Core
 
-/// What members say to each other. May be lost, doubled, delayed and reordered; never altered.
+/// A message between members of a group. It may be lost, duplicated, delayed or reordered, but
+/// never altered.
 package struct RaftMessage: Hashable, Sendable {
     package var from: NodeID
     package var to: NodeID
-    /// The sender's term; of a pre-vote and its granting reply, the term asked for.
+    /// The sender's term. A pre-vote request and a reply that grants it carry the proposed term.
     package var term: Term
     package var kind: Kind
 
@@ -22,18 +23,21 @@ package struct RaftMessage: Hashable, Sendable {
         case appendReply(AppendReply)
         case heartbeat(Heartbeat)
         case heartbeatReply(HeartbeatReply)
-        /// Not sent by the core: the sending shell puts it in front of the snapshot's bytes (from
-        /// ``RaftReady/snapshotsToSend``); the receiving shell steps it once it has all bytes.
+        /// Never sent by ``RaftNode`` itself. The sender's caller puts it in front of the
+        /// snapshot's bytes (see ``RaftReady/snapshotsToSend``), and the receiver's caller steps it
+        /// once all bytes have arrived.
         case snapshot(SnapshotMark)
-        /// Campaign now, without waiting (thesis 3.10).
+        /// Tells the target of a leadership transfer to campaign at once (Raft thesis §3.10).
         case timeoutNow
     }
 
-    /// RequestVote (thesis 3.4), or its rehearsal (pre-vote, 9.6), which changes nobody's term.
+    /// RequestVote (Raft thesis §3.4), or a pre-vote (§9.6), which changes no node's term.
     package struct VoteRequest: Hashable, Sendable {
         package var isPreVote: Bool
-        /// The old leader asked for it (`timeoutNow`): vote even if a leader was heard lately.
+        /// The election is a leadership transfer (`timeoutNow`), so recent contact with a leader is
+        /// no reason to refuse the vote.
         package var isForced: Bool
+        /// The candidate's last log entry.
         package var last: LogPosition
         package init(isPreVote: Bool, isForced: Bool, last: LogPosition) {
             self.isPreVote = isPreVote
@@ -51,12 +55,13 @@ package struct RaftMessage: Hashable, Sendable {
         }
     }
 
-    /// When a leader sent something and to confirm what; the receiver echoes it.
+    /// Attached by the leader to appends and heartbeats, and echoed in the reply. The echo extends
+    /// the leader's lease and confirms reads; `zero` does neither.
     package struct Stamp: Hashable, Sendable {
         package static let zero = Stamp(sentAt: 0, round: 0)
-        /// Milliseconds of the leader's clock; means nothing to others.
+        /// The send time in milliseconds of the leader's clock. Other nodes do not interpret it.
         package var sentAt: UInt64
-        /// ReadIndex: the last round of reads that was asked for when this was sent (thesis 6.4).
+        /// The leader's latest ReadIndex round at the time of sending (Raft thesis §6.4).
         package var round: UInt64
         package init(sentAt: UInt64, round: UInt64) {
             self.sentAt = sentAt
@@ -64,7 +69,7 @@ package struct RaftMessage: Hashable, Sendable {
         }
     }
 
-    /// AppendEntries (thesis 3.5).
+    /// AppendEntries (Raft thesis §3.5).
     package struct AppendRequest: Hashable, Sendable {
         /// The entry before the first of `entries`.
         package var previous: LogPosition
@@ -84,9 +89,10 @@ package struct RaftMessage: Hashable, Sendable {
 
     package struct AppendReply: Hashable, Sendable {
         package enum Outcome: Hashable, Sendable {
-            /// The follower's durable log equals the leader's up to here.
+            /// The follower's durable log matches the leader's up to this index.
             case matched(LogIndex)
-            /// `previous` did not match; `hint` is where it might (thesis 3.5, end).
+            /// The follower's log does not match at `previous`. `hint` is the latest position at
+            /// which it might (Raft thesis §3.5).
             case rejected(previous: LogIndex, hint: LogPosition)
         }
         package var outcome: Outcome
@@ -98,9 +104,9 @@ package struct RaftMessage: Hashable, Sendable {
     }
 
     package struct Heartbeat: Hashable, Sendable {
-        /// Never beyond what the leader knows the receiver to have.
+        /// The leader's commit index, capped at the receiver's match index.
         package var commit: LogIndex
-        /// The leader's own: how much there is to have.
+        /// The uncapped commit index, which shows a follower how far behind it is.
         package var leaderCommit: LogIndex
         package var stamp: Stamp
         package init(commit: LogIndex, leaderCommit: LogIndex, stamp: Stamp) {

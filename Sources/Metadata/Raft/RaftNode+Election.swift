@@ -1,6 +1,6 @@
 import Core
 
-/// Who has answered a candidate. Each node counts once.
+/// The votes or pre-votes that a candidate has received. Only a node's first reply counts.
 struct VoteTally: Hashable, Sendable {
     private var granted: [NodeID] = []
     private var refused: [NodeID] = []
@@ -20,8 +20,11 @@ struct VoteTally: Hashable, Sendable {
     }
 }
 
+/// Leader election with pre-vote, for both candidates and voters. A vote must be durable before it
+/// counts, so a node with a slow disk extends its election timer.
 extension RaftNode {
-    /// 3.4: from one to two election timeouts, so that split votes are rare.
+    /// Picks a random deadline 1 to 2 election timeouts away, so that split votes are rare (Raft
+    /// thesis §3.4).
     mutating func resetElectionDeadline(now: UInt64) {
         var random = SeededRandom(seed: randomState)
         randomState = random.next()
@@ -30,18 +33,20 @@ extension RaftNode {
         isElectionSlow = false
     }
 
-    /// A vote in an undecided election is on its way to the disk.
+    /// Whether this node has voted in an undecided election and the vote is not durable yet.
     var isVotePending: Bool {
         hardState != hardStateDurable && hardState.votedFor != nil && leader == nil
     }
 
-    /// What a disk like this one may need for a write: the sync in progress, and then its own.
+    /// The allowance for a write on a disk as slow as this node's. It covers two writes: the sync
+    /// already in progress, and then its own.
     private var slowDiskMilliseconds: UInt64 {
         min(writeMilliseconds * 2, timeoutMilliseconds * RaftLimits.slowTimeoutsMax)
     }
 
-    /// This node's vote is durable, and the other voters get time to store theirs. Heartbeats need
-    /// no disk, so neither leases nor the detection of a failed leader depend on this.
+    /// Called when this node's vote is durable, to give the other voters time to persist theirs.
+    /// Heartbeats need no disk, so neither leases nor the detection of a failed leader depend on
+    /// this.
     mutating func extendElection(now: UInt64) {
         electionDeadline = max(electionDeadline, now) + slowDiskMilliseconds
         isElectionSlow = isDiskSlow
@@ -49,8 +54,9 @@ extension RaftNode {
 
     private var isDiskSlow: Bool { slowDiskMilliseconds * 2 >= timeoutMilliseconds }
 
-    /// A voter; also one that the last entry of its log removes while that isn't committed: it may
-    /// be the only one that has the entry (4.2.2).
+    /// Whether this node may stand for election. Besides voters, that includes a voter whose
+    /// removal is not committed yet: it may be the only node that has that entry (Raft thesis
+    /// §4.2.2).
     var canCampaign: Bool {
         if installing != nil || !mayLead { return false }
         if membership.isVoter(id) { return true }
@@ -60,15 +66,16 @@ extension RaftNode {
         return previous.isVoter(id) && !membership.isLearner(id)
     }
 
-    /// Whether the disk here stands still. To campaign is in vain then: requests for votes would
-    /// wait behind the same write.
+    /// Whether the oldest pending write has waited so long that the disk counts as stalled.
+    /// Campaigning is useless then, because the vote requests would wait behind that write.
     func isDiskStuck(now: UInt64) -> Bool {
         guard let oldest = pendingWrites.first else { return false }
         return now >= oldest.at + timeoutMilliseconds * RaftLimits.stuckTimeoutsMax
             + slowDiskMilliseconds
     }
 
-    /// Whether a leader was heard so lately that its lease may not have ended.
+    /// Whether a leader's lease may still be valid: within the last election timeout, this node
+    /// received a leader's message or, as leader, sent one that a majority acknowledged.
     func hearsLeader(now: UInt64) -> Bool {
         if role == .leader { return now < quorumAckedAt(now: now) + timeoutMilliseconds }
         guard let leaderHeardAt else { return false }
@@ -77,7 +84,8 @@ extension RaftNode {
 
     var timeoutMilliseconds: UInt64 { configuration.electionTimeoutMilliseconds }
 
-    /// Pre-vote (9.6): asks whether an election could be won, before any term grows.
+    /// Starts a pre-vote, which checks that this node could win an election before any term is
+    /// incremented (Raft thesis §9.6).
     mutating func campaignRehearsal(now: UInt64) {
         if role == .candidate { lateVotes = votes }
         role = .preCandidate
@@ -88,13 +96,14 @@ extension RaftNode {
         concludeElection(now: now)
     }
 
+    /// Starts an election in the next term. `isForced` is set for a leadership transfer.
     mutating func campaign(isForced: Bool, now: UInt64) {
         lateVotes = nil
         role = .candidate
         leader = nil
         hardState = HardState(term: term.next, votedFor: id)
         startTally(now: now)
-        // The own vote counts when it is durable: see `persisted`.
+        // The candidate's own vote counts only once it is durable: see `persisted`.
         requestVotes(term: term, isPreVote: false, isForced: isForced)
     }
 
@@ -127,7 +136,8 @@ extension RaftNode {
         let isGranted = grants(request, from: message, now: now)
         let reply = RaftMessage.VoteReply(isPreVote: request.isPreVote, isGranted: isGranted)
         if request.isPreVote {
-            // A split vote costs several syncs, so one of two simultaneous rivals yields.
+            // On slow disks a split vote costs several syncs, so of two simultaneous pre-candidates
+            // the one with the higher id yields.
             if isGranted, role == .preCandidate, isDiskSlow, message.from < id { role = .follower }
             send(.voteReply(reply), to: message.from, term: isGranted ? message.term : term)
             return
@@ -142,14 +152,14 @@ extension RaftNode {
     private func grants(
         _ request: RaftMessage.VoteRequest, from message: RaftMessage, now: UInt64
     ) -> Bool {
-        // 3.6.1: whoever lacks a committed entry does not win.
+        // A candidate whose log is less up-to-date may lack a committed entry (Raft thesis §3.6.1).
         guard request.last >= log.last || Mutation.isOn(.voteForShorterLog) else { return false }
         if !request.isForced, hearsLeader(now: now) { return false }
         if request.isPreVote, message.term > term {
-            // A new term would discard the votes that are being stored.
+            // A new term would discard the votes that are still being persisted.
             return !isVotePending && !(isElectionSlow && now < electionDeadline)
         }
-        // 3.4: one vote a term, first come, first served.
+        // One vote per term, first come, first served (Raft thesis §3.4).
         if let votedFor = hardState.votedFor, !Mutation.isOn(.voteTwice) {
             return votedFor == message.from
         }
@@ -169,7 +179,8 @@ extension RaftNode {
         concludeElection(now: now)
     }
 
-    /// 3.10: the leader hands over; no pre-vote, no waiting.
+    /// Accepts a leadership transfer by campaigning at once, without a pre-vote (Raft thesis
+    /// §3.10).
     mutating func receiveTimeoutNow(from node: NodeID, now: UInt64) {
         guard role != .leader, canCampaign, !isDiskStuck(now: now), node == leader else { return }
         campaign(isForced: true, now: now)

@@ -1,9 +1,10 @@
 import Core
 
+/// The follower's side of replication: handling the leader's heartbeats, appends and snapshots.
 extension RaftNode {
-    /// A message of the term's leader.
+    /// Accepts `node` as the leader of the current term, and restarts the election timer.
     ///
-    /// - Returns: `false` if it can't be one: this node leads the term itself.
+    /// - Returns: `false` if this node leads the term itself, so the message must be ignored.
     mutating func followLeader(_ node: NodeID, now: UInt64) -> Bool {
         guard role != .leader else { return false }
         role = .follower
@@ -17,21 +18,23 @@ extension RaftNode {
     mutating func receive(_ heartbeat: RaftMessage.Heartbeat, from node: NodeID) {
         heardOf(max(heartbeat.commit, heartbeat.leaderCommit))
         if installing == nil {
-            // The leader names nothing that this node has not said to be durable in this term.
+            // `heartbeat.commit` never exceeds what this node acknowledged as durable in this term,
+            // so a shorter log has lost data.
             if heartbeat.commit > log.last.index { forgotten = heartbeat.commit }
             learnCommit(min(heartbeat.commit, log.last.index))
         }
         send(.heartbeatReply(.init(stamp: heartbeat.stamp)), to: node)
     }
 
-    /// 3.5, with the log in memory running ahead of the disk: the answer waits for it.
+    /// Handles AppendEntries (Raft thesis §3.5). The entries enter the in-memory log at once, and
+    /// the acknowledgement is held back until they are durable.
     mutating func receive(_ request: RaftMessage.AppendRequest, from node: NodeID) {
         heardOf(request.commit)
         if request.previous.index <= commit {
             if contradictsCommitted(request.previous) { return }
             for entry in request.entries where contradictsCommitted(entry.position) { return }
         }
-        // What is dropped is sent again after a heartbeat.
+        // Dropping the request is safe: the leader resends it after a heartbeat.
         if installing != nil || isBehindApplying { return }
         guard request.previous.index >= commit else {
             answer(.matched(commit), to: node, stamp: request.stamp)
@@ -51,9 +54,10 @@ extension RaftNode {
         answer(.matched(matched), to: node, stamp: request.stamp)
     }
 
-    /// Whether an entry of the leader's log cannot be reconciled with what is committed here.
+    /// Whether an entry of the leader's log conflicts with this node's committed entries. If so,
+    /// sets `diverged`.
     private mutating func contradictsCommitted(_ position: LogPosition) -> Bool {
-        // Terms grow along a log, so a later entry cannot have an earlier term.
+        // Terms never decrease along a log, so a later entry cannot have an earlier term.
         let fits =
             position.index <= commit
             ? contains(position) : position.term >= log.term(at: commit) ?? .zero
@@ -74,19 +78,22 @@ extension RaftNode {
             .appendReply(.init(outcome: outcome, stamp: stamp)), to: node, isPromise: isPromise)
     }
 
-    /// Where the leader's log and this one may agree: at the commit index they do.
+    /// The latest position at which the leader's log may match this one. They always match at the
+    /// commit index.
     private func hint(for previous: LogPosition) -> LogPosition {
         let newest = log.newestPosition(notAfter: previous.index, termMax: previous.term)
         if let newest, newest.index > commit { return newest }
         return LogPosition(index: commit, term: log.term(at: commit) ?? .zero)
     }
 
-    /// More is in memory than a leader would let wait, and applying will free it.
+    /// Whether unapplied entries take more than twice the memory that a leader allows, and applying
+    /// the committed ones will free some.
     private var isBehindApplying: Bool {
         unappliedBytes > configuration.unappliedBytesMax * 2 && applied < commit
     }
 
-    /// Skips entries that are there already: an old message must not cut off newer entries (3.5).
+    /// Appends the entries, truncating the log only at a real conflict: a delayed message must not
+    /// remove newer entries (Raft thesis §3.5).
     private mutating func take(_ entries: [RaftEntry]) {
         for entry in entries {
             if entry.index <= log.last.index {
@@ -118,16 +125,17 @@ extension RaftNode {
         if index > commit { commit = index }
     }
 
-    // MARK: Snapshots (5.2)
+    // MARK: Snapshots (Raft thesis §5)
 
     mutating func receive(_ mark: SnapshotMark, from node: NodeID) {
-        // Terms grow along a log and end at its leader's: behind a later one nothing could follow.
+        // Ignore a snapshot from a term later than the leader's: terms never decrease along a log,
+        // so the leader's entries could not follow it.
         guard installing == nil, mark.position.term <= term else { return }
         if contradictsCommitted(mark.position) { return }
         if mark.position.index <= commit {
             answer(.matched(commit), to: node, stamp: .zero)
         } else if log.term(at: mark.position.index) == mark.position.term {
-            // The log has all of it, and maybe more.
+            // The log already contains every entry that the snapshot covers.
             learnCommit(mark.position.index)
             answer(.matched(mark.position.index), to: node, stamp: .zero)
         } else {
@@ -136,7 +144,8 @@ extension RaftNode {
         }
     }
 
-    /// `snapshotToInstall` is in place, durably: state machine, log and mark.
+    /// Reports that ``RaftReady/snapshotToInstall`` has durably replaced the state machine, the log
+    /// and the log's mark.
     package mutating func snapshotInstalled(now: MonotonicTime) {
         guard let mark = installing else { return }
         installing = nil

@@ -1,5 +1,7 @@
 import Core
 
+/// The leader's side of replication: accepting proposals, sending appends and heartbeats, handling
+/// the replies and advancing the commit index. A `slot` is a member's index in `progress`.
 extension RaftNode {
     mutating func becomeLeader(now: UInt64) {
         role = .leader
@@ -10,7 +12,8 @@ extension RaftNode {
         heartbeatDue = now
         termStart = log.last.index.next
         rebuildProgress(now: now)
-        // 3.6.2, 6.4: what older terms left is committed by an entry of this one.
+        // Entries of earlier terms can only be committed through an entry of this term (Raft thesis
+        // §3.6.2, §6.4).
         appendOwn(.empty)
     }
 
@@ -27,7 +30,8 @@ extension RaftNode {
     }
 
     mutating func tickLeader(now: UInt64) {
-        // Check-quorum (6.2): a leader that a partition cut off stops refusing better ones.
+        // Check-quorum (Raft thesis §6.2): a leader that has lost contact with a majority steps
+        // down, so that it does not keep refusing to vote for a new one.
         if now >= quorumAckedAt(now: now) + timeoutMilliseconds,
             !Mutation.isOn(.leaseWithoutAnswers), !Mutation.isOn(.readWithoutRound)
         {
@@ -42,9 +46,9 @@ extension RaftNode {
         if now >= heartbeatDue { isHeartbeatWanted = true }
     }
 
-    /// Whether a majority would get further without this leader: its members have entries that the
-    /// disk here lacks, or wait for older ones that only this disk could give them. Where there is
-    /// no such majority, a slow leader is better than none.
+    /// Whether a majority would make more progress without this leader. That holds if its members
+    /// are responsive, and each has entries that the leader's disk lacks or is waiting for that
+    /// disk to supply older entries or a snapshot. Otherwise a slow leader is better than none.
     private func canOthersGoOn(now: UInt64) -> Bool {
         if commit > durable { return true }
         let able = progress.count { peer in
@@ -66,7 +70,8 @@ extension RaftNode {
         return now.milliseconds > write.at + others * RaftLimits.lagFactor
     }
 
-    /// When the leader sent what a majority has answered.
+    /// The latest send time that a majority has acknowledged. A member that has not replied yet
+    /// counts from when the leader began to track it.
     func quorumAckedAt(now: UInt64) -> UInt64 {
         let id = id
         return Quorum.reached(
@@ -76,7 +81,7 @@ extension RaftNode {
 
     // MARK: Proposals
 
-    /// All of `commands` or none.
+    /// Appends all of `commands` to the log, or none if it throws.
     package mutating func propose(
         _ commands: [[UInt8]], now: MonotonicTime
     ) throws(RaftError) -> RaftProposal {
@@ -96,7 +101,8 @@ extension RaftNode {
 
     func checkProposal() throws(RaftError) {
         guard role == .leader else { throw .notLeader(leader: leaderHint) }
-        // A leader that is removed still commits its removal, but nothing else (4.2.2).
+        // A leader that is being removed commits its removal but accepts nothing new (Raft thesis
+        // §4.2.2).
         guard membership.isVoter(id) else { throw .notLeader(leader: nil) }
         if let transfer { throw .transferring(to: transfer.to) }
     }
@@ -115,7 +121,8 @@ extension RaftNode {
         if role == .leader { isHeartbeatWanted = true }
     }
 
-    /// All appends and heartbeats that are due; one batch, whatever was proposed since the last.
+    /// Sends the heartbeats and appends that are due. All proposals since the last call are
+    /// batched.
     mutating func sendAll(now: UInt64) {
         if isRoundWanted {
             isRoundWanted = false
@@ -151,7 +158,8 @@ extension RaftNode {
         }
     }
 
-    /// - Returns: `false` if the entries are not in memory: they were asked for.
+    /// - Returns: `false` if the entries are not in memory, so that they or a snapshot were
+    ///   requested from the caller instead.
     @discardableResult
     private mutating func sendAppend(slot: Int, isEmpty: Bool, now: UInt64) -> Bool {
         let next = progress[slot].next
@@ -179,6 +187,8 @@ extension RaftNode {
         progress[slot].sent(through: previous.index + entries.count, bytes: bytes)
     }
 
+    /// Asks the caller for entries that were evicted from memory, or for a snapshot if they were
+    /// compacted.
     private mutating func fetchOlder(slot: Int) {
         let next = progress[slot].next
         if next < log.firstOnDisk {
@@ -193,8 +203,9 @@ extension RaftNode {
         }
     }
 
-    /// Answer to `entriesWanted`: the entries from `from` as far as `bytesMax` goes (one may
-    /// exceed it), and the term of the one before. No entries: they are gone or unreadable.
+    /// Completes a ``RaftReady/entriesWanted`` request with the entries from `wanted.from`, up to
+    /// `bytesMax` (a single entry may exceed it), and the term of the entry before them. Pass no
+    /// entries if they are compacted or unreadable; the follower then gets a snapshot.
     package mutating func supply(
         _ wanted: RaftReady.EntriesWanted, previousTerm: Term, entries: [RaftEntry],
         now: MonotonicTime
@@ -210,7 +221,7 @@ extension RaftNode {
             outbox.snapshotsToSend.append(wanted.node)
             return
         }
-        // What is applied can't have changed since it was read.
+        // Only applied entries are certain not to have changed since they were read.
         let usable = entries.prefix { $0.index <= applied }
         sendEntries(
             Array(usable), bytes: usable.reduce(0) { $0 + $1.byteCount },
@@ -218,24 +229,26 @@ extension RaftNode {
             now: now.milliseconds)
     }
 
-    /// The stream begun for `snapshotsToSend` has ended. `isDelivered`: the receiver has all bytes.
+    /// Reports that a transfer requested by ``RaftReady/snapshotsToSend`` has ended. `isDelivered`
+    /// means that the receiver has all bytes.
     package mutating func snapshotSent(
         to node: NodeID, mark: SnapshotMark, isDelivered: Bool, now: MonotonicTime
     ) {
         guard let slot = slot(of: node), progress[slot].state == .snapshot else { return }
         let next = isDelivered ? mark.position.index.next : progress[slot].match.next
         progress[slot].becomeProbe(next: min(next, log.last.index.next))
-        // The next heartbeat's reply starts the probing: time to install, or a pause.
+        // Probe only after the next heartbeat reply. That gives the follower time to install the
+        // snapshot, or spaces out retries after a failure.
         progress[slot].isProbeOut = true
     }
 
-    // MARK: Answers
+    // MARK: Replies
 
     func slot(of node: NodeID) -> Int? { progress.firstIndex { $0.node == node } }
 
     mutating func receive(_ reply: RaftMessage.AppendReply, from node: NodeID, now: UInt64) {
         guard role == .leader, let slot = slot(of: node) else { return }
-        // Nobody has more of this term than its leader wrote.
+        // Ignore an impossible reply: no follower can match more than the leader's whole log.
         if case .matched(let index) = reply.outcome, index > log.last.index { return }
         progress[slot].acknowledge(reply.stamp)
         switch reply.outcome {
@@ -258,19 +271,20 @@ extension RaftNode {
         concludeReads()
     }
 
-    /// 3.5, end: skips what can't match, a term at a time on both sides.
+    /// Moves a follower's `next` back after a rejection. Both sides skip a whole term of
+    /// conflicting entries at a time (Raft thesis §3.5).
     private mutating func backUp(slot: Int, rejected: LogIndex, hint: LogPosition) {
         let peer = progress[slot]
         switch peer.state {
         case .snapshot: return
-        case .probe where peer.next != rejected.next: return  // An old answer.
-        // An old answer, or a disk that lied: no faster than heartbeats.
+        case .probe where peer.next != rejected.next: return  // A stale reply.
+        // A stale reply, or the follower lost acknowledged entries. Retry only after a heartbeat.
         case .probe where rejected <= peer.match: return
         case .replicate where rejected <= peer.match: return
         case .probe, .replicate: break
         }
         let agreed = log.newestPosition(notAfter: hint.index, termMax: hint.term)
-        // Nil: before what this log knows, so that the follower's word is all there is.
+        // If the hint precedes this log's known terms, use it unchecked.
         let next = (agreed?.index ?? hint.index).next
         progress[slot].becomeProbe(next: max(min(rejected, next), LogIndex.zero.next))
         isAppendWanted = true
@@ -289,13 +303,14 @@ extension RaftNode {
         concludeReads()
     }
 
-    /// A follower answers heartbeats, and acknowledges nothing: what it was sent may be lost.
+    /// Checks for lost appends when a follower replies to heartbeats but acknowledges no entries.
     private mutating func findOut(slot: Int, now: UInt64) {
         let isInMemory = progress[slot].next > log.start.index
         if isInMemory {
             sendAppend(slot: slot, isEmpty: true, now: now)
         } else {
-            // Nothing in memory can ask there, and behind a full window nothing is read from disk.
+            // An empty append needs its previous entry in memory, and a full in-flight window
+            // blocks reads from disk. Probing clears the window.
             progress[slot].becomeProbe(next: progress[slot].match.next)
             isAppendWanted = true
         }
@@ -308,8 +323,8 @@ extension RaftNode {
 
     // MARK: Commit
 
-    /// 3.6.2: an entry is committed when a majority has it and it is of the leader's term; then
-    /// all before it are.
+    /// Commits the highest entry that a majority has stored, and all before it, provided that it is
+    /// of the leader's term (Raft thesis §3.6.2).
     mutating func advanceCommit(now: UInt64) {
         let matches = progress.lazy.filter { $0.isVoter || Mutation.isOn(.countLearners) }
             .map(\.match)

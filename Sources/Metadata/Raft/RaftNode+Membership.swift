@@ -1,20 +1,23 @@
 import Core
 
-/// A learner that becomes a voter once the promotion of another one is durable.
+/// The second half of a `promotePair`: `node` becomes a voter once the entry at `first`, which
+/// promotes the other learner, is durable.
 struct SecondPromotion: Hashable, Sendable {
     let node: NodeID
     let first: LogPosition
 }
 
+/// Membership changes and leadership transfer.
 extension RaftNode {
-    /// 4.1: one voter at a time. The change is in effect at once; it is done when the entry at the
-    /// position returned is committed.
+    /// Proposes a single-server change (Raft thesis §4.1). It takes effect at once, and is complete
+    /// when the entry at the returned position is committed.
     package mutating func proposeMembership(
         _ change: MembershipChange, now: MonotonicTime
     ) throws(RaftError) -> LogPosition {
         try checkProposal()
-        // One at a time, and not before an entry of this term is committed: or two leaders' changes
-        // could have majorities that do not meet (Ongaro, raft-dev, 10 July 2015).
+        // Allow one change at a time, and none before an entry of this term is committed. Otherwise
+        // the changes of two leaders could have disjoint majorities (Ongaro, raft-dev, 10 July
+        // 2015).
         guard commit >= termStart, memberships.currentIndex <= commit else {
             throw .membershipBusy
         }
@@ -32,9 +35,10 @@ extension RaftNode {
 
     /// Completes ``MembershipChange/promotePair(_:_:)``.
     ///
-    /// The rule of one change at a time keeps the membership before a change from electing a leader
-    /// that lacks it. Here that membership is this node alone, and any other leader has the entry
-    /// too. So once the entry is durable here, it is never cut off, as if it were committed.
+    /// This does not wait for the first promotion to commit. The one-at-a-time rule exists to stop
+    /// the old membership from electing a leader that lacks the change. Here the old membership is
+    /// this node alone, and any other leader must have the entry too. So once the entry is durable
+    /// locally it can never be truncated, just as if it were committed.
     mutating func promoteSecondIfDue(now: MonotonicTime) {
         guard let due = secondPromotion, durable >= due.first.index else { return }
         secondPromotion = nil
@@ -51,7 +55,8 @@ extension RaftNode {
         return log.last
     }
 
-    /// Keeps what is known of members that stay. This node is always among them.
+    /// Matches `progress` to the membership, keeping the progress of members that stay. This node
+    /// is always included, even while it is being removed.
     mutating func rebuildProgress(now: UInt64) {
         let members = membership.voters + membership.learners
         let isMember = membership.contains(id)
@@ -66,8 +71,9 @@ extension RaftNode {
         recordOwnProgress()
     }
 
-    /// 4.2.2: a leader that isn't a member leads until its removal is committed. The best voter
-    /// goes on without an election time-out.
+    /// Steps down once this leader's own removal is committed (Raft thesis §4.2.2). To avoid
+    /// waiting for an election timeout, it sends `timeoutNow` to the fully caught-up voter that
+    /// acknowledged last.
     mutating func leaveAsRemoved(now: UInt64) {
         isHeartbeatWanted = true
         sendAll(now: now)
@@ -77,8 +83,8 @@ extension RaftNode {
         becomeFollower(term: term, leader: nil, now: now)
     }
 
-    /// 3.10: stops taking proposals, brings `node` up to date, and lets it campaign at once. Given
-    /// up after an election time-out.
+    /// Stops accepting proposals, brings `node` up to date, and tells it to campaign at once (Raft
+    /// thesis §3.10). The transfer is abandoned after an election timeout.
     package mutating func transferLeadership(
         to node: NodeID, now: MonotonicTime
     ) throws(RaftError) {
@@ -90,11 +96,13 @@ extension RaftNode {
         if let slot = slot(of: node) { continueTransfer(slot: slot) }
     }
 
+    /// Sends `timeoutNow` if the member in `slot` is the transfer's target and has the whole log.
     mutating func continueTransfer(slot: Int) {
         guard role == .leader, slot < progress.count, let transfer, !transfer.isSent,
             transfer.to == progress[slot].node, progress[slot].match == log.last.index
         else { return }
-        // From here on the lease says nothing, even if the transfer is given up (6.4.1).
+        // The target can now win an election at any time, even if the transfer is abandoned, so the
+        // lease is no longer safe (Raft thesis §6.4.1).
         isLeaseForfeited = true
         self.transfer?.isSent = true
         send(.timeoutNow, to: transfer.to)

@@ -1,19 +1,22 @@
 import Core
 
-/// Linearizable reads without writing to the log (6.4).
+/// Linearizable reads that do not write to the log (Raft thesis §6.4). ReadIndex confirms
+/// leadership with a round of heartbeats; a lease read skips that round by relying on clocks.
 extension RaftNode {
-    /// ReadIndex. Answered in ``RaftReady/readStates`` under `token`, once, unless this throws.
+    /// Starts a ReadIndex read. Unless this throws, the result appears exactly once in
+    /// ``RaftReady/readStates`` under `token`.
     package mutating func readIndex(token: UInt64, now: MonotonicTime) throws(RaftError) {
         guard role == .leader else { throw .notLeader(leader: leaderHint) }
         guard pendingReads.count < configuration.pendingReadsMax else { throw .overloaded }
-        // Reads that came since the last heartbeats left share the next round.
+        // All reads that arrived since the last round was sent share the next one.
         isRoundWanted = true
-        // Before its first entry is committed a leader does not know what is (6.4, step 1).
+        // A leader's commit index may be stale until the first entry of its term commits.
         let index = Mutation.isOn(.readBeforeOwnEntry) ? commit : max(commit, termStart)
         pendingReads.append(PendingRead(token: token, index: index, round: round + 1))
         if membership.voters == [id] || Mutation.isOn(.readWithoutRound) { concludeReads() }
     }
 
+    /// Releases the reads whose round a majority has acknowledged and whose index is committed.
     mutating func concludeReads() {
         guard !pendingReads.isEmpty else { return }
         let id = id
@@ -29,14 +32,16 @@ extension RaftNode {
         }
     }
 
-    /// A read that begins now may be answered from a state that has applied this index (6.4.1).
-    /// Nil: use `readIndex`. `now` must be read for this call, not before.
+    /// The index that a state must have applied to serve a read that begins now (Raft thesis
+    /// §6.4.1). `now` must be read for this call, not earlier.
+    ///
+    /// - Returns: `nil` without a valid lease; use `readIndex` then.
     package func leaseReadIndex(now: MonotonicTime) -> LogIndex? {
         leaseEnd(now: now) == nil ? nil : commit
     }
 
-    /// When the lease that is valid `now` ends, by this node's clock: until then nobody else leads,
-    /// unless this node starts a transfer (6.4.1). Nil: there is none.
+    /// When the current lease ends by this node's clock; `nil` without a valid lease. No other node
+    /// can become leader before then, unless this one starts a transfer (Raft thesis §6.4.1).
     package func leaseEnd(now: MonotonicTime) -> MonotonicTime? {
         guard role == .leader, commit >= termStart, !isLeaseForfeited else { return nil }
         let id = id

@@ -1,7 +1,9 @@
 import Core
 
+/// Collects the node's pending output into a ``RaftReady`` for the caller to persist, send and
+/// apply.
 extension RaftNode {
-    /// Whether `ready(now:)` has anything to say.
+    /// Whether `ready(now:)` has work to return.
     package var hasReady: Bool {
         if pendingWrites.count >= RaftLimits.pendingWritesMax { return false }
         return !outbox.isEmpty || hardState != hardStateWritten || written < log.last.index
@@ -10,8 +12,8 @@ extension RaftNode {
             || outbox.softStateSent != softState
     }
 
-    /// All that is to be done now. Empty while ``RaftLimits/pendingWritesMax`` writes are not yet
-    /// durable.
+    /// Returns all pending work. As backpressure, the result is empty while
+    /// ``RaftLimits/pendingWritesMax`` writes are not yet durable.
     package mutating func ready(now: MonotonicTime) -> RaftReady {
         var ready = RaftReady()
         guard pendingWrites.count < RaftLimits.pendingWritesMax else { return ready }
@@ -47,6 +49,8 @@ extension RaftNode {
         swap(&ready.messagesNow, &outbox.messagesNow)
         swap(&ready.messagesAfterPersist, &outbox.messagesAfterPersist)
         let isWriting = ready.hardState != nil || !ready.entries.isEmpty
+        // Even with nothing new to write, a message must not overtake the earlier writes that it
+        // depends on, so it gets an empty write of its own.
         if isWriting || !ready.messagesAfterPersist.isEmpty && !pendingWrites.isEmpty {
             ready.write = nextWrite
             pendingWrites.append(
@@ -54,7 +58,7 @@ extension RaftNode {
                     number: nextWrite, last: written, hardState: hardState, at: now))
             nextWrite += 1
         } else if !ready.messagesAfterPersist.isEmpty {
-            // Everything they promise is durable.
+            // No write is pending, so the state that these messages depend on is already durable.
             ready.messagesNow.append(contentsOf: ready.messagesAfterPersist)
             ready.messagesAfterPersist = []
         }
@@ -78,7 +82,10 @@ extension RaftNode {
         handedOutBytes += bytes
     }
 
-    /// - Parameter isPromise: it tells of a vote or of entries, which must be durable before.
+    /// Queues a message for the next ready.
+    ///
+    /// - Parameter isPromise: The message reports a vote or stored entries, so it may be sent only
+    ///   once they are durable.
     mutating func send(
         _ kind: RaftMessage.Kind, to node: NodeID, term: Term? = nil, isPromise: Bool = false
     ) {

@@ -1,8 +1,10 @@
 import Core
 
+/// The entry points for messages and for the passage of time. Terms are compared here, so the
+/// handlers for each kind of message need not.
 extension RaftNode {
-    /// Takes a message in. `now` must be read after the message arrived: a leader's lease rests
-    /// on when its followers say they heard it.
+    /// Processes a message. `now` must be read after the message arrived: the leader's lease relies
+    /// on this node refusing votes for a full election timeout after receiving it.
     package mutating func step(_ message: RaftMessage, now: MonotonicTime) {
         guard message.to == id, message.from != id else { return }
         let now = now.milliseconds
@@ -30,15 +32,18 @@ extension RaftNode {
         }
     }
 
-    /// - Returns: whether the message is still to be looked at.
+    /// Handles a message with a newer term, usually by becoming a follower in that term.
+    ///
+    /// - Returns: `false` if the message must be ignored.
     private mutating func takeNewerTerm(of message: RaftMessage, now: UInt64) -> Bool {
         switch message.kind {
         case .vote(let request):
-            // Who hears a leader does not help to depose it (4.2.3, 6.4.1).
+            // A node in contact with a leader ignores vote requests. This stops disruptive
+            // candidates (Raft thesis §4.2.3) and protects the leader's lease (§6.4.1).
             if !request.isForced, hearsLeader(now: now) { return false }
             if !request.isPreVote { becomeFollower(term: message.term, leader: nil, now: now) }
         case .voteReply(let reply) where reply.isPreVote && reply.isGranted:
-            break  // The term that was asked for; nobody is in it yet.
+            break  // It carries the proposed term, which no node has entered yet.
         case .append, .heartbeat, .snapshot:
             becomeFollower(term: message.term, leader: message.from, now: now)
         case .voteReply, .appendReply, .heartbeatReply, .timeoutNow:
@@ -47,7 +52,8 @@ extension RaftNode {
         return true
     }
 
-    /// Tells the sender which term it is, so that it does not go on for ever (3.3).
+    /// Replies with the current term, so that a stale leader or candidate steps down (Raft thesis
+    /// §3.3).
     private mutating func answerOlderTerm(of message: RaftMessage) {
         switch message.kind {
         case .append, .heartbeat, .snapshot:
@@ -60,12 +66,13 @@ extension RaftNode {
         }
     }
 
-    /// Whether ``tick(now:)`` would do something: heartbeats are due, or nobody leads for long.
+    /// Whether a leader's heartbeats are due or, in any other role, the election timer has expired.
     package func isTickDue(now: MonotonicTime) -> Bool {
         now.milliseconds >= (role == .leader ? heartbeatDue : electionDeadline)
     }
 
-    /// Call about every half heartbeat, at least where ``isTickDue(now:)``.
+    /// Runs the timers. Call it about twice per heartbeat interval, and at least whenever
+    /// ``isTickDue(now:)``.
     package mutating func tick(now: MonotonicTime) {
         let now = now.milliseconds
         if role == .leader {

@@ -1,82 +1,96 @@
 import Core
 import DequeModule
 
-/// One member of one Raft group. The numbers in comments are sections of Ongaro's thesis,
+/// One member of one Raft group, as a deterministic state machine without I/O, threads or a clock.
+///
+/// The caller feeds it messages, ticks and proposals, and collects the resulting work with
+/// `ready(now:)`: writes to persist, messages to send and entries to apply. An item is *handed out*
+/// once a ``RaftReady`` has carried it. See <doc:Raft> for the caller's duties.
+///
+/// Times of type `UInt64` are milliseconds of this node's monotonic clock. "Raft thesis" is Ongaro,
 /// "Consensus: Bridging Theory and Practice" (2014).
 package struct RaftNode: Hashable, Sendable {
     package let configuration: RaftConfiguration
 
-    // What is durable or on its way to the disk.
+    // Persistent state, which is durable or about to be written.
     var hardState: HardState
-    /// As last given to the shell, and as last known to be durable.
+    /// The hard state that was last handed out for writing.
     var hardStateWritten: HardState
+    /// The hard state that was last reported durable.
     var hardStateDurable: HardState
     var log: LogTail
     var memberships: MembershipHistory
-    /// The last entry given to the shell to write. At least `durable`.
+    /// The last entry handed out for writing. At least `durable`.
     var written: LogIndex
     var durable: LogIndex
     var pendingWrites: Deque<PendingWrite> = []
     var nextWrite: UInt64 = 1
-    /// How long the latest writes took to become durable.
+    /// How long the most recently completed write took to become durable.
     var writeMilliseconds: UInt64 = 0
 
-    // What is committed. `applied` <= `handedOut` <= `commit`, and `handedOut` <= `durable`.
+    // Commit state. `applied` <= `handedOut` <= `commit`, and `handedOut` <= `durable`.
     var commit: LogIndex
+    /// The last committed entry handed out for applying.
     var handedOut: LogIndex
     var applied: LogIndex
     /// Bytes of the entries after `applied`.
     var unappliedBytes = 0
     /// Bytes of the entries handed out and not applied.
     var handedOutBytes = 0
+    /// A received snapshot that the caller has yet to install.
     var installing: SnapshotMark?
     var isInstallHandedOut = false
 
-    // Every role.
+    // State of every role.
     package internal(set) var role = RaftRole.follower
     package internal(set) var leader: NodeID?
     var randomState: UInt64
     var electionDeadline: UInt64 = 0
-    /// When a leader was last heard. Outlives terms: it is what leases of leaders rest on.
+    /// When the last message from a leader arrived. It is kept across terms, because that leader's
+    /// lease relies on this node not voting for an election timeout afterwards.
     package internal(set) var leaderHeardAt: UInt64?
     var votes = VoteTally()
-    /// Of this node's candidacy in the current term, after its timeout. Votes from slow disks still
-    /// count until another term or a leader is known.
+    /// The tally of this node's candidacy in the current term, kept after the election timed out.
+    /// Votes delayed by slow disks still count until a newer term or a leader is known.
     var lateVotes: VoteTally?
-    /// This node's vote was slow to store, so the election has until `electionDeadline`.
+    /// This node's vote was slow to persist, so it refuses pre-votes until `electionDeadline` to
+    /// let the current election finish.
     var isElectionSlow: Bool = false
-    /// Cleared by the shell while the state machine is unusable. The node votes and takes entries,
-    /// but does not campaign; a leader steps down unless it is transferring leadership.
+    /// Cleared by the caller while the state machine is unusable. The node still votes and accepts
+    /// entries, but does not campaign; a leader steps down unless it is transferring leadership.
     package var mayLead = true
 
-    /// The most that a leader has said to be committed since the start; `nil`: none was heard.
+    /// The highest commit index that a leader has reported since this node started; `nil` if none
+    /// has.
     package internal(set) var toldCommit: LogIndex?
 
-    /// Not nil: the log ends before this entry, which this node has acknowledged. It is an older
-    /// copy, or lost what was synced; votes may be forgotten too. The shell stops for good.
+    /// An entry that this node once acknowledged but that is beyond the end of its log. The disk
+    /// was restored from an older copy or lost synced data, so votes may be lost too. When this is
+    /// set, the caller must stop the node permanently.
     package internal(set) var forgotten: LogIndex?
-    /// Not nil: the leader's log differs at this entry from what this node has committed. That
-    /// takes a quorum that was restored from older copies. Nothing was discarded; the shell stops.
+    /// An index at which the leader's log conflicts with this node's committed entries, which
+    /// requires a quorum restored from older copies. Nothing was discarded; the caller must stop.
     package internal(set) var diverged: LogIndex?
 
-    // A leader.
-    /// Every member of the group and this node, in no particular order.
+    // Leader state.
+    /// One for each member and always one for this node, in no particular order.
     var progress: [Progress] = []
-    /// The leader's first entry.
+    /// The index of the leader's first entry in its term.
     var termStart = LogIndex.zero
     var heartbeatDue: UInt64 = 0
-    /// Somebody may be sent entries.
+    /// The next ready should check whether any follower can be sent entries.
     var isAppendWanted = false
-    /// Everybody should hear of the commit index now.
+    /// The next ready should send heartbeats to all members.
     var isHeartbeatWanted = false
-    /// Reads wait for a round of heartbeats that has not left.
+    /// Pending reads need a new round of heartbeats.
     var isRoundWanted = false
+    /// The latest round of heartbeats that confirms leadership for ReadIndex reads.
     var round: UInt64 = 0
     var pendingReads: Deque<PendingRead> = []
     var transfer: Transfer?
     var secondPromotion: SecondPromotion?
-    /// Somebody may win an election without waiting for the lease to end: no more leases in
-    /// this term.
+    /// Set once `timeoutNow` was sent. Its recipient can win an election before the lease ends, so
+    /// this leader uses no lease for the rest of its term.
     package internal(set) var isLeaseForfeited = false
 
     var outbox = Outbox()
@@ -112,7 +126,8 @@ package struct RaftNode: Hashable, Sendable {
         }
         precondition(applied <= durable, "the state machine is not ahead of the log")
         precondition(hardState.term >= log.last.term, "a term is stored before its entries")
-        // This node may have answered a leader just before it stopped; the lease holds (6.4.1).
+        // This node may have responded to a leader just before it restarted, so it must honour that
+        // leader's lease (Raft thesis §6.4.1).
         if hardState.term > .zero { leaderHeardAt = now.milliseconds }
         outbox.softStateSent = softState
         log.evict(through: applied, bytesMax: configuration.tailBytesMax)
@@ -120,30 +135,33 @@ package struct RaftNode: Hashable, Sendable {
         if memberships.current.voters == [id] { electionDeadline = now.milliseconds }
     }
 
-    /// A write given to the shell. `last` shrinks when what it wrote is cut off in the meantime.
+    /// A write that was handed out and is not durable yet. `last`, the last index that it covers,
+    /// shrinks if the log is truncated in the meantime.
     struct PendingWrite: Hashable, Sendable {
         var number: UInt64
         var last: LogIndex
         var hardState: HardState
-        /// When it was given to the shell.
+        /// When it was handed out.
         var at: UInt64
-        /// Of a leader: when the other members had committed it.
+        /// On a leader: when the followers' acknowledgements committed it, ahead of the local disk.
         var committedAt: UInt64?
     }
 
+    /// A ReadIndex read that waits for a majority to acknowledge `round` and for `index` to commit.
     struct PendingRead: Hashable, Sendable {
         var token: UInt64
         var index: LogIndex
         var round: UInt64
     }
 
+    /// A leadership transfer in progress. `isSent` refers to the `timeoutNow` message.
     struct Transfer: Hashable, Sendable {
         var to: NodeID
         var deadline: UInt64
         var isSent = false
     }
 
-    /// What the next ready will carry.
+    /// Output that is collected for the next ready.
     struct Outbox: Hashable, Sendable {
         var messagesNow: [RaftMessage] = []
         var messagesAfterPersist: [RaftMessage] = []
@@ -159,7 +177,7 @@ package struct RaftNode: Hashable, Sendable {
     }
 }
 
-// MARK: - What is known
+// MARK: - Queries
 
 extension RaftNode {
     package var id: NodeID { configuration.id }
@@ -171,19 +189,20 @@ extension RaftNode {
     /// When the oldest write that is not durable yet was handed out, in milliseconds.
     package var oldestPendingWriteAt: UInt64? { pendingWrites.first?.at }
     package var lastPosition: LogPosition { log.last }
-    /// In effect, committed or not.
+    /// The latest membership in the log, which is in effect whether or not it is committed.
     package var membership: Membership { memberships.current }
-    /// Whether the leader's own first entry is committed: its state is complete then.
+    /// Whether this node leads and has committed an entry of its term. Only then is its commit
+    /// index known to be current.
     package var isLeaderEstablished: Bool { isLeader && commit >= termStart }
 
-    /// A snapshot was taken in and is not in place yet.
+    /// Whether a received snapshot has yet to be installed.
     package var isInstalling: Bool { installing != nil }
 
-    /// Nil beyond the log's end and before what was compacted.
+    /// `nil` beyond the end of the log and before its compaction point.
     package func term(at index: LogIndex) -> Term? { log.term(at: index) }
 
-    /// What a snapshot of the state machine at `index` stands for; nil if the log does not know
-    /// `index`. Store it with the compaction.
+    /// The metadata for a snapshot of the state machine at `index`, to be stored with the
+    /// compaction. `nil` if `index` is not applied yet or was compacted away.
     package func mark(at index: LogIndex) -> SnapshotMark? {
         guard index <= applied, let term = log.term(at: index),
             let membership = memberships.membership(at: index)
@@ -192,7 +211,8 @@ extension RaftNode {
             position: LogPosition(index: index, term: term), membership: membership)
     }
 
-    /// Whether the log has this entry. Of entries before its start it only knows that terms grow.
+    /// Whether the log has this entry. A compacted entry is assumed to match unless its term is
+    /// above the oldest known one, since terms never decrease along a log.
     package func contains(_ position: LogPosition) -> Bool {
         guard position.index <= log.last.index else { return false }
         if let term = log.term(at: position.index) { return term == position.term }
@@ -224,10 +244,10 @@ extension RaftNode {
     var leaderHint: NodeID? { leader == id ? nil : leader }
 }
 
-// MARK: - The shell's answers
+// MARK: - Completion reports from the caller
 
 extension RaftNode {
-    /// All writes up to this one are durable.
+    /// Reports that all writes up to and including `number` are durable.
     package mutating func persisted(write number: UInt64, now: MonotonicTime) {
         precondition(number < nextWrite, "only what was handed out can be durable")
         let wasVotePending: Bool = isVotePending
@@ -249,7 +269,7 @@ extension RaftNode {
         }
     }
 
-    /// The state machine has applied all entries up to `index`.
+    /// Reports that the state machine has applied all entries up to `index`.
     package mutating func applied(_ index: LogIndex) {
         precondition(index <= handedOut, "only what was handed out can be applied")
         while applied < index {
@@ -262,8 +282,8 @@ extension RaftNode {
         log.evict(through: applied, bytesMax: configuration.tailBytesMax)
     }
 
-    /// The log on disk is about to lose `index` and all before it; what it loses is applied, and
-    /// a state machine that has it is durable.
+    /// Reports that the log on disk is about to drop all entries up to `index`. They must be
+    /// applied, and the state machine that contains them must be durable.
     package mutating func compacted(to index: LogIndex) {
         precondition(index <= applied, "what wasn't applied is still needed")
         log.compact(to: index)

@@ -1,39 +1,44 @@
 import Core
 
-/// What the shell must do now, in the order of the fields. See the module's page.
+/// A batch of work that ``RaftNode`` hands to its caller, to be done in the order of the fields.
+/// See <doc:Raft> for the caller's duties.
 package struct RaftReady: Hashable, Sendable {
-    /// Not nil: after the writes of this ready (`hardState`, `entries`) and of all before it are
-    /// durable, send `messagesAfterPersist` and call `persisted(write:)` with this number. Several
-    /// writes may be on their way at once, if they reach the disk in this order.
+    /// The sequence number of this batch's write (`hardState`, `entries`), if it has one. Once it
+    /// and all earlier writes are durable, send `messagesAfterPersist` and call
+    /// `persisted(write:now:)`. Several writes may be in flight, provided that they reach the disk
+    /// in this order.
     package var write: UInt64?
-    /// Replaces the stored one.
+    /// Replaces the stored hard state; `nil` if it is unchanged.
     package var hardState: HardState?
-    /// Contiguous. The log is first cut before `entries[0].index`, then they are appended.
+    /// Contiguous entries to append, after truncating the log from `entries[0].index` on.
     package var entries: [RaftEntry] = []
-    /// May leave at once, even before this ready's writes (thesis 10.2.1).
+    /// May be sent at once, in parallel with the write (Raft thesis §10.2.1).
     package var messagesNow: [RaftMessage] = []
+    /// Vote requests, votes and acknowledgements, which must wait until `write` is durable.
     package var messagesAfterPersist: [RaftMessage] = []
-    /// To apply, in order; each was durable here before. Call `applied(_:)` when they are. The
-    /// next batch comes when the bytes that are handed out and not applied allow it.
+    /// Entries to apply in order, all of them durable locally. Call `applied(_:)` afterwards:
+    /// further batches are held back while `commitBatchBytesMax` bytes are handed out and not
+    /// applied.
     package var committed: [RaftEntry] = []
     package var readStates: [ReadState] = []
-    /// All bytes of this snapshot are here: replace the state machine and the log by it, durably,
-    /// then call `snapshotInstalled()`. No `committed` comes before that.
+    /// A fully received snapshot. Durably replace the state machine and the log with it, then call
+    /// `snapshotInstalled(now:)`. No `committed` entries are handed out until then.
     package var snapshotToInstall: SnapshotMark?
-    /// Stream a snapshot to each, the newest there is, with `.snapshot` in front; then call
-    /// `snapshotSent(to:mark:isDelivered:)`.
+    /// Stream the newest snapshot to each of these nodes, preceded by a `.snapshot` message, then
+    /// call `snapshotSent(to:mark:isDelivered:now:)`.
     package var snapshotsToSend: [NodeID] = []
-    /// Read from the log on disk, answer with `supply`.
+    /// Entries to read from the log on disk for lagging followers. Pass them to `supply`.
     package var entriesWanted: [EntriesWanted] = []
-    /// Changed since the last ready.
+    /// The role, leader and term, if any of them changed since the last ready.
     package var softState: SoftState?
 
     package init() {}
 
+    /// The result of the `readIndex(token:now:)` call with this token.
     package struct ReadState: Hashable, Sendable {
         package var token: UInt64
-        /// Answer from a state that has applied at least this index; nil: leadership was lost,
-        /// ask again elsewhere.
+        /// Serve the read from a state that has applied at least this index. `nil`: leadership was
+        /// lost, so retry on another node.
         package var index: LogIndex?
         package init(token: UInt64, index: LogIndex?) {
             self.token = token
@@ -43,7 +48,7 @@ package struct RaftReady: Hashable, Sendable {
 
     package struct EntriesWanted: Hashable, Sendable {
         package var node: NodeID
-        /// The first entry wanted. The answer also needs the term of the entry before it.
+        /// The first entry to read. `supply` also needs the term of the entry before it.
         package var from: LogIndex
         package var bytesMax: Int
         package init(node: NodeID, from: LogIndex, bytesMax: Int) {

@@ -1,20 +1,21 @@
 import Core
 
-/// What a member starts from: read from its disk, or the group's first membership.
+/// The initial state of a ``RaftNode``: either recovered from its disk, or that of a new member.
 package struct RaftRecovery: Hashable, Sendable {
     package var hardState: HardState
     /// The membership in effect at `start` (for a new group its first membership; for a node that
     /// will join one, ``Membership/none``).
     package var membership: Membership
-    /// First entry that the log on disk still has; `lastIndex.next` if it has none.
+    /// The first entry that the log on disk still has; the one after its last index if it is empty.
     package var firstIndex: LogIndex
-    /// The entry before the first of `entries`; its index is at most `applied`. Simplest: the mark
-    /// that the log was last compacted to, with all entries after it. The core keeps the terms
-    /// and, of what is applied, only as many bytes as the configuration says.
+    /// The entry before the first of `entries`; its index is at most `applied`. The simplest choice
+    /// is the log's last compaction point. The node keeps the terms of all entries in memory, but
+    /// evicts applied entries beyond `tailBytesMax`.
     package var start: LogPosition
     /// All entries of the log after `start`.
     package var entries: [RaftEntry]
-    /// What the state machine has applied, durably. Between `start.index` and the last entry.
+    /// The last entry that the state machine has durably applied, between `start.index` and the end
+    /// of the log.
     package var applied: LogIndex
     /// An entry that is known to be committed. Ignored unless the log has it.
     package var committed = LogPosition.zero

@@ -1,6 +1,7 @@
 import Core
 
-/// Where a proposal went. It is lost if another entry is committed at its index.
+/// The log positions assigned to a batch of proposed commands. A command is lost if an entry of
+/// another term is committed at its index.
 package struct RaftProposal: Hashable, Sendable {
     package var term: Term
     /// The first command's index; the others follow.
@@ -13,7 +14,8 @@ package struct RaftProposal: Hashable, Sendable {
     }
 }
 
-/// A picture for people, metrics and the decision to promote a learner.
+/// A summary of a member's state, for status reports, metrics and deciding when to promote a
+/// learner.
 package struct RaftStatus: Hashable, Sendable {
     package var role = RaftRole.follower
     package var term = Term.zero
@@ -22,7 +24,7 @@ package struct RaftStatus: Hashable, Sendable {
     package var commit = LogIndex.zero
     package var applied = LogIndex.zero
     package var membership = Membership.none
-    /// Of a leader: every member but itself.
+    /// On a leader, all other members; otherwise empty.
     package var peers: [Peer] = []
 
     package init() {}
@@ -30,11 +32,11 @@ package struct RaftStatus: Hashable, Sendable {
     package struct Peer: Hashable, Sendable {
         package var node: NodeID
         package var isVoter: Bool
-        /// The last entry known to be durable there.
+        /// The last entry known to be durable on the peer.
         package var match: LogIndex
         package var isReceivingSnapshot: Bool
-        /// When the leader (by its own clock, in milliseconds) sent what was answered last; nil:
-        /// nothing was answered.
+        /// When the leader sent the latest message that the peer replied to, in milliseconds of the
+        /// leader's clock; `nil` before any reply.
         package var ackedAt: UInt64?
     }
 }
