@@ -1,4 +1,4 @@
-/// Appends little-endian fields.
+/// Encodes the log's records and items as little-endian fields.
 struct ByteWriter {
     private(set) var bytes: [UInt8] = []
 
@@ -24,7 +24,7 @@ struct ByteWriter {
     mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
 }
 
-/// Takes little-endian fields from the front; `nil` where the bytes end too early.
+/// Decodes consecutive little-endian fields. Each read returns `nil` if too few bytes remain.
 struct ByteReader {
     private let bytes: [UInt8]
     private(set) var offset: Int

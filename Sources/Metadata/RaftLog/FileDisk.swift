@@ -9,7 +9,7 @@ import Synchronization
     import Darwin
 #endif
 
-/// `errno` values that the log tells apart.
+/// The `errno` values that the log checks for or simulates.
 enum SystemCode {
     static let noSpace = ENOSPC
     static let quotaExceeded = EDQUOT
@@ -17,7 +17,7 @@ enum SystemCode {
     static let inputOutput = EIO
 }
 
-/// The real disk: one directory.
+/// The production ``LogDisk``: POSIX system calls on the files of one directory.
 package struct FileDisk: LogDisk {
     package let directory: String
 
@@ -89,7 +89,7 @@ package struct FileDisk: LogDisk {
             while true {
                 let code = posix_fallocate(descriptor, 0, off_t(bytes))
                 if code == EINTR { continue }
-                // A file system that cannot set room aside: the size alone must do.
+                // This file system cannot preallocate, so only set the size.
                 guard code == EOPNOTSUPP || code == EINVAL else { return code }
                 return ftruncate(descriptor, off_t(bytes)) == 0 ? 0 : errno
             }
@@ -100,7 +100,7 @@ package struct FileDisk: LogDisk {
 private final class OpenFile: LogFile {
     let name: String
     private let descriptor: Int32
-    /// Allocated by this process, and not written yet.
+    /// The byte range that this process preallocated and has not written yet.
     private let unwritten: Mutex<Range<Int>>
 
     init(name: String, descriptor: Int32, unwritten: Range<Int> = 0..<0) {
@@ -141,8 +141,8 @@ private final class OpenFile: LogFile {
         return bytes
     }
 
-    /// The first write to allocated space changes the file system's metadata, so its sync also
-    /// commits the journal. Zeros behind a small write spare the next ones that second flush.
+    /// The first write to preallocated space changes file system metadata, so its sync also commits
+    /// the journal. Writing zeros after a small write spares the next writes that second flush.
     func write(_ bytes: [UInt8], at offset: Int) throws(DiskError) {
         let end = offset + bytes.count
         let zeros = unwritten.withLock { unwritten -> Range<Int> in
@@ -157,7 +157,7 @@ private final class OpenFile: LogFile {
         do {
             try writeAll([UInt8](repeating: 0, count: zeros.count), at: end)
         } catch {
-            // Without preallocation, only the zeros have found no space.
+            // On a file system without preallocation the zeros may not fit. They are optional.
             guard error.code == ENOSPC || error.code == EDQUOT else { throw error }
         }
     }

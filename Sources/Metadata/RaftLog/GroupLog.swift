@@ -1,7 +1,7 @@
 import Core
 import Raft
 
-/// Where in the segments an entry is.
+/// The term of an entry and its location in the segment files.
 struct EntryPlace: Hashable {
     var term: Term
     var segment: UInt32
@@ -9,7 +9,8 @@ struct EntryPlace: Hashable {
     var bytes: UInt32
 }
 
-/// What the log knows of one group: its state and the places of its entries, in memory.
+/// The in-memory index of one Raft group's part of the shared log: its hard state, its compaction
+/// point (`mark`), and the file locations of the *live* entries after that.
 ///
 /// ```
 ///   gone │ live                    │
@@ -19,8 +20,8 @@ struct EntryPlace: Hashable {
 struct GroupLog {
     private(set) var hardState = HardState.empty
     private(set) var mark = SnapshotMark(position: .zero, membership: .none)
-    /// Index of `places[0]`. Behind the mark, except while recovery passes over entries whose
-    /// predecessors went with a removed segment; a later mark then makes up for them.
+    /// The log index of `places[0]`. It directly follows the mark, except while recovery replays
+    /// entries whose predecessors were in a removed segment; a later mark then covers that gap.
     private var first = LogIndex.zero.next
     private var places = Places()
     /// Memberships among the live entries, ascending.
@@ -33,7 +34,7 @@ struct GroupLog {
         return LogPosition(index: lastIndex, term: place.term)
     }
 
-    /// No entries are missing between mark and last.
+    /// Whether no entries are missing between the mark and the last entry.
     var isWhole: Bool { first == mark.position.index.next }
 
     /// The oldest segment that holds a live entry.
@@ -41,9 +42,9 @@ struct GroupLog {
 
     mutating func set(_ state: HardState) { hardState = state }
 
-    /// Cuts the log before `index`, then appends.
+    /// Appends the entry, after removing any entries from its index on.
     ///
-    /// - Returns: `false`, and nothing is done, if entries between the last and this are missing.
+    /// - Returns: `false`, without any change, if the entry is not contiguous with the others.
     mutating func append(_ entry: RaftEntry, at place: EntryPlace) -> Bool {
         precondition(entry.index > mark.position.index, "an entry in front of the mark")
         guard entry.index >= first, entry.index <= lastIndex.next else { return false }
@@ -55,7 +56,7 @@ struct GroupLog {
         return true
     }
 
-    /// Recovery: forgets all entries and goes on at `index`.
+    /// During recovery, drops all entries so that the log continues at `index`.
     mutating func skip(to index: LogIndex) {
         precondition(index > mark.position.index)
         places.removeAll()
@@ -68,7 +69,7 @@ struct GroupLog {
         while let last = memberships.last, last.index >= index { memberships.removeLast() }
     }
 
-    /// Entries up to the mark are not needed any more.
+    /// Drops the entries up to `mark`. A mark older than the current one is ignored.
     mutating func truncate(to mark: SnapshotMark) {
         guard mark.position.index >= self.mark.position.index else { return }
         self.mark = mark
@@ -95,12 +96,12 @@ struct GroupLog {
         return places[index - first]
     }
 
-    /// Term of the entry at `index`: live, or the mark's.
+    /// The term at `index`; `nil` unless that is a live entry or the mark.
     func term(at index: LogIndex) -> Term? {
         index == mark.position.index ? mark.position.term : place(at: index)?.term
     }
 
-    /// The membership in effect once all up to `index` is in the log.
+    /// The membership in effect at `index`.
     func membership(at index: LogIndex) -> Membership {
         memberships.last { $0.index <= index }?.membership ?? mark.membership
     }

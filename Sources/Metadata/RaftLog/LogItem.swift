@@ -1,7 +1,8 @@
 import Core
 import Raft
 
-/// What a record is made of. Little-endian.
+/// One change to one Raft group's log, and its encoding on disk. A record (``RecordHeader``) holds
+/// a sequence of items, which recovery replays in order. Little-endian.
 ///
 /// | offset | bytes | field    |                                                               |
 /// |-------:|------:|----------|---------------------------------------------------------------|
@@ -22,7 +23,8 @@ import Raft
 ///
 /// Membership: version 1 (1 byte), voters (1), learners (1), 0 (1), then 16 bytes for each node.
 ///
-/// The checksum of the item, beside that of the record, lets one entry be read and verified alone.
+/// Each item has a checksum in addition to the record's, so that a single entry can be read and
+/// verified without the rest of its record.
 enum LogItem: Hashable {
     case entry(RangeID, RaftEntry)
     case hardState(RangeID, HardState)
@@ -47,7 +49,7 @@ enum LogItem: Hashable {
         static let membership: UInt8 = 2
     }
 
-    /// Encoded size, to see what fits before encoding.
+    /// The encoded size, computed without encoding.
     var byteCount: Int {
         let body =
             switch self {
@@ -151,9 +153,10 @@ extension LogItem {
 // MARK: Decoding
 
 extension LogItem {
-    /// Takes one item off `bytes` at `offset` and moves `offset` behind it.
+    /// Decodes the item at `offset` and advances `offset` past it.
     ///
-    /// - Returns: `nil` if it is no item of this version or its checksum does not match.
+    /// - Returns: `nil` if the bytes are not a valid item of this version, or the checksum is
+    ///   wrong.
     static func decode(_ bytes: [UInt8], at offset: inout Int, to end: Int) -> LogItem? {
         var header = ByteReader(bytes, from: offset, to: end)
         guard let kind = header.next(UInt8.self), let payload = header.next(UInt8.self),
@@ -220,8 +223,8 @@ extension LogItem {
             membership: membership)
     }
 
-    /// A term or an index. They grow by steps: none ever comes near the limit, so what is beyond
-    /// was never written, and what is within can be added to.
+    /// Decodes a term or an index. Real values never come near `numberMax`, so a larger one is
+    /// corrupt, and arithmetic on an accepted one cannot overflow.
     private static func decodeNumber(_ body: inout ByteReader) -> UInt64? {
         body.next(UInt64.self).flatMap { $0 <= RaftLogLimits.numberMax ? $0 : nil }
     }

@@ -1,12 +1,13 @@
 import Core
 import Raft
 
-/// Reads the segments of a directory back into memory. Changes nothing but to remove a last
-/// segment whose creation was cut short.
+/// Rebuilds the log's in-memory state at start-up by replaying all segments. It drops a torn write
+/// at the end of the last segment, and reports any other invalid record as corruption. Its only
+/// change to the disk is to remove a last segment whose creation was interrupted.
 struct LogRecovery {
     private(set) var groups: [RangeID: GroupLog] = [:]
     private(set) var segments: [Segment] = []
-    /// Where in the last segment those bytes end of which it is known that they were synced.
+    /// How many bytes of the last segment are known to have been synced.
     private(set) var durable = 0
     private let disk: any LogDisk
 
@@ -91,7 +92,8 @@ struct LogRecovery {
         return SegmentHead(number: found, endBefore: endBefore)
     }
 
-    /// A bad record at the end of the last segment is a torn write, if nothing proves otherwise.
+    /// An invalid record at the end of the last segment counts as a torn write, unless a later
+    /// record proves that it had been synced.
     private func checkTail(
         _ reader: inout SegmentReader, at end: Int, salt: UInt64?
     ) throws(RaftLogError) {
@@ -103,8 +105,9 @@ struct LogRecovery {
             file: reader.file.name, offset: end, what: "corrupt record followed by valid records")
     }
 
-    /// A segment without a head: power was lost while it was made, if it is the last, nothing in it
-    /// was ever durable, and the one before was not closed yet (which comes after).
+    /// Removes a segment without a valid first record, if a power cut interrupted its creation.
+    /// That is so only if it is the last segment, nothing in it was ever durable, and the previous
+    /// one is not closed yet (closing follows creation). Anything else is corruption.
     private func discard(
         _ number: UInt32, _ reader: inout SegmentReader, isLast: Bool
     ) throws(RaftLogError) {
@@ -148,7 +151,7 @@ struct LogRecovery {
         }
     }
 
-    /// - Returns: `false` if the item makes no sense where it is.
+    /// - Returns: `false` for an entry of an unknown group, or one at or before its group's mark.
     private mutating func replay(
         _ item: LogItem, segment: UInt32, offset: Int, bytes: Int
     ) -> Bool {
@@ -168,6 +171,8 @@ struct LogRecovery {
             let place = EntryPlace(
                 term: entry.term, segment: segment, offset: UInt32(offset), bytes: UInt32(bytes))
             if groups.values[slot].append(entry, at: place) { return true }
+            // The preceding entries may have been in a removed segment. A later mark must then
+            // cover the gap, which `checkGroups` verifies.
             groups.values[slot].skip(to: entry.index)
             return groups.values[slot].append(entry, at: place)
         }

@@ -11,7 +11,9 @@ package struct RaftLogMetrics: Hashable, Sendable {
     package init() {}
 }
 
-/// The log itself: segments and groups. Not thread-safe; ``RaftLog`` wraps it.
+/// The implementation of ``RaftLog``: it appends records to preallocated segment files, indexes
+/// each group's entries in memory, and removes segments that hold no live entry. Not thread-safe;
+/// ``RaftLog`` adds the lock.
 struct LogState {
     private let disk: any LogDisk
     private let segmentBytes: Int
@@ -20,13 +22,15 @@ struct LogState {
     private(set) var groups: [RangeID: GroupLog]
     /// Synced bytes of the last segment.
     private var durable = 0
+    /// Set after a disk failure or `close()`. All further writes and syncs are refused.
     private var isPoisoned = false
     private(set) var metrics = RaftLogMetrics()
-    /// Items written since it was opened.
+    /// Items written since the log was opened.
     private(set) var itemCount = 0
 
-    /// Items of the record being made, and what they mean for the groups once it is written.
+    /// The record being built.
     private var builder = RecordBuilder()
+    /// The items in `builder` with their byte ranges, to be applied to `groups` once it is written.
     private var pending: [(item: LogItem, place: Range<Int>)] = []
 
     mutating func close() {
@@ -45,25 +49,26 @@ struct LogState {
         let recovery = try LogRecovery(disk: disk)
         self.segments = recovery.segments
         self.groups = recovery.groups
-        // A process that was killed may have left names to the page cache alone: were the next
-        // one durable before them, a power cut would leave a gap.
+        // A killed process may have left directory entries unsynced. If the new segment's entry
+        // became durable before them, a power cut would leave a gap in the segment numbers.
         if !segments.isEmpty { try attempt { () throws(DiskError) in try disk.syncDirectory() } }
         try attempt { () throws(DiskError) in
             try segments.last?.confirm(from: recovery.durable)
         }
-        // A segment of our own: nothing is ever appended behind a torn tail.
+        // Always start a new segment, so that nothing is ever appended after a torn tail.
         try beginSegment()
         try removeUnneeded()
     }
 
     private var current: Segment { segments[segments.count - 1] }
 
-    /// A segment is never filled up, so one that is exactly as long as its records was closed.
+    /// Records never fill a segment completely, so recovery can tell that a file which ends exactly
+    /// at its last record was closed.
     private var usableBytes: Int { segmentBytes - RecordHeader.byteCount }
 
     // MARK: Writing
 
-    /// Puts `items` behind the log, in order. Durable after ``sync()``.
+    /// Appends `items` in order, in one or more records. They are durable after ``sync()``.
     mutating func append(_ items: some Sequence<LogItem>) throws(RaftLogError) {
         guard !isPoisoned else { throw .poisoned }
         builder.removeAll()
@@ -80,14 +85,14 @@ struct LogState {
         if !builder.isEmpty { try writeRecord() }
     }
 
-    /// Writes the group's entries again behind all others. One record: after a power cut all of
-    /// them are here or there, never the first ones alone, which would cut off the rest.
+    /// Copies the group's entries to the end of the log. They must be in one record, which a power
+    /// cut keeps or drops as a whole: replaying only the first of them would truncate the rest.
     mutating func renew(_ range: RangeID) throws(RaftLogError) {
         guard !isPoisoned else { throw .poisoned }
         guard let group = groups[range], let oldest = group.firstSegment, oldest < current.number
         else { return }
         let bytesMax = RaftLogLimits.itemBytesMax(segmentBytes: segmentBytes)
-        // Where one can't be read, all stay where they are.
+        // Move nothing if an entry is unreadable or they do not all fit.
         let first = group.mark.position.index.next
         guard let entries = try? entries(range, from: first, bytesMax: bytesMax),
             entries.last?.index == group.lastIndex
@@ -111,7 +116,7 @@ struct LogState {
         do {
             try segment.file.write(record, at: segment.end)
         } catch {
-            // What was written is no record; the next one overwrites it.
+            // A partial write is not a valid record, and the next record overwrites it.
             if error.isFull { throw .full }
             throw poison(error)
         }
@@ -124,7 +129,7 @@ struct LogState {
         pending = []
     }
 
-    /// The meaning of a written item.
+    /// Applies an item that was just written to the in-memory state of its group.
     private mutating func take(_ item: LogItem, _ place: Range<Int>, in segment: Segment) {
         switch item {
         case .entry(let range, let entry):
@@ -146,7 +151,7 @@ struct LogState {
         return .failed(error)
     }
 
-    /// Makes all that was appended durable, then removes segments that nobody needs.
+    /// Makes all appended records durable, then removes the segments that no group needs.
     mutating func sync() throws(RaftLogError) {
         guard !isPoisoned else { throw .poisoned }
         try syncCurrent()
@@ -164,8 +169,9 @@ struct LogState {
 
     // MARK: Segments
 
-    /// Makes the next segment and goes on there. The one before is closed only when this one is
-    /// durable, so at any time at most the last segment may be torn.
+    /// Creates the next segment and makes it current. The previous one is synced first, and is
+    /// closed (truncated to its last record) only once the new one is durable. So only the last
+    /// segment can ever be torn.
     private mutating func beginSegment() throws(RaftLogError) {
         if !Mutation.isOn(.rollUnsynced) { try syncCurrent() }
         let number = (segments.last?.number ?? 0) + 1
@@ -192,6 +198,8 @@ struct LogState {
         metrics.segmentCount = segments.count
     }
 
+    /// A segment's first record. It repeats every group's hard state and mark, so that older
+    /// segments are needed only for their entries.
     private func makeHead(number: UInt32, salt: UInt64) -> [UInt8] {
         var builder = RecordBuilder()
         builder.append(field: number)
@@ -203,14 +211,15 @@ struct LogState {
         return builder.record(kind: .segmentHead, salt: salt, offset: 0, durable: 0)
     }
 
-    /// The oldest segment with a live entry, and whose it is.
+    /// The oldest segment with a live entry, and the group that owns the entry.
     var pin: (range: RangeID, segment: UInt32)? {
         groups.compactMap { range, group in group.firstSegment.map { (range, $0) } }
             .min { ($0.1, $0.0) < ($1.1, $1.0) }
     }
 
-    /// Call when everything is synced: marks must be durable before what they free goes. One at a
-    /// time and oldest first, so that a crash leaves no hole.
+    /// Removes the segments before the oldest live entry. Call it only when everything is synced: a
+    /// mark must be durable before the segments that it frees are removed. They are removed one at
+    /// a time, oldest first, so that a crash leaves no gap.
     private mutating func removeUnneeded() throws(RaftLogError) {
         let needed = pin?.segment ?? current.number
         while let first = segments.first, first.number < needed {
@@ -225,7 +234,7 @@ struct LogState {
 
     // MARK: Reading
 
-    /// Entries from `from`, in order, as far as `bytesMax` goes; one may exceed it.
+    /// The entries from `from` on, in order, up to `bytesMax`; a single entry may exceed it.
     func entries(
         _ range: RangeID, from: LogIndex, bytesMax: Int
     ) throws(RaftLogError) -> [RaftEntry] {

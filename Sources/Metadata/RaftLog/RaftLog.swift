@@ -2,12 +2,12 @@ import Core
 import Raft
 import Synchronization
 
-/// What one group wants written: its hard state, then entries, which replace those from the first
-/// one's index on.
+/// One Raft group's write: its hard state, then entries, which replace any existing entries from
+/// the first one's index on.
 package struct GroupWrite: Hashable, Sendable {
     package var range: RangeID
     package var hardState: HardState?
-    /// Contiguous; the first is at most one behind the last of the log, and behind its mark.
+    /// Contiguous. The first index must be above the group's mark, and at most its last index + 1.
     package var entries: [RaftEntry]
 
     package init(range: RangeID, hardState: HardState? = nil, entries: [RaftEntry] = []) {
@@ -17,34 +17,40 @@ package struct GroupWrite: Hashable, Sendable {
     }
 }
 
-/// The write-ahead log of one node, shared by all its Raft groups: one sync commits what all of
-/// them wrote. See <doc:RaftLog> for the format and the failure model.
+/// The write-ahead log of one node, shared by all its Raft groups so that one sync makes all their
+/// writes durable. A group is identified by the catalogue range that it replicates, and its *mark*
+/// is the position up to which its log is compacted. See <doc:RaftLog> for the format and the
+/// failure model.
 ///
-/// Synchronous, and blocking on the disk: to be called from one disk thread. Writes are durable
-/// after the next ``sync()``. After any error but ``RaftLogError/full``, ``RaftLogError/compacted``
-/// and ``RaftLogError/corrupt`` of a read, nothing is written any more: stop the process.
+/// Calls block on the disk and should come from one disk thread. Writes are durable after the next
+/// ``sync()``. The log stays usable after ``RaftLogError/full``, ``RaftLogError/compacted`` and a
+/// read's ``RaftLogError/corrupt``. After any other error it accepts no more writes, and the
+/// process must stop.
 package final class RaftLog: Sendable {
-    /// What is known of one group.
+    /// A summary of one group's log.
     package struct Group: Hashable, Sendable {
         package var hardState: HardState
-        /// Entries up to here are gone.
+        /// Entries up to this position were compacted.
         package var mark: SnapshotMark
         package var last: LogPosition
     }
 
-    /// The group whose oldest entry keeps the most segments from going.
+    /// The group whose entries prevent the removal of the oldest segment.
     package struct Pin: Hashable, Sendable {
         package var range: RangeID
-        /// Segments that would go if the group were truncated, at most.
+        /// The most segments that truncating this group would free.
         package var segmentCount: Int
     }
 
-    /// Held for as long as a call takes, disk and all: the calls are one disk thread's anyway.
+    /// Held for a whole call, including its I/O. All calls come from one disk thread anyway.
     private let state: Mutex<LogState>
 
-    /// - Parameter seed: Random: makes bytes of one segment no record of another.
-    /// - Throws: ``RaftLogError/corrupt`` and ``RaftLogError/unsupportedVersion`` where the node
-    ///   must not start.
+    /// Recovers the log from `disk` and starts a new segment.
+    ///
+    /// - Parameter seed: A random seed for the segments' salts, which keep the bytes of one segment
+    ///   from being mistaken for a record of another.
+    /// - Throws: ``RaftLogError/corrupt`` or ``RaftLogError/unsupportedVersion`` if the node must
+    ///   not start.
     package init(
         disk: any LogDisk, segmentBytes: Int = RaftLogLimits.segmentBytes, seed: UInt64
     ) throws(RaftLogError) {
@@ -57,8 +63,8 @@ package final class RaftLog: Sendable {
 
     // MARK: Writing
 
-    /// Begins the group's log anew behind `mark`: a new group (mark zero, with its first
-    /// membership) or an installed snapshot. The hard state stays.
+    /// Discards the group's entries and restarts its log after `mark`, keeping the hard state. Used
+    /// for a new group (mark zero, with its first membership) and for an installed snapshot.
     package func reset(_ range: RangeID, to mark: SnapshotMark) throws(RaftLogError) {
         try state.withLock { (state) throws(RaftLogError) in
             precondition(
@@ -67,7 +73,7 @@ package final class RaftLog: Sendable {
         }
     }
 
-    /// Appends what the groups want written, in order. Repeating a failed call is harmless.
+    /// Appends the writes in order. Repeating a failed call is harmless.
     package func append(_ writes: [GroupWrite]) throws(RaftLogError) {
         try state.withLock { (state) throws(RaftLogError) in
             Self.check(writes, against: state.groups)
@@ -75,10 +81,10 @@ package final class RaftLog: Sendable {
         }
     }
 
-    /// As ``append(_:)``, as far as the disk has room.
+    /// Like ``append(_:)``, but stops without an error when the disk is full.
     ///
-    /// - Returns: The last of `writes`, which found none; the first of them without what of it is
-    ///   in the log by now.
+    /// - Returns: The suffix of `writes` that did not fit. Any part of its first element that was
+    ///   written is removed from it.
     package func appendWhatFits(_ writes: [GroupWrite]) throws(RaftLogError) -> [GroupWrite] {
         try state.withLock { (state) throws(RaftLogError) in
             Self.check(writes, against: state.groups)
@@ -97,8 +103,8 @@ package final class RaftLog: Sendable {
         try state.withLock { (state) throws(RaftLogError) in try state.sync() }
     }
 
-    /// Entries up to the mark are not needed any more. Once that is durable (``sync()``), segments
-    /// that no group needs are removed.
+    /// Compacts the group's log up to `mark`. The next ``sync()`` makes that durable, and then
+    /// removes the segments that no group needs.
     package func truncate(_ range: RangeID, to mark: SnapshotMark) throws(RaftLogError) {
         try state.withLock { (state) throws(RaftLogError) in
             guard let group = state.groups[range] else { preconditionFailure("no group \(range)") }
@@ -110,14 +116,14 @@ package final class RaftLog: Sendable {
         }
     }
 
-    /// Writes the group's entries again behind all others, so that the segments they were in may go
-    /// after the next ``sync()``. For entries that can't be truncated, since nobody has committed
-    /// them. Those that are more than a quarter of a segment stay where they are.
+    /// Copies the group's entries to the end of the log, so that the next ``sync()`` can remove
+    /// their old segments. Meant for uncommitted entries, which cannot be truncated. Does nothing
+    /// if they total more than a quarter of a segment.
     package func renew(_ range: RangeID) throws(RaftLogError) {
         try state.withLock { (state) throws(RaftLogError) in try state.renew(range) }
     }
 
-    /// The group leaves this node.
+    /// Removes the group and all its state from this log.
     package func remove(_ range: RangeID) throws(RaftLogError) {
         try state.withLock { (state) throws(RaftLogError) in
             guard state.groups[range] != nil else { return }
@@ -150,6 +156,7 @@ package final class RaftLog: Sendable {
         return items
     }
 
+    /// What remains of `writes` after their first `count` log items were written.
     private static func rest(of writes: [GroupWrite], afterItems count: Int) -> [GroupWrite] {
         var rest = writes[...]
         var count = count
@@ -171,15 +178,15 @@ package final class RaftLog: Sendable {
         state.withLock { $0.groups[range].map(Group.init) }
     }
 
-    /// What a log that was opened on `disk` would hold, without opening one: no segment is begun.
-    /// A last one that was left half made is removed.
+    /// Recovers the groups on `disk` without opening the log, so no new segment is started. A last
+    /// segment whose creation was interrupted is removed.
     ///
-    /// - Throws: As ``init(disk:segmentBytes:seed:)`` does for what it reads.
+    /// - Throws: The same read errors as ``init(disk:segmentBytes:seed:)``.
     package static func groups(on disk: any LogDisk) throws(RaftLogError) -> [RangeID: Group] {
         try LogRecovery(disk: disk).groups.mapValues(Group.init)
     }
 
-    /// Entries from `from` to the last, in order, as far as `bytesMax` goes; one may exceed it.
+    /// The entries from `from` on, in order, up to `bytesMax`; a single entry may exceed it.
     package func entries(
         _ range: RangeID, from: LogIndex, bytesMax: Int
     ) throws(RaftLogError) -> [RaftEntry] {
@@ -188,17 +195,17 @@ package final class RaftLog: Sendable {
         }
     }
 
-    /// Term of the entry at `index`; `nil` if it is not in the log and not its mark.
+    /// The term at `index`; `nil` unless that is a live entry or the group's mark.
     package func term(_ range: RangeID, at index: LogIndex) -> Term? {
         state.withLock { $0.groups[range]?.term(at: index) }
     }
 
-    /// The membership in effect at `index`, which is not in front of the mark.
+    /// The membership in effect at `index`, which must not be before the mark.
     package func membership(_ range: RangeID, at index: LogIndex) -> Membership? {
         state.withLock { $0.groups[range]?.membership(at: index) }
     }
 
-    /// Which group to checkpoint so that the oldest segment may go; `nil` if only the current
+    /// The group to checkpoint so that the oldest segment can be removed; `nil` if only the current
     /// segment is needed.
     package var pin: Pin? {
         state.withLock { state in

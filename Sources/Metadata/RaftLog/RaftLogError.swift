@@ -2,19 +2,20 @@ import Core
 import Foundation
 import Raft
 
-/// Operating errors of the log. Each says what the caller does next.
+/// The errors of ``RaftLog``, each with the response that it requires from the caller.
 package enum RaftLogError: Error, Hashable, Sendable {
-    /// No room for another segment; what the failed call wrote so far is harmless. The caller
+    /// No free space for another segment; what the failed call wrote so far is harmless. The caller
     /// truncates groups (which needs no new segment), then repeats the whole call.
     case full
-    /// Bytes that were once durable are not what was written. The node does not start: its log is
-    /// lost, and it comes back as a new member.
+    /// Data that was once durable has changed. The node does not start: its log is lost, and it
+    /// rejoins as a new member.
     case corrupt(file: String, offset: Int, what: String)
-    /// Written by a newer program. The node does not start.
+    /// Written by a newer version. The node does not start.
     case unsupportedVersion(file: String, version: Int)
-    /// The disk failed. The process stops: after a failed sync nobody knows what is on the disk.
+    /// The disk failed. The process stops, because the disk's contents are unknown after a failed
+    /// sync.
     case failed(DiskError)
-    /// An earlier call failed. As ``failed(_:)``.
+    /// An earlier call failed. Handled like ``failed(_:)``.
     case poisoned
     /// The entries were truncated; the first that remains is `first`. The caller sends a snapshot.
     case compacted(RangeID, first: LogIndex)
@@ -42,7 +43,7 @@ package struct DiskError: Error, Hashable, Sendable {
     }
     package let operation: Operation
     package let file: String
-    /// As the system gives it (`errno`).
+    /// The `errno` value.
     package let code: Int32
 
     package init(_ operation: Operation, file: String, code: Int32) {
@@ -59,7 +60,7 @@ extension DiskError: CustomStringConvertible {
     }
 }
 
-/// Runs `body`, whose failure is the log's.
+/// Runs `body`, and wraps a disk error in ``RaftLogError/failed(_:)``.
 func attempt<Value>(_ body: () throws(DiskError) -> Value) throws(RaftLogError) -> Value {
     do { return try body() } catch { throw .failed(error) }
 }

@@ -1,6 +1,7 @@
 import Core
 
-/// The head of a record: what one `append` wrote, or the first record of a segment. Little-endian.
+/// The header of a record, the Raft log's atomic unit of writing. A record is either a batch of
+/// ``LogItem``s or the head of a segment (a log file). Little-endian.
 ///
 /// | offset | bytes | field    |                                                                |
 /// |-------:|------:|----------|----------------------------------------------------------------|
@@ -13,9 +14,10 @@ import Core
 /// |     24 |     4 | length   | payload bytes, which follow; then zeros up to a multiple of 8   |
 /// |     28 |     4 | count    | items in the payload                                           |
 ///
-/// A record names its own place and its segment's salt, so a scan finds it without the ones before,
-/// and neither stale bytes nor the payload of another record look like it. `durable` tells rot from
-/// a torn write: a bad record in front of `durable` of any good one was once whole.
+/// A record contains its own offset and its segment's salt. So a scan can find it without reading
+/// the records before it, and cannot mistake stale bytes or another record's payload for it.
+/// `durable` distinguishes corruption from a torn write: an invalid record that starts below the
+/// `durable` of any valid record was once complete.
 struct RecordHeader: Hashable {
     enum Kind: UInt16 { case segmentHead = 1, batch = 2 }
 
@@ -32,7 +34,7 @@ struct RecordHeader: Hashable {
     var length: UInt32
     var itemCount: UInt32
 
-    /// - Returns: `nil` if fewer than ``byteCount`` bytes are there.
+    /// - Returns: `nil` if fewer than ``byteCount`` bytes remain.
     init?(_ bytes: [UInt8], at start: Int = 0) {
         guard bytes.count - start >= Self.byteCount else { return nil }
         var reader = ByteReader(bytes, from: start)
@@ -58,7 +60,8 @@ struct RecordHeader: Hashable {
         (byteCount + payload + alignment - 1) / alignment * alignment
     }
 
-    /// Whether it says of itself what a record at `position` must say.
+    /// Whether the fields are consistent with a record at `position`; the checksum is not verified.
+    /// A `salt` of `nil` accepts any salt.
     func isPlausible(at position: Int, salt: UInt64?, fileBytes: Int) -> Bool {
         Int(offset) == position && (salt == nil || self.salt == salt)
             && Int(durable) <= position && position + recordBytes <= fileBytes
@@ -71,21 +74,21 @@ struct RecordHeader: Hashable {
     }
 }
 
-/// Collects items and makes them a record.
+/// Collects items and encodes them as one record.
 struct RecordBuilder {
     private var writer = ByteWriter()
     private(set) var itemCount: UInt32 = 0
 
     init() { writer.append(zeros: RecordHeader.byteCount) }
 
-    /// Bytes of the record, were it made now.
+    /// The size of the record with the items so far.
     var recordBytes: Int {
         RecordHeader.recordBytes(payload: writer.count - RecordHeader.byteCount)
     }
 
     var isEmpty: Bool { itemCount == 0 }
 
-    /// - Returns: where in the record the item begins, and its bytes.
+    /// - Returns: The item's byte range within the record.
     mutating func append(_ item: LogItem) -> Range<Int> {
         let start = writer.count
         item.encode(to: &writer)
@@ -95,9 +98,11 @@ struct RecordBuilder {
 
     mutating func append(field: some FixedWidthInteger) { writer.append(field) }
 
+    /// Fills in the header and returns the finished record.
+    ///
     /// - Parameters:
-    ///   - offset: Where in the file it will be; a multiple of ``RecordHeader/alignment``.
-    ///   - durable: How much of the file is synced.
+    ///   - offset: The record's offset in the file, a multiple of ``RecordHeader/alignment``.
+    ///   - durable: How many bytes of the file are synced.
     mutating func record(
         kind: RecordHeader.Kind, salt: UInt64, offset: Int, durable: Int
     ) -> [UInt8] {

@@ -1,23 +1,25 @@
 import Core
 
-/// One file of the log.
+/// One preallocated file of the Raft log, which holds a sequence of checksummed records.
 struct Segment {
     let number: UInt32
     let file: any LogFile
-    /// Random, in every record of the file.
+    /// A random number that every record in the file repeats, so that foreign bytes are not
+    /// mistaken for a record.
     let salt: UInt64
     /// Where the last record ends.
     var end: Int
 
-    /// Writes the records from `start` on once more. What a former process failed to sync reads as
-    /// if it were on the disk, and no sync writes it any more: it counts as written.
+    /// Rewrites the records from `start` on, so that the next sync really stores them. After a
+    /// failed sync in an earlier process, the page cache may still serve those bytes but treat them
+    /// as clean, so that no later sync would write them.
     func confirm(from start: Int) throws(DiskError) {
         if Mutation.isOn(.logNotConfirmed) { return }
         for offset in stride(from: start, to: end, by: RaftLogLimits.scanBytes) {
             let bytes = try file.read(offset..<min(offset + RaftLogLimits.scanBytes, end))
             do { try file.write(bytes, at: offset) } catch {
-                // Only file systems that write elsewhere need room for that, and they drop by
-                // themselves what they could not write.
+                // Only copy-on-write file systems need free space to overwrite, and they discard
+                // cached data that they failed to write.
                 guard error.isFull else { throw error }
                 return
             }
@@ -36,8 +38,8 @@ struct Segment {
     }
 }
 
-/// The payload of a segment's first record, in front of its items (hard state and mark of each
-/// group, so that older segments are not needed for them). Little-endian.
+/// The start of the payload of a segment's first record. Items with each group's hard state and
+/// mark follow, so that older segments are not needed for those. Little-endian.
 ///
 /// | offset | bytes | field          |                                       |
 /// |-------:|------:|----------------|---------------------------------------|
@@ -49,7 +51,7 @@ struct SegmentHead: Hashable {
     var endBefore: UInt32
 }
 
-/// Reads a segment in order through a window.
+/// Reads and verifies a segment's records during recovery, through a read-ahead buffer (`window`).
 struct SegmentReader {
     let file: any LogFile
     let fileBytes: Int
@@ -63,7 +65,7 @@ struct SegmentReader {
 
     /// Makes the window hold at least `count` bytes from `offset`, if the file has them.
     ///
-    /// - Returns: where in ``bytes`` the offset is.
+    /// - Returns: The index in `window` that corresponds to `offset`.
     private mutating func load(_ offset: Int, count: Int) throws(DiskError) -> Int {
         let end = min(offset + count, fileBytes)
         if offset < windowStart || end > windowStart + window.count {
@@ -99,9 +101,10 @@ struct SegmentReader {
         return Record(header: header, bytes: bytes)
     }
 
-    /// Looks behind a bad record for a good one that proves the bad one to have been durable.
+    /// Distinguishes corruption from a torn write by scanning past the invalid record at offset
+    /// `bad`.
     ///
-    /// - Returns: whether a record after `bad` was written when `bad` was already synced.
+    /// - Returns: Whether a later valid record was written when `bad` had already been synced.
     mutating func wasDurable(_ bad: Int, salt: UInt64?) throws(DiskError) -> Bool {
         var offset = bad + RecordHeader.alignment
         while offset + RecordHeader.byteCount <= fileBytes {
@@ -117,7 +120,7 @@ struct SegmentReader {
         return false
     }
 
-    /// Zeros are passed over by so many at once.
+    /// How many zero bytes the scan skips at once.
     private static let strideBytes = 128
 
     private static func areZeros(_ bytes: UnsafeRawBufferPointer, from start: Int) -> Bool {
@@ -129,14 +132,15 @@ struct SegmentReader {
         return bits == 0
     }
 
-    /// The next place in the window, from `start`, that holds its own offset where a record does;
-    /// where the search stopped if there is none.
+    /// Finds the next window position from `start` that could begin a record, because its offset
+    /// field equals its own file offset. If there is none, returns where the search stopped.
     private func candidate(from start: Int) -> (position: Int, isFound: Bool) {
         window.withUnsafeBytes { bytes in
             var position = start
             while position + RecordHeader.byteCount <= bytes.count {
+                // A `RecordHeader` has its offset field at byte 16.
                 let field = position + 16
-                // Most of what is behind the last record was never written.
+                // Most of the space after the last record is preallocated zeros.
                 if Self.areZeros(bytes, from: field) {
                     position += Self.strideBytes
                     continue

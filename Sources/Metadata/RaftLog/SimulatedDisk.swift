@@ -1,16 +1,17 @@
 import Core
 import Synchronization
 
-/// A disk in memory that forgets: what was not synced may be lost at a crash, sector by sector, and
-/// what a sync failed to write is.
+/// An in-memory ``LogDisk`` with fault injection, for tests and simulation runs. A crash loses a
+/// random subset of the unsynced sectors, and all data that a failed sync did not write.
 package final class SimulatedDisk: LogDisk {
-    /// What a disk writes whole or not at all.
+    /// The unit that the disk writes atomically.
     package static let sectorBytes = 512
 
     fileprivate struct File {
+        /// The contents that reads see, including unsynced writes.
         var live: [UInt8]
         var durable: [UInt8] = []
-        /// Writes since the last sync, by place; a crash keeps some of their sectors.
+        /// The byte ranges written since the last sync. A crash keeps some of their sectors.
         var unsynced: [Range<Int>] = []
     }
 
@@ -19,7 +20,7 @@ package final class SimulatedDisk: LogDisk {
         var names: [String: Int] = [:]
         var durableNames: [String: Int] = [:]
         var nextFile = 0
-        /// Bytes of all files together, at most.
+        /// The limit on the total size of all files.
         var capacity = Int.max
         var syncCount = 0
         var syncsUntilFailure: Int?
@@ -32,26 +33,26 @@ package final class SimulatedDisk: LogDisk {
 
     // MARK: Faults
 
-    /// Room for new files.
+    /// Sets the free space for new files.
     package func setFreeBytes(_ bytes: Int) {
         state.withLock { $0.capacity = $0.usedBytes + bytes }
     }
 
-    /// Somebody sees to it that new files find so much room.
+    /// Raises the free space to at least `bytes`, as an operator would by clearing the disk.
     package func makeRoom(_ bytes: Int) {
         state.withLock { $0.capacity = max($0.capacity, $0.usedBytes + bytes) }
     }
 
-    /// The `count`th sync from now fails with an input/output error, and all that follow. What they
-    /// should have covered reads as written, and goes with the power.
+    /// Fails the `count`th sync from now, and all later ones, with `EIO`. The data that they should
+    /// have stored stays readable until a crash.
     package func failSync(after count: Int) { state.withLock { $0.syncsUntilFailure = count } }
 
-    /// The `count`th write from now fails for lack of room, once; half of it is written.
+    /// Fails the `count`th write from now with `ENOSPC`, once, after writing half of its bytes.
     package func failWrite(after count: Int) { state.withLock { $0.writesUntilFailure = count } }
 
-    /// Nothing fails any more.
+    /// Clears all injected faults.
     ///
-    /// - Parameter capacity: Bytes of all files together, at most.
+    /// - Parameter capacity: The limit on the total size of all files.
     package func heal(capacity: Int = .max) {
         state.withLock { state in
             state.capacity = capacity
@@ -63,7 +64,7 @@ package final class SimulatedDisk: LogDisk {
     package var fileCount: Int { state.withLock { $0.names.count } }
     package var syncCount: Int { state.withLock { $0.syncCount } }
 
-    /// Power is lost: of what was not synced, each sector and each name stays or goes by chance.
+    /// Simulates a power cut: each unsynced sector and directory entry is kept or lost at random.
     package func crash(using random: inout some RandomNumberGenerator) {
         state.withLock { state in
             state.syncsUntilFailure = nil
@@ -86,7 +87,7 @@ package final class SimulatedDisk: LogDisk {
         }
     }
 
-    /// Another disk, without faults, that has what was synced of this one and nothing else.
+    /// A new disk, without faults, that contains only the synced state of this one.
     package func syncedCopy() -> SimulatedDisk {
         let now = state.withLock { $0 }
         let copy = SimulatedDisk()
@@ -99,7 +100,7 @@ package final class SimulatedDisk: LogDisk {
         return copy
     }
 
-    /// Bad media: flips one bit, durably.
+    /// Simulates media corruption by durably flipping one bit.
     package func flipBit(_ bit: Int, ofByte offset: Int, in name: String) {
         state.withLock { state in
             guard let number = state.names[name] else { preconditionFailure("no file \(name)") }
@@ -159,7 +160,7 @@ extension SimulatedDisk.File {
     mutating func crash(using random: inout some RandomNumberGenerator) {
         let sector = SimulatedDisk.sectorBytes
         var result = durable
-        // The size: either the synced one or the last one; what is not written reads as zero.
+        // The file keeps either its synced or its latest size. Unwritten parts read as zeros.
         if durable.isEmpty || Bool.random(using: &random) { result.resize(to: live.count) }
         for range in unsynced {
             for start in stride(
@@ -236,14 +237,14 @@ private final class SimulatedFile: LogFile {
             return left <= 1
         }
         withFile { file in
-            // Only what was written since: copying whole segments would make tests slow.
+            // Copy only the unsynced ranges: copying whole segments would make tests slow.
             if !isFailing {
                 file.durable.resize(to: file.live.count)
                 for range in file.unsynced {
                     file.durable.replaceSubrange(range, with: file.live[range])
                 }
             }
-            // What failed counts as written as well: no later sync writes it.
+            // As on Linux, a failed sync marks the data clean too, so no later sync writes it.
             file.unsynced = []
         }
         if isFailing { throw DiskError(.sync, file: name, code: SystemCode.inputOutput) }
