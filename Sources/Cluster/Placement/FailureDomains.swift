@@ -1,11 +1,11 @@
-/// The tree of zones, machines and nodes, all by index. Zones are in the order of their names, and
-/// machines in that of their first nodes.
+/// The hierarchy of zones, machines and storage nodes, all identified by array index. Zones are
+/// sorted by name, and machines by their first node.
 struct FailureDomains: Sendable {
     /// The machines of each zone.
     private(set) var zones: [[Int]]
     /// The nodes of each machine.
     private(set) var machines: [[Int]] = []
-    /// Both by node.
+    /// By node: its zone and its machine.
     let zoneOf: [Int]
     private(set) var machineOf: [Int] = []
 
@@ -27,13 +27,15 @@ struct FailureDomains: Sendable {
         }
     }
 
-    /// Both in nodes.
+    /// The number of nodes in each machine and in each zone.
     var machineSizes: [Int] { machines.map(\.count) }
     var zoneSizes: [Int] { perZone(machineSizes) }
 
     var hasSharedMachine: Bool { machines.count < machineOf.count }
 
+    /// Sums per-node values for each machine.
     func perMachine(_ byNode: [Int]) -> [Int] { machines.map { $0.reduce(0) { $0 + byNode[$1] } } }
 
+    /// Sums per-machine values for each zone.
     func perZone(_ byMachine: [Int]) -> [Int] { zones.map { $0.reduce(0) { $0 + byMachine[$1] } } }
 }

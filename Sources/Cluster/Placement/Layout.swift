@@ -1,20 +1,20 @@
 import Core
 
-/// A storage node as the layout sees it.
+/// A storage node's failure domains and disk space, as input to ``Layout``.
 package struct LayoutNode: Hashable, Sendable {
     package let id: NodeID
     package let zone: String
-    /// Nodes of a zone with the same value fail together. Empty: a machine of its own.
+    /// Nodes of a zone with the same value fail together. If empty, the node is its own machine.
     package let machine: String
     package let capacityBytes: UInt64
-    /// What chunks may take on its disk (``DiskUse/roomBytes``).
+    /// The bytes that chunks may occupy on its disk (``DiskUse/roomBytes``).
     package let roomBytes: UInt64
-    /// What chunks take there now; `nil` where it is not known.
+    /// The bytes that chunks occupy now; `nil` if unknown.
     package let usedBytes: UInt64?
-    /// It keeps what it has, and takes nothing more.
+    /// A full node keeps its replicas but gets no new ones.
     package let isFull: Bool
 
-    /// - Parameter roomBytes: `nil` where it is not known: as much as was promised.
+    /// - Parameter roomBytes: `nil` if unknown, in which case `capacityBytes` is used.
     package init(
         id: NodeID, zone: String, machine: String = "", capacityBytes: UInt64,
         roomBytes: UInt64? = nil,
@@ -30,37 +30,38 @@ package struct LayoutNode: Hashable, Sendable {
     }
 }
 
-/// Decides which nodes each partition should be on.
+/// Computes the target layout: the storage nodes that each partition (a group of chunks) should be
+/// on. ``MovePlan`` turns the difference from the current map into moves.
 ///
 /// ```
-/// nodes: zone, capacity ─▶ quotas ─▶ keep what may stay ─▶ fill gaps ─▶ balance ─▶ firsts
+/// nodes: zone, capacity ─▶ quotas ─▶ keep valid replicas ─▶ fill gaps ─▶ balance ─▶ order
 /// ```
 ///
-/// - Copies of a partition are on distinct nodes, spread over zones as evenly as zones allow, each
-///   node loaded by its capacity.
+/// - Copies of a partition are on distinct nodes, spread over zones as evenly as the zones allow.
+///   Each node's load is proportional to its capacity.
 /// - Copies share a machine only if there are too few machines. A zone or machine holds more than M
-///   fragments only if the others have too few nodes.
-/// - What is already in place stays: an added node takes its share from the others and nothing else
-///   moves; the replicas of a removed node go to the others and nothing else moves (exceptions: a
-///   few replicas where the rules leave no direct move).
-/// - A full node gets nothing, unless there are too few others to hold all copies. One that is
-///   nearly full hands some of what it has to others, also where that costs zone spread.
-/// - The same input gives the same answer on every machine, in any order of `nodes`.
+///   fragments of a K+M erasure code only if the others have too few nodes.
+/// - Movement is minimal. An added node takes its share from the others, a removed node's replicas
+///   go to the others, and nothing else moves, except a few replicas where the constraints allow no
+///   direct move.
+/// - A full node gets nothing, unless there are too few others to hold all copies. A nearly full
+///   node sheds some replicas to others, even at the cost of zone spread.
+/// - The same input gives the same result on every machine, in any order of `nodes`.
 package enum Layout {
     /// - Parameters:
-    ///   - current: The nodes of each partition, in order, or what it is moving to; ids that are
-    ///     not in `nodes` are gone. Empty lists where nothing is assigned yet.
+    ///   - current: The nodes of each partition, in order, or those that it is moving to; empty
+    ///     if none are assigned yet. Ids that are not in `nodes` are dropped.
     ///   - nodes: The storage nodes that may hold chunks, each once, at most
     ///     `Limits.nodeCountMax`.
-    ///   - replicas: Copies wanted, 1...`Limits.replicationFactorMax`. With fewer nodes, as many
-    ///     as there are.
-    ///   - partitionBytes: What a partition takes on a node
-    ///     (``DiskUse/partitionBytes(of:on:)``); 0: nothing to speak of.
-    ///   - sharesDisks: Whether pools of fragments use the same disks.
+    ///   - replicas: The replication factor, 1...`Limits.replicationFactorMax`. If there are fewer
+    ///     nodes, each gets one copy.
+    ///   - partitionBytes: The size of one replica
+    ///     (``DiskUse/partitionBytes(of:on:)``); 0 if negligible.
+    ///   - sharesDisks: Whether erasure-coded pools use the same disks.
     /// - Returns: One list for each partition; the first of a list is its preferred reader,
     ///   balanced over the nodes.
-    /// - Complexity: O(partitions × nodes) where everything is new, O(changes × partitions) where
-    ///   little changes.
+    /// - Complexity: O(partitions × nodes) for a new layout, O(changes × partitions) for a small
+    ///   change.
     package static func target(
         current: [[NodeID]], nodes: [LayoutNode], replicas: Int, partitionBytes: UInt64 = 0,
         sharesDisks: Bool = false
@@ -77,10 +78,10 @@ package enum Layout {
         return solver.lists
     }
 
-    /// The same for a pool of fragments.
+    /// The target layout for the pool of one erasure profile.
     ///
-    /// - Returns: K+M nodes for each partition, or all if there are fewer. Their order is that of
-    ///   the slots only for a partition that had no nodes: ``MovePlan`` keeps existing slots.
+    /// - Returns: K+M nodes for each partition, or all nodes if there are fewer. They are in slot
+    ///   order only for a partition that had no nodes: ``MovePlan`` keeps existing slots.
     package static func target(
         current: [[NodeID]], nodes: [LayoutNode], profile: ErasureProfile,
         partitionBytes: UInt64 = 0

@@ -1,7 +1,8 @@
-/// Filling gaps, then moving what must move so that every node is near its quota.
+/// The two main phases of a layout: placing missing replicas, then moving replicas until every node
+/// is near its quota (its target number of replicas).
 extension LayoutSolver {
-    /// Gives every partition its copies. Each gap goes to one of the nodes that the bounds permit,
-    /// drawn by the room they have for their quotas.
+    /// Gives every partition all its replicas. Each missing one goes to a node that the zone and
+    /// machine bounds permit, drawn by a hash and weighted by the node's unfilled quota.
     mutating func fill() {
         for partition in holders.indices {
             while holders[partition].count < copies {
@@ -14,6 +15,7 @@ extension LayoutSolver {
     }
 
     private func drawTaker(of partition: Int) -> Int {
+        // If zones below their lower bound need all remaining replicas, no other zone qualifies.
         let isZoneForced = copies - holders[partition].count == missing(partition)
         let isOpen = zoneUpper.indices.map { zone in
             let bound = isZoneForced ? zoneLower[zone] : zoneUpper[zone]
@@ -32,6 +34,7 @@ extension LayoutSolver {
                 if ticket < 0 { return node }
             }
         }
+        // No eligible node is below its quota, so choose the one that exceeds it least.
         let least = takers.min {
             let (left, right) = (load[$0] - quota[$0], load[$1] - quota[$1])
             return left != right ? left < right : chance(partition, $0) > chance(partition, $1)
@@ -40,8 +43,9 @@ extension LayoutSolver {
         return least
     }
 
-    /// Moves replicas from nodes above their quota to nodes below it, until nobody is off by more
-    /// than the slack.
+    /// Moves replicas from nodes above their quota to nodes below it. Only a node that is off by
+    /// more than ``PlacementLimits/slackPercent`` triggers moves, until it is at its quota or no
+    /// move is possible.
     mutating func balance() {
         var isGivenUp = [Bool](repeating: false, count: ids.count)
         func isOff(_ node: Int, by difference: Int) -> Bool {
@@ -59,6 +63,7 @@ extension LayoutSolver {
         }
     }
 
+    /// Moves one replica to the node from one above its quota. Returns `false` if none can move.
     private mutating func pull(into taker: Int) -> Bool {
         let givers = ids.indices.filter { load[$0] > quota[$0] }
             .sorted {
@@ -78,6 +83,7 @@ extension LayoutSolver {
         return true
     }
 
+    /// Moves one replica from the node to one below its quota. Returns `false` if none can move.
     private mutating func push(outOf giver: Int) -> Bool {
         let takers = ids.indices.filter { load[$0] < quota[$0] }
             .sorted {
@@ -109,6 +115,7 @@ extension LayoutSolver {
         return best
     }
 
+    /// The shortest chain of moves through intermediate nodes, for when no direct move is allowed.
     private func chain(from givers: [Int], isGoal: [Bool]) -> [LayoutMove]? {
         var search = PathSearch(nodeCount: ids.count)
         return search.shortest(from: givers, isGoal: isGoal) { giver, visit in

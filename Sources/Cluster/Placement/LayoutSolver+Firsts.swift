@@ -1,9 +1,10 @@
 import Core
 
-/// The order within a partition's list: its first node is the preferred reader.
+/// The last phase of a layout: ordering the nodes within each partition's list, which moves no
+/// data. Reads prefer the first node, so that position is spread over the nodes.
 extension LayoutSolver {
-    /// Orders the lists so that every node is first in about 1/copies of its partitions, keeping
-    /// the firsts that are. Later places keep the order of `current`; new holders come last.
+    /// Orders the lists so that every node is first in about 1/`copies` of its partitions. Existing
+    /// first nodes stay first where possible, and the other nodes keep their relative order.
     mutating func orderFirsts(current: [[NodeID]]) {
         var firsts = Firsts(nodeCount: ids.count)
         var open: [Int] = []
@@ -33,16 +34,19 @@ extension LayoutSolver {
         }
     }
 
-    /// Healthy reads use only data fragments, so every node should get each slot equally often.
+    /// Orders the nodes of erasure-coded partitions pseudo-randomly. Healthy reads use only data
+    /// fragments, so every node should get each slot (fragment position) equally often.
     mutating func shuffleSlots(of partitions: [Int]) {
         for partition in partitions {
-            // Not the partition's own draw, which has chosen among the holders already.
+            // Use a different hash from the one that selected these nodes, which would bias the
+            // order.
             holders[partition] = holders[partition]
                 .map { (chance(holders.count + partition, $0), $0) }.sorted { $0 < $1 }.map(\.1)
         }
     }
 
     private struct Firsts {
+        /// By node: the partitions in which it is first.
         var partitions: [[Int]]
 
         init(nodeCount: Int) { partitions = Array(repeating: [], count: nodeCount) }
@@ -61,6 +65,7 @@ extension LayoutSolver {
         }
     }
 
+    /// Reassigns first positions until each node's count is within the slack of its share.
     private func level(_ firsts: inout Firsts) {
         let shares = load.map { $0 / copies }
         for node in ids.indices {

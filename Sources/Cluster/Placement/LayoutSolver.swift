@@ -1,24 +1,27 @@
 import Core
 
-/// The work sheet of ``Layout``: everything by index, nodes in the order of their ids.
+/// The working state of ``Layout`` for one pool of partitions. `init` computes each node's quota
+/// and drops the replicas that violate the bounds; `fill()` and `balance()` then complete the
+/// layout. Nodes, zones, machines and partitions are array indices, with nodes sorted by id.
 ///
-/// Invariants: a partition's holders are distinct; `load` counts them; a partition has between
-/// `zoneLower` and `zoneUpper` holders in each zone once ``fill()`` has run, and likewise on each
-/// machine.
+/// Invariants: a partition's replicas are on distinct nodes, and `load` counts the replicas on each
+/// node. Once ``fill()`` has run, a partition has between `zoneLower` and `zoneUpper` replicas in
+/// each zone, and likewise on each machine.
 ///
-/// These bounds are the domain's quota per partition, rounded down and up. Since every quota per
-/// partition is itself a (fractional) answer, whole answers exist within these bounds (integrality
-/// of flows), so a gap can always be filled and a chain of moves to the quotas always exists; where
-/// it would lead through full nodes, which take nothing, loads stay off their quotas.
+/// These bounds are the domain's quota divided by the number of partitions, rounded down and up.
+/// That quotient is a fractional solution, so by the integrality of network flows an integer
+/// solution exists within the bounds. Hence a missing replica can always be placed, and a chain of
+/// moves that reaches the quotas always exists. If it would lead through a full node, loads stay
+/// off their quotas.
 struct LayoutSolver {
     let ids: [NodeID]
     let zoneOf: [Int]
     private let machineOf: [Int]
     private let hasSharedMachine: Bool
-    /// They take nothing: they are full, or have to shed some of what they have.
+    /// By node: whether it accepts no replicas, because it is full or has to shed some.
     let isFull: [Bool]
     let copies: Int
-    /// Whole replicas each node should hold.
+    /// The number of replicas that each node should hold.
     let quota: [Int]
     let zoneLower: [Int]
     let zoneUpper: [Int]
@@ -26,8 +29,10 @@ struct LayoutSolver {
     private let machineUpper: [Int]
     /// By zone: the machines with a lower bound above 0.
     private let requiredMachines: [[Int]]
+    /// By node: a hash seed derived from its id.
     private let salt: [UInt64]
 
+    /// By partition: the nodes that hold its replicas.
     var holders: [[Int]]
     var load: [Int]
     /// Partitions of each node, in no particular (but reproducible) order.
@@ -65,7 +70,8 @@ struct LayoutSolver {
         let byMachine = domains.perMachine(quota)
         zoneLower = domains.perZone(byMachine).map { $0 / partitions }
         zoneUpper = domains.perZone(byMachine).map { ($0 + partitions - 1) / partitions }
-        // A machine of one node is balanced like any node, with slack.
+        // A single-node machine gets no lower bound, so that it is balanced with slack like any
+        // node.
         let machines = zip(domains.machineSizes, byMachine)
         let lower: [Int] = machines.map { $0 == 1 ? 0 : $1 / partitions }
         machineLower = lower
@@ -82,7 +88,7 @@ struct LayoutSolver {
 
     var lists: [[NodeID]] { holders.map { $0.map { ids[$0] } } }
 
-    // MARK: What a partition may have
+    // MARK: Placement constraints
 
     func holderCount(of partition: Int, zone: Int) -> Int {
         holders[partition].reduce(0) { $0 + (zoneOf[$1] == zone ? 1 : 0) }
@@ -92,14 +98,18 @@ struct LayoutSolver {
         holders[partition].count { machineOf[$0] == machine }
     }
 
-    /// The zone's holders, and those that its machines must still get.
+    /// The partition's replicas in the zone, plus those that the zone's machines still need to
+    /// reach their lower bounds.
     func claimedCount(of partition: Int, zone: Int) -> Int {
         requiredMachines[zone].reduce(holderCount(of: partition, zone: zone)) {
             $0 + max(0, machineLower[$1] - holderCount(of: partition, machine: $1))
         }
     }
 
-    /// - Parameter isZoneOpen: The node's zone may claim one more holder.
+    /// Whether the bounds of the node's machine allow it another replica of the partition.
+    ///
+    /// - Parameter isZoneOpen: The zone's `claimedCount` may grow. If not, only a machine below its
+    ///   lower bound qualifies, since the count already includes that replica.
     func machineMayTake(_ partition: Int, on node: Int, isZoneOpen: Bool) -> Bool {
         guard hasSharedMachine else { return isZoneOpen }
         let machine = machineOf[node]
@@ -113,7 +123,7 @@ struct LayoutSolver {
             || holderCount(of: partition, machine: machine) > machineLower[machine]
     }
 
-    /// Whether `giver` (a holder) may hand the partition to `taker`.
+    /// Whether moving the partition's replica from `giver` to `taker` respects all constraints.
     func canMove(_ partition: Int, from giver: Int, to taker: Int) -> Bool {
         if isFull[taker] || holders[partition].contains(taker) { return false }
         if machineOf[giver] == machineOf[taker] { return true }
@@ -126,14 +136,14 @@ struct LayoutSolver {
             && holderCount(of: partition, zone: to) < zoneUpper[to]
     }
 
-    /// Spreads choices that are equally good, so that a node shares its partitions with many others
-    /// and they all help when it is lost.
+    /// A deterministic hash that breaks ties. It makes a node share its partitions with many
+    /// others, so that all of them take part in the repair when it is lost.
     func chance(_ partition: Int, _ node: Int) -> UInt64 {
         var random = SeededRandom(seed: salt[node] ^ UInt64(partition) << 32)
         return random.next()
     }
 
-    /// Takes away holders that break the bounds or are too many, those of the most overloaded
+    /// Drops the replicas that exceed the bounds or the number of copies, from the most overloaded
     /// nodes first.
     private mutating func trim(_ partition: Int) {
         func drop(where isCandidate: (Int) -> Bool) {
@@ -155,13 +165,13 @@ struct LayoutSolver {
                 drop { zoneOf[$0] == zone }
             }
         }
-        // Gaps needed for zones that have too few.
+        // Drop more to leave places for the zones that are below their lower bound.
         while holders[partition].count + missing(partition) > copies {
             drop { claimedCount(of: partition, zone: zoneOf[$0]) > zoneLower[zoneOf[$0]] }
         }
     }
 
-    /// Copies that must still come from zones and machines below their lower bound.
+    /// How many replicas the partition still needs in zones and machines below their lower bound.
     func missing(_ partition: Int) -> Int {
         if zoneLower.allSatisfy({ $0 == 0 }) { return 0 }
         return zoneLower.indices.reduce(-holders[partition].count) {

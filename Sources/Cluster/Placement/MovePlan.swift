@@ -1,51 +1,56 @@
 import Core
 
-/// The next step from the map as it is to the map as it should be: one `ChangePartitions`.
+/// The next step from the current cluster map towards the target that ``Layout`` computed. The
+/// coordinator proposes it as one `ChangePartitions` command.
 ///
-/// A partition with too few living copies goes before one that is merely in the wrong place. A move
-/// under way is left alone unless a node it goes to is gone or full, or it has failed for long: it
-/// would hold up others that have somewhere to go. The plan only ever copies first: the caller
-/// commits a move when all of its `next` hold everything.
+/// Under-replicated partitions move before those that are merely misplaced. A move in progress
+/// continues unless a destination is unavailable or full, or it has been failing for long and
+/// blocks other moves. Data is always copied first: the caller commits a move only when all nodes
+/// in its `next` have the whole partition.
 ///
-/// A lost holder stays in the list until another node has taken its place: it may come back with
-/// its copy, and while nodes are few that copy may be the last one (decision 14).
+/// A lost node (one that has been down for too long) stays in a partition's list until another node
+/// replaces it. It may return with its copy, which in a small cluster may be the last one (decision
+/// 14).
 ///
-/// All pools share the limits and one order of urgency.
+/// All pools, replicated and erasure-coded, share the move limits and one priority order.
 package struct MovePlan: Equatable, Sendable {
+    /// A partition and the nodes that it is to have.
     package struct Step: Equatable, Sendable {
         package let partition: PartitionID
         package let nodes: [NodeID]
     }
 
-    /// Partitions without nodes: these are theirs at once.
+    /// Partitions that have no nodes yet, and get these at once.
     package private(set) var assign: [Step] = []
     /// Moves to begin.
     package private(set) var begin: [Step] = []
-    /// Partitions whose nodes stay and only change order: begin and commit them in one command,
-    /// nothing is copied.
+    /// Partitions whose nodes only change order. Nothing is copied, so one command both begins and
+    /// commits the move.
     package private(set) var reorder: [Step] = []
-    /// Partitions whose holders have all been removed, so that none comes back: they begin anew
-    /// with these, without what they held, in one command as well. For fragments: so many were
-    /// removed that fewer than K can come back.
+    /// Partitions whose data cannot be recovered, because all their nodes were removed or, with
+    /// erasure coding, fewer than K can return. They get these nodes without data, also in one
+    /// command.
     package private(set) var renew: [Step] = []
-    /// Moves under way to a node that is gone or full, or from holders of which none is left to
-    /// copy from: the map must go on naming those who may come back with the only copies.
+    /// Moves in progress that cannot finish: a destination is unavailable or full, or no source is
+    /// left. Cancelling keeps those nodes in the map that may return with the only copies.
     package private(set) var cancel: [PartitionID] = []
-    /// Moves under way that have failed for long, and are cancelled too: others need their places.
+    /// Moves in progress that have been failing for long, and are cancelled to let others begin.
     package private(set) var putOff: [PartitionID] = []
-    /// Partitions with too few living holders: they wait for a lost one to come back.
+    /// Partitions with too few live nodes to be read. They wait for a lost node to return.
     package private(set) var stranded: [PartitionID] = []
-    /// Partitions that must still move, but not now: the limits are reached, or there is nobody to
-    /// take a copy.
+    /// The number of partitions that need a move but must wait, because the limits are reached or
+    /// no destination is available.
     package private(set) var waitingCount = 0
 
     private struct Nodes {
         let living: Set<NodeID>
         let lost: Set<NodeID>
         let draining: Set<NodeID>
+        /// Nodes that cannot be destinations, because they are full or unresponsive.
         let unable: Set<NodeID>
     }
 
+    /// A move that is ready to begin if the limits allow.
     private struct Candidate {
         let step: Step
         let lossesTolerated: Int
@@ -67,7 +72,8 @@ package struct MovePlan: Equatable, Sendable {
             isPutOff = trials.putOff.contains(step.partition)
         }
 
-        /// Those that were put off last, then by redundancy, then by partition.
+        /// The priority order: deferred moves last, under-replicated partitions first, then by the
+        /// fewest losses tolerated, then by partition id.
         func comes(before other: Self) -> Bool {
             if isPutOff != other.isPutOff { return other.isPutOff }
             if isShort != other.isShort { return isShort }
@@ -77,15 +83,14 @@ package struct MovePlan: Equatable, Sendable {
     }
 
     /// - Parameters:
-    ///   - places: The map, by partition, one pool after the other.
-    ///   - target: Of ``Layout``, as long as `places`.
-    ///   - living: Nodes whose copies count: members and draining nodes, not the lost and the left.
-    ///   - lost: Nodes that were given up for their silence: their copies don't count, and may be
-    ///     there.
-    ///   - full: Nodes that could take no more when they last tried: they keep what they have.
-    ///   - silent: Nodes that don't answer just now: no move to them begins.
-    ///   - draining: Their fragments move even if a partition has too few to be read.
-    ///   - replicas: Copies wanted.
+    ///   - places: The current map, by partition, one pool after the other.
+    ///   - target: The result of ``Layout``, with the same indices as `places`.
+    ///   - living: Nodes whose copies count: members and draining nodes, not lost or removed ones.
+    ///   - lost: Nodes marked lost. Their copies do not count, but may still exist.
+    ///   - full: Nodes that were out of space at their last attempt. They keep their replicas.
+    ///   - silent: Nodes that are currently unresponsive. No move to them begins.
+    ///   - draining: Nodes being drained. Their fragments move even if the partition is unreadable.
+    ///   - replicas: The replication factor.
     package init(
         places: [PartitionPlace], target: [[NodeID]], living: Set<NodeID>,
         lost: Set<NodeID> = [], full: Set<NodeID> = [], silent: Set<NodeID> = [],
@@ -131,7 +136,7 @@ package struct MovePlan: Equatable, Sendable {
                 } else if step.nodes.count(where: { !lost.contains($0) })
                     < min(replicas, redundancy.available)
                 {
-                    // Never give up a living copy for want of nodes: a drain waits.
+                    // Never drop a live copy for lack of nodes. A drain waits instead.
                     waitingCount += 1
                 } else {
                     let partial = Self.partial(step, of: place, living, lost, full, upTo: replicas)
@@ -143,7 +148,9 @@ package struct MovePlan: Equatable, Sendable {
         begin(candidates, room, failing, unable: nodes.unable)
     }
 
-    /// - Returns: The move that a partition of fragments needs and can make now.
+    /// Plans an erasure-coded partition, in which each node holds the fragment of one slot.
+    ///
+    /// - Returns: The move that the partition needs and can make now, if any.
     private mutating func moveSlots(
         of partition: PartitionID, _ place: PartitionPlace, to target: [NodeID], _ nodes: Nodes
     ) -> Step? {
@@ -163,15 +170,16 @@ package struct MovePlan: Equatable, Sendable {
             stranded.append(partition)
             return step(replacing: nodes.draining.contains)
         }
-        // Part of a move may crowd a zone, which only a missing fragment is worth.
+        // A partial move may put too many fragments in one zone, so it is made only to restore a
+        // missing fragment.
         let isPartial = target.contains { nodes.unable.contains($0) && !place.nodes.contains($0) }
         let move = step { !isPartial || !nodes.living.contains($0) }
         if move == nil { waitingCount += 1 }
         return move
     }
 
-    /// Begins as many as there is room for. A move that can't be completed gives its place to one
-    /// that has not been tried yet.
+    /// Begins as many moves as the limits allow, in priority order. A failing move is cancelled if
+    /// that lets a candidate begin which has not been deferred itself.
     private mutating func begin(
         _ candidates: [Candidate], _ room: MoveRoom,
         _ failing: [(partition: PartitionID, takers: [NodeID])], unable: Set<NodeID>
@@ -202,6 +210,8 @@ package struct MovePlan: Equatable, Sendable {
         }
     }
 
+    /// Handles a replicated partition without a live copy. It waits if a lost node may return with
+    /// the data or there are no target nodes; otherwise it starts again empty.
     private mutating func add(
         _ step: Step, withoutCopiesOn holders: [NodeID], _ lost: Set<NodeID>
     ) {
@@ -213,10 +223,11 @@ package struct MovePlan: Equatable, Sendable {
         }
     }
 
-    /// Where one of those who should take a partition is full, the others make missing copies
-    /// without it: the last copy must not wait for room for the third. All holders stay.
+    /// A smaller move for when one destination is full: the others still restore missing copies, so
+    /// that a partition with one copy left does not wait for space for the third. All live nodes
+    /// stay.
     ///
-    /// - Returns: `nil` where none is full, or no copy would be gained.
+    /// - Returns: `nil` if no destination is full, or no copy would be gained.
     private static func partial(
         _ step: Step, of place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>,
         _ full: Set<NodeID>, upTo replicas: Int
@@ -231,7 +242,8 @@ package struct MovePlan: Equatable, Sendable {
             nodes: keeping(lost, of: place.nodes, in: holders + able, upTo: replicas))
     }
 
-    /// The target with lost holders at its end, as far as there are places for them.
+    /// `target`, padded with the partition's lost nodes up to `replicas` or the partition's current
+    /// number of nodes, whichever is smaller.
     private static func keeping(
         _ lost: Set<NodeID>, of holders: [NodeID], in target: [NodeID], upTo replicas: Int
     ) -> [NodeID] {
@@ -239,8 +251,8 @@ package struct MovePlan: Equatable, Sendable {
         return target + holders.filter { lost.contains($0) && !target.contains($0) }.prefix(room)
     }
 
-    /// Whether a move under way can't end: it goes to a node that is gone or full, or there is
-    /// no source to copy from. Or it exceeds the target replication factor.
+    /// Whether a move in progress should be cancelled: a destination is unavailable or full, there
+    /// is no source to copy from, or the move exceeds the replication factor.
     private static func isPointless(
         _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>,
         _ replicas: Int
@@ -253,7 +265,9 @@ package struct MovePlan: Equatable, Sendable {
             }
     }
 
-    /// Whether a move that goes on to the node can't end: it has nothing to take, or was removed.
+    /// Whether a node in the move's `next` keeps it from finishing. A node that is not live does,
+    /// unless it is a current replica node that is only lost or, with erasure coding, any current
+    /// replica node.
     private static func isGone(
         _ node: NodeID, from place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>
     ) -> Bool {
@@ -262,13 +276,13 @@ package struct MovePlan: Equatable, Sendable {
         return !(place.nodes.contains(node) && lost.contains(node))
     }
 
-    /// Nothing to do now.
+    /// Whether the plan leaves the map unchanged.
     package var isEmpty: Bool {
         assign.isEmpty && begin.isEmpty && reorder.isEmpty && renew.isEmpty && cancel.isEmpty
             && putOff.isEmpty
     }
 
-    /// What `Layout.target` should build on: a partition that moves counts as arrived.
+    /// The `current` argument for `Layout.target`, in which moves in progress count as complete.
     package static func base(of places: [PartitionPlace]) -> [[NodeID]] {
         places.map { $0.next.isEmpty ? $0.nodes : $0.next }
     }

@@ -1,11 +1,11 @@
 import Core
 
-/// How many moves may be under way at once.
+/// How many partition moves may be in progress at once.
 package struct MoveLimits: Sendable {
     package let movesMax: Int
-    /// Partitions that one node receives at once.
+    /// The most partitions that one node receives at once.
     package let receivesPerNodeMax: Int
-    /// By how many moves partitions with one living copy may exceed both limits.
+    /// By how many moves partitions with one live copy may exceed both limits.
     package let lastCopyExtra: Int
 
     package init(movesMax: Int, receivesPerNodeMax: Int, lastCopyExtra: Int = 0) {
@@ -16,12 +16,13 @@ package struct MoveLimits: Sendable {
     }
 }
 
-/// What earlier tries have shown of moves. Kept by the caller: the map does not tell.
+/// The recent failures of moves, as input to ``MovePlan``. The caller tracks them, because the
+/// cluster map does not record them.
 package struct MoveTrials: Hashable, Sendable {
-    /// Partitions whose moves are under way and can't be completed for now: they give way to
-    /// others.
+    /// Partitions whose moves are in progress but keep failing. They may be cancelled to let others
+    /// begin.
     package var failing: Set<PartitionID>
-    /// Partitions whose moves gave way a while ago: theirs begin after all others.
+    /// Partitions whose moves were recently cancelled that way. They begin after all others.
     package var putOff: Set<PartitionID>
 
     package init(failing: Set<PartitionID> = [], putOff: Set<PartitionID> = []) {
@@ -30,7 +31,7 @@ package struct MoveTrials: Hashable, Sendable {
     }
 }
 
-/// The places that moves have taken of those there are.
+/// Counts the moves in progress, in total and per destination, against ``MoveLimits``.
 struct MoveRoom {
     private let limits: MoveLimits
     private var moveCount = 0
@@ -48,7 +49,9 @@ struct MoveRoom {
         for node in takers { receives[node, default: 0] -= 1 }
     }
 
-    /// - Parameter others: Takers of a move that would give its place back.
+    /// Whether one more move to these nodes is within the limits.
+    ///
+    /// - Parameter others: The destinations of a move that would be cancelled to allow this one.
     func isThere(for takers: [NodeID], isLastCopy: Bool, without others: [NodeID]? = nil) -> Bool {
         let extra = isLastCopy ? limits.lastCopyExtra : 0
         return moveCount - (others == nil ? 0 : 1) < limits.movesMax + extra

@@ -1,13 +1,16 @@
 @_spi(ChunkPartition) import Core
 
-/// Where a partition is, and where it is going.
+/// The cluster map's entry for one partition (a group of chunks): its storage nodes, and the move
+/// in progress, if any.
 package struct PartitionPlace: Hashable, Sendable {
-    /// Holders in order of preference; empty where nothing is assigned yet. More than the
-    /// replication factor while that is being changed. With a profile: K+M nodes, by slot.
+    /// The replica nodes in order of preference; empty if none are assigned yet. There may be more
+    /// than the replication factor while that is being changed. An erasure-coded partition has K+M
+    /// nodes, indexed by slot (fragment number).
     package var nodes: [NodeID]
-    /// While it moves: the nodes it will have. No new chunks until that is done.
+    /// The nodes after the move in progress; empty without one. A moving partition takes no new
+    /// chunks.
     package var next: [NodeID]
-    /// `nil` for copies.
+    /// `nil` for a replicated partition.
     package let profile: ErasureProfile?
 
     package init(nodes: [NodeID] = [], next: [NodeID] = [], profile: ErasureProfile? = nil) {
@@ -19,8 +22,8 @@ package struct PartitionPlace: Hashable, Sendable {
     /// The nodes that the move in progress adds.
     package var destinations: [NodeID] { next.filter { !nodes.contains($0) } }
 
-    /// The nodes that must pull the partition before its move is committed. If the move gives up
-    /// a copy without replacing it, that includes the nodes that stay: a chunk may be missing or
+    /// The nodes that must pull the partition before its move is committed. If the move drops a
+    /// copy without replacing it, that includes the nodes that stay: a chunk may be missing or
     /// corrupt on all of them.
     package func receivers(among living: Set<NodeID>) -> [NodeID] {
         let isNarrowing: Bool =
@@ -29,7 +32,8 @@ package struct PartitionPlace: Hashable, Sendable {
         return isNarrowing ? next : destinations
     }
 
-    /// Whether its pool is about to be retired: a move without a destination keeps writes out.
+    /// Whether the partition is closed to writes because its pool is about to be retired. This is
+    /// recorded as a move without a destination.
     package var isFenced: Bool { profile != nil && !next.isEmpty && next == nodes }
 
     /// The fragment that a node should hold, now or after the move: a move never changes the slot
@@ -44,16 +48,17 @@ package struct PartitionPlace: Hashable, Sendable {
     }
 }
 
-/// A view of the cluster map.
+/// Read access to the cluster map, which assigns partitions to storage nodes. A *pool* is the set
+/// of partitions for replicated chunks or for one erasure profile.
 package protocol PartitionMap {
-    /// Of replicated chunks, by partition number; may be empty before the map exists.
+    /// The replicated pool, by partition number; may be empty before the map exists.
     var partitions: [PartitionPlace] { get }
-    /// The same for each erasure profile that has a partition with nodes.
+    /// The pool of each erasure profile that has a partition with nodes.
     var codedPartitions: [ErasureProfile: [PartitionPlace]] { get }
 }
 
 extension PartitionMap {
-    /// Where a chunk lives: the only way from a chunk id to nodes. None before the map exists.
+    /// The only way to look up a chunk's nodes. The result has no nodes before the map exists.
     package func place(of chunk: ChunkID) -> PartitionPlace { self[chunk.partition] }
 
     /// For work on a whole partition. For one chunk, use ``place(of:)``.
@@ -73,7 +78,7 @@ extension PartitionMap {
     /// The pools that exist, replicated chunks first.
     package var poolProfiles: [ErasureProfile?] { [nil] + codedPartitions.keys.sorted() }
 
-    /// Of all pools, in the order of ``allPlaces``.
+    /// The partition ids of all pools, in the order of ``allPlaces``.
     package var allPartitions: [PartitionID] {
         poolProfiles.flatMap { PartitionID.all(of: $0).prefix(pool(of: $0).count) }
     }

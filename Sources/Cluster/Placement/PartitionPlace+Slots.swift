@@ -1,6 +1,8 @@
 import Core
 
-/// Moves of fragments, which change the nodes of some slots and never reorder the others.
+/// Moves of erasure-coded partitions. A node's index in `nodes` is its slot, which determines the
+/// fragment that it stores, so a move replaces the nodes of some slots and never reorders the
+/// others.
 extension PartitionPlace {
     /// The nodes after a move towards `target`. If there are too few destinations, the slots of
     /// removed nodes get one first, then those of lost nodes.
@@ -25,8 +27,8 @@ extension PartitionPlace {
         return result
     }
 
-    /// Whether the move in progress has sources: enough to read every chunk, or the very fragments
-    /// that move.
+    /// Whether the move in progress has sources: either enough live nodes to read every chunk, or a
+    /// live node in every slot that moves, from which the fragment can be copied directly.
     package func hasSources(among living: Set<NodeID>) -> Bool {
         redundancy(counting: living.contains).isReadable
             || profile != nil && zip(nodes, next).allSatisfy { $0 == $1 || living.contains($0) }

@@ -5,9 +5,11 @@ struct LayoutMove: Equatable {
     let taker: Int
 }
 
-/// Breadth-first search for the shortest chain of moves from a node with too much to one with too
-/// little (an augmenting path).
+/// A breadth-first search for the shortest chain of moves from an overloaded node to an underloaded
+/// one (an augmenting path). Each intermediate node gains one partition and loses another. An
+/// instance serves one search.
 struct PathSearch {
+    /// By node: the move by which the search reached it.
     private var moveTo: [LayoutMove?]
     private var isSeen: [Bool]
     private var queue: [Int] = []
@@ -20,9 +22,9 @@ struct PathSearch {
     /// - Parameters:
     ///   - sources: Where a chain may begin, best first.
     ///   - isGoal: Where it may end, by node; false for every source.
-    ///   - moves: Calls back with every move that takes something from the given node, until the
-    ///     callback answers `false`.
-    /// - Returns: The moves of the chain, all of them possible at once; `nil` where there is none.
+    ///   - moves: Calls back with every allowed move away from the given node, until the
+    ///     callback returns `false`.
+    /// - Returns: The moves of the chain, all of them possible at once; `nil` if there is none.
     mutating func shortest(
         from sources: [Int], isGoal: [Bool],
         moves: (_ giver: Int, _ visit: (LayoutMove) -> Bool) -> Void

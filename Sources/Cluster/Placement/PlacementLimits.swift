@@ -1,25 +1,26 @@
 import Core
 
-/// Bounds of what placement is asked to do, and its tuning.
+/// The input bounds and tuning constants of placement.
 package enum PlacementLimits {
-    /// A node gets at most this many times the share that its capacity gives it, for the sake of
-    /// spreading over zones. Without it the one node left in a zone would be handed a copy of
-    /// everything, fill up, and stop every partition from taking writes.
+    /// For the sake of zone spread, a node gets at most this many times the share that its capacity
+    /// gives it. Without the limit, the last node in a zone would get a copy of every partition,
+    /// fill up, and block writes to all of them.
     package static let overloadFactor = 2
-    /// A load this far from a node's share (in percent of the share, at least one partition) moves
-    /// nothing by itself.
+    /// A node's load may differ from its share by this percentage, and by at least one partition,
+    /// without triggering a move.
     package static let slackPercent = 2
 
-    /// A storage node with less room than this takes no new chunks.
+    /// A storage node with less free space than this refuses new chunks.
     package static let refusalBytes = 64 << 20
-    /// How full a disk may become: see ``ReplicaLimits``. In percent of its room.
+    /// Percentages of a disk's usable space: a node accepts replicas up to the first, and above the
+    /// third it sheds them down to the second. See ``ReplicaLimits``.
     package static let takingPercent = 70
     package static let relievedPercent = 85
     package static let sheddingPercent = 90
-    /// A node sheds only what is more than its fair share, by this much in percent at least.
+    /// A node sheds replicas only if it exceeds its fair share by at least this percentage.
     package static let fairSlackPercent = 5
 
-    /// Capacity counts in MiB and up to 4 PiB a node.
+    /// The largest weight of a node. Weights are in MiB, so capacity counts up to 4 PiB.
     package static let weightMax = Int(UInt32.max)
     package static let diskBytesMax: UInt64 = 1 << 52
 

@@ -1,13 +1,16 @@
-/// Divides the replicas of one pool among zones, then machines, then nodes.
+/// Computes how many of a pool's replicas each node should hold, by dividing them among zones, then
+/// machines, then nodes. A pool is the set of partitions for replicated chunks or for one erasure
+/// profile. ``LayoutSolver`` then chooses which partitions go where.
 struct PoolShares {
     let domains: FailureDomains
     let partitions: Int
     /// Replicas of each partition: at most as many as there are nodes.
     let copies: Int
-    /// By node: replicas now, and on their way to it.
+    /// By node: the replicas that it holds or is receiving.
     let held: [Int]
-    /// Replicas of one partition in a zone, and on a machine. These *spread limits* outrank
-    /// capacity and shedding, and yield only where a replica has no other node that is not full.
+    /// The most replicas of one partition in a zone, and on a machine. These *spread limits* take
+    /// precedence over capacity and over shedding from nearly full disks. They are exceeded only if
+    /// a replica has no other node that is not full.
     private let zoneMax: Int
     private let machineMax: Int
     private let hasSpreadLimits: Bool
@@ -31,12 +34,13 @@ struct PoolShares {
 
     private var total: Int { partitions * copies }
 
-    /// Whether all replicas fit within these caps by node, and within the spread limits.
+    /// Whether all replicas fit within these per-node caps and the spread limits.
     func fits(_ caps: [Int]) -> Bool {
         fitting(caps.map { min($0, partitions) }, zone: zoneMax, machine: machineMax) >= total
     }
 
-    /// By node, in proportion to `weights` as far as the spread limits allow.
+    /// Each node's share of the replicas, proportional to `weights` as far as the spread limits
+    /// allow.
     func fair(by weights: [Int]) -> [Int] {
         let caps = weights.map { _ in partitions }
         guard hasSpreadLimits else {
@@ -46,9 +50,10 @@ struct PoolShares {
         return divide(by: weights, caps: caps, zone: zoneMax, machine: machineMax, evenly: false)
     }
 
-    /// Whole replicas for each node: zones and machines as even as they allow, then nodes by
-    /// capacity, none above its limit or ``PlacementLimits/overloadFactor`` times its share, and no
-    /// full one above what it has, unless there are too few nodes.
+    /// The number of replicas that each node should hold. Zones and machines get shares as even as
+    /// they allow, and nodes share by capacity. Unless there are too few nodes, no node exceeds its
+    /// entry in `limits` or ``PlacementLimits/overloadFactor`` times its share, and a full node
+    /// gets no more than it has.
     func quotas(of nodes: [LayoutNode], limits: [Int]) -> [Int] {
         let weights = nodes.map { Quota.weight(ofBytes: $0.capacityBytes) }
         var most = nodes.indices.map { nodes[$0].isFull ? min(held[$0], limits[$0]) : limits[$0] }
@@ -65,7 +70,8 @@ struct PoolShares {
         return divide(by: weights, caps: caps, zone: zone, machine: machine, evenly: true)
     }
 
-    /// Allows more overload only as far as the replicas or the spread limits need it.
+    /// Per-node caps of `overloadFactor` times the node's share, within `most`. The factor doubles
+    /// only as often as needed to fit all replicas within the spread limits.
     private func caps(by weights: [Int], within most: [Int]) -> [Int] {
         let weight = weights.reduce(0, +)
         let needed = hasSpreadLimits ? fair(by: weights) : weights.map { _ in 0 }
@@ -85,12 +91,14 @@ struct PoolShares {
         return most
     }
 
-    /// How many replicas fit, with so many of each partition in a zone and on a machine.
+    /// How many replicas fit within `caps`, if a partition may have at most `zone` replicas in a
+    /// zone and `machine` on a machine.
     private func fitting(_ caps: [Int], zone: Int, machine: Int) -> Int {
         domains.perZone(domains.perMachine(caps).map { min($0, machine * partitions) })
             .reduce(0) { $0 + min($1, zone * partitions) }
     }
 
+    /// The inputs for one level of the hierarchy: zones, machines or nodes.
     private typealias Level = (weights: [Int], caps: [Int], held: [Int])
 
     private func divide(

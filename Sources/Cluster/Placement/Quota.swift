@@ -1,11 +1,13 @@
-/// Shares a total out in proportion to weights, within bounds, in whole numbers.
+/// Divides an integer total in proportion to weights, within lower and upper bounds. ``PoolShares``
+/// uses it to divide replicas among zones, machines and nodes.
 enum Quota {
-    /// In MiB, within the bounds that ``shares(of:weights:lower:upper:held:)`` needs.
+    /// The size in MiB, clamped to the range that ``shares(of:weights:lower:upper:held:)`` needs.
     static func weight(ofBytes bytes: UInt64) -> Int {
         max(1, Int(min(bytes >> 20, UInt64(PlacementLimits.weightMax))))
     }
 
-    /// The fewest `unit`s that the largest share must be allowed, for `total` to fit within `caps`.
+    /// The smallest common limit on the shares, in `unit`s, at which `total` still fits within
+    /// `caps`. For example, a total of 5 with caps [1, 4, 4] needs a limit of 2.
     static func level(of total: Int, caps: [Int], unit: Int = 1) -> Int {
         precondition(total <= caps.reduce(0, +))
         var level = 1
@@ -16,8 +18,7 @@ enum Quota {
     /// - Parameters:
     ///   - total: Between the sum of `lower` and the sum of `upper`; below 2^18.
     ///   - weights: 1 or more; their sum times `total` fits 63 bits.
-    ///   - held: What each has now: a whole number next to the exact share is chosen so that less
-    ///     moves.
+    ///   - held: The current shares. Rounding favours them, so that less data moves.
     /// - Returns: Numbers that sum to `total`, each less than one off its exact share.
     static func shares(
         of total: Int, weights: [Int], lower: [Int], upper: [Int], held: [Int]
@@ -27,8 +28,8 @@ enum Quota {
         var shares = [Int](repeating: 0, count: weights.count)
         var free = Array(weights.indices)
         var rest = total
-        // As CSS resolves flexible lengths: fix the side that is violated more, share anew. In
-        // units of 1/weight, so that nothing is rounded.
+        // As in CSS flexbox: clamp the shares on the side (lower or upper) with the larger total
+        // violation, then divide the rest again. Values are scaled by `weight` to avoid rounding.
         while !free.isEmpty {
             let weight = free.reduce(0) { $0 + weights[$1] }
             var below = 0
@@ -53,8 +54,8 @@ enum Quota {
         return shares
     }
 
-    /// Rounds the free shares down and gives what is left to those that hold more already, then to
-    /// the largest remainders.
+    /// Rounds the unclamped shares down. The leftover units go first to members that already hold
+    /// more than that, then to the largest remainders.
     private static func round(
         _ free: [Int], rest: Int, weights: [Int], upper: [Int], held: [Int],
         into shares: inout [Int]

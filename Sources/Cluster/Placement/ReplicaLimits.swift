@@ -1,10 +1,10 @@
 import Core
 
-/// What a storage node says of its disk.
+/// The disk usage that a storage node reports in its heartbeats.
 package struct DiskUse: Hashable, Sendable {
-    /// Of chunks.
+    /// The bytes that chunks occupy.
     package let usedBytes: UInt64
-    /// What new chunks may still take.
+    /// The bytes that are still available for chunks.
     package let freeBytes: UInt64
 
     package init(usedBytes: UInt64, freeBytes: UInt64) {
@@ -12,28 +12,30 @@ package struct DiskUse: Hashable, Sendable {
         self.freeBytes = min(freeBytes, PlacementLimits.diskBytesMax)
     }
 
-    /// All that chunks may take before the node refuses them: less than its capacity where the disk
-    /// is smaller than was promised, or holds other things as well.
+    /// The usable space: how much chunks may occupy before the node refuses them. It is less than
+    /// the configured capacity if the disk is smaller than that, or also holds other data.
     package var roomBytes: UInt64 {
         usedBytes + freeBytes - min(freeBytes, UInt64(PlacementLimits.refusalBytes))
     }
 
-    /// The free space that conversion leaves: twice the levels at which backup pins are released
-    /// for space, so that it never costs a backup its chunks.
+    /// The free space that conversion (rewriting chunks to another profile) must leave. It is twice
+    /// the level at which chunks pinned for a backup are released to free space, so that conversion
+    /// never costs a backup its chunks.
     package var conversionReserveBytes: UInt64 {
         max(4 * UInt64(PlacementLimits.refusalBytes), (usedBytes + freeBytes) / 10)
     }
 
     package var acceptsConversion: Bool { freeBytes >= conversionReserveBytes }
 
-    /// What a partition takes on a node: the lower median of the nodes. Some hold more than their
-    /// partitions, such as chunks that have moved away and are not dropped yet; none holds less.
+    /// Estimates the size of one replica as the lower median, over the nodes, of used bytes per
+    /// replica. A median is used because some nodes hold extra data, such as chunks that have moved
+    /// away and are not deleted yet; none holds less than its partitions.
     ///
     /// With several pools, each is charged with all used bytes, so a disk sheds the same fraction
     /// of each.
     ///
-    /// - Parameter disks: Of nodes that were heard; others are left out.
-    /// - Returns: 0 while there are no chunks to speak of.
+    /// - Parameter disks: The usage of the nodes that have reported it. Other nodes are ignored.
+    /// - Returns: 0 while the amount of data is negligible.
     package static func partitionBytes(
         of places: [PartitionPlace], on disks: [NodeID: DiskUse]
     ) -> UInt64 {
@@ -45,30 +47,33 @@ package struct DiskUse: Hashable, Sendable {
     }
 }
 
-/// How many replicas each node's disk has room for, so that a node which fills up sheds some to
-/// others long before it refuses writes.
+/// How many replicas each node's disk has space for. These limits make a node that is filling up
+/// shed replicas to others long before it refuses writes.
 ///
 /// ```
 ///  0 % ──────────────── 70 % ─────────────── 85 % ─── 90 % ── 100 %
 ///   takes more, up to here │ keeps what it has          │ sheds some, down to 85 %
 /// ```
 ///
-/// The percentages are of the room on the disk, and of what a node will hold once moves under way
-/// have ended and what moved away is dropped: so a node is not relieved twice of the same. That is
-/// too much while most nodes have yet to drop something, as after others have joined: so a node
-/// sheds nothing before its own disk is as full. Nothing is remembered, so that the next leader
-/// decides the same; the gap between taking and shedding keeps partitions from going to and fro.
+/// The percentages compare the disk's usable space with what the node will hold once the moves in
+/// progress have ended and the moved chunks are deleted, so that a node does not shed twice for the
+/// same excess. That estimate is too high while most nodes have moved chunks yet to delete, as
+/// after nodes have joined, so a node sheds only if its reported usage is above the threshold too.
 ///
-/// No node is held to less than its fair share, by the room on the disks: where all are full, none
-/// sheds, and all copies have a place whatever the percentages say.
+/// No state is kept, so a new leader decides the same. The gap between accepting and shedding keeps
+/// partitions from moving back and forth.
+///
+/// No limit is below the node's fair share, which is proportional to usable space. So if all disks
+/// are full, none sheds, and every replica has a node regardless of the percentages.
 struct ReplicaLimits {
-    /// By node, at most one for each partition. Their sum is enough for all copies.
+    /// By node: the most replicas that it may hold, at most one per partition. The sum is enough
+    /// for all replicas.
     let most: [Int]
-    /// Whether it has more than that: it takes nothing instead.
+    /// By node: whether it is above its limit, so that it sheds replicas and accepts none.
     let isShedding: [Bool]
 
     /// - Parameters:
-    ///   - partitionBytes: What one replica takes on a disk; 0: nothing to speak of.
+    ///   - partitionBytes: The size of one replica; 0 if negligible, which disables the limits.
     ///   - sharesDisks: Other pools use the same disks, so the replicas of this one may understate
     ///     how full a disk is.
     init(nodes: [LayoutNode], shares: PoolShares, partitionBytes: UInt64, sharesDisks: Bool) {
@@ -108,7 +113,7 @@ struct ReplicaLimits {
 }
 
 extension LayoutNode {
-    /// Whether chunks take more of the room than that now, as far as is known.
+    /// Whether chunks occupy more than `percent` of the usable space; `true` if usage is unknown.
     fileprivate func isFilled(toPercent percent: Int) -> Bool {
         usedBytes.map { $0 > roomBytes / 100 * UInt64(percent) } ?? true
     }

@@ -1,8 +1,9 @@
-/// How the sizes of the stored chunks affect the space that more of the same will take.
+/// A summary of the stored chunks' sizes, used to estimate how many more bytes of similar objects
+/// will fit. Storage nodes report it in their heartbeats.
 package struct SizeMix: Hashable, Sendable {
-    /// Of the objects' bytes: the share in chunks that are too small for erasure coding.
+    /// The percentage of object bytes in chunks that are too small for erasure coding.
     package var replicatedPercent: UInt32
-    /// What headers and the rounding to whole pages add.
+    /// The overhead of headers and of rounding to whole pages, in percent.
     package var paddingPercent: UInt32
 
     package init(replicatedPercent: UInt32 = 0, paddingPercent: UInt32 = 0) {
@@ -10,7 +11,7 @@ package struct SizeMix: Hashable, Sendable {
         self.paddingPercent = paddingPercent
     }
 
-    /// The mean over disks, by their used bytes.
+    /// The mean over the disks, weighted by their used bytes.
     package init(of disks: [(mix: SizeMix, usedBytes: UInt64)]) {
         let total = max(1, disks.reduce(0) { $0 + Double($1.usedBytes) })
         func mean(_ field: KeyPath<SizeMix, UInt32>) -> UInt32 {
@@ -21,11 +22,12 @@ package struct SizeMix: Hashable, Sendable {
             replicatedPercent: mean(\.replicatedPercent), paddingPercent: mean(\.paddingPercent))
     }
 
-    /// Bytes of objects of this mix that fit.
+    /// How many bytes of objects with this mix fit.
     ///
     /// - Parameters:
-    ///   - copies: How many would fit if all were stored as copies.
-    ///   - fragments: The same for fragments. Writes fall back to copies if more of those fit.
+    ///   - copies: How many bytes would fit if all chunks were replicated.
+    ///   - fragments: The same with erasure coding. Writes fall back to copies if more of those
+    ///     fit.
     package func usableBytes(asCopies copies: UInt64, asFragments fragments: UInt64) -> UInt64 {
         let best = max(copies, fragments)
         guard self != SizeMix() else { return best }

@@ -1,11 +1,13 @@
 import Core
 
-/// Decides which erasure profiles a set of disks can hold. Each storage node is one disk.
+/// Decides which erasure profiles (K data + M parity fragments) a set of disks can hold, and which
+/// one `auto` selects. Each storage node is one disk.
 package struct Topology: Sendable {
     package enum Domain: String, Sendable {
         case zone, machine
     }
 
+    /// Why a profile cannot be used.
     package enum Refusal: Equatable, Sendable, CustomStringConvertible {
         case tooFewDisks(ErasureProfile, disks: Int)
         /// Small chunks stay replicated, and would be less safe than large ones.
@@ -32,7 +34,7 @@ package struct Topology: Sendable {
         }
     }
 
-    /// What `auto` chooses from, the narrowest first.
+    /// The profiles that `auto` chooses from, the narrowest first.
     package static let autoProfiles = ["2+2", "3+2", "4+2", "6+3", "8+4"].compactMap {
         ErasureProfile($0)
     }
@@ -49,10 +51,10 @@ package struct Topology: Sendable {
 
     package var machineCount: Int { domains.machines.count }
 
-    /// The widest of ``autoProfiles`` that is not refused; `nil`: copies.
+    /// The widest of ``autoProfiles`` that is not refused; `nil` means replication.
     package var auto: ErasureProfile? { Self.autoProfiles.last { refusal(of: $0) == nil } }
 
-    /// Why `auto` means copies; `nil` if it does not.
+    /// Why `auto` falls back to replication; `nil` if it does not.
     package var autoRefusal: Refusal? { auto == nil ? refusal(of: Self.autoProfiles[0]) : nil }
 
     /// An explicit profile is returned unchecked: see ``refusal(of:)``.
@@ -64,7 +66,7 @@ package struct Topology: Sendable {
         }
     }
 
-    /// A refusal that can be overridden is returned only if there is no other.
+    /// `nil` if the profile is usable. An overridable refusal is returned only if no other applies.
     package func refusal(of profile: ErasureProfile) -> Refusal? {
         if diskCount < profile.width { return .tooFewDisks(profile, disks: diskCount) }
         if replicationFactor < profile.copiesNeeded {

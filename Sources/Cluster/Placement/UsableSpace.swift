@@ -1,11 +1,12 @@
 import Core
 
-/// How many bytes of objects fit on disks of any sizes, spread as the layout spreads them.
+/// Estimates how many bytes of objects fit on disks of mixed sizes, under the layout's rules for
+/// spreading replicas over zones and machines. Used by status reports and migration surveys.
 package struct UsableSpace {
     private let domains: FailureDomains
     private let free: [Int]
 
-    /// - Parameter nodes: With their free space as capacity.
+    /// - Parameter nodes: The storage nodes, each with its free space as `capacityBytes`.
     package init(_ nodes: [LayoutNode]) {
         domains = FailureDomains(nodes)
         let bytesMax = Int.max / ErasureProfile.widthMax / max(1, nodes.count)
@@ -18,7 +19,8 @@ package struct UsableSpace {
         bytesPerSlot(width: profile.width, parity: profile.parityCount) * UInt64(profile.dataCount)
     }
 
-    /// Bisects for the largest pool of one-byte partitions that fits.
+    /// The bytes that fit in each of `width` copies or fragments. A binary search finds the largest
+    /// number of one-byte partitions that can be placed.
     private func bytesPerSlot(width: Int, parity: Int?) -> UInt64 {
         guard width > 0, free.count >= width else { return 0 }
         var (low, high) = (0, free.reduce(0, +) / width)
