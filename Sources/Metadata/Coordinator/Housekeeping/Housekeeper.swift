@@ -72,8 +72,8 @@ struct Housekeeper: Sendable {
     /// - Parameters:
     ///   - start: The initial position in each range.
     ///   - onlyLed: Whether to skip ranges that another node leads.
-    ///   - round: Processes a part of a range's queue, advances the position, and returns the number
-    ///     of rows completed.
+    ///   - round: Processes a part of a range's queue, advances the position, and returns the
+    ///     number of rows completed.
     private func work<Place>(
         _ name: String, from start: Place, onlyLed: Bool = true,
         _ round: (RangeID, inout Place) async throws -> Int
