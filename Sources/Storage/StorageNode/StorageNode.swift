@@ -185,6 +185,12 @@ package final class StorageNode: Service {
             ?? (follower.isFresh ? admissionObstacle : nil) ?? "not part of the cluster yet"
     }
 
+    /// Why this new node cannot yet replace an old one in its auto-scaling group; `nil` once it is
+    /// ready and has its share of the partitions.
+    package func launchObstacle() async -> String? {
+        await unreadiness() ?? follower.state.storageLaunchObstacle(of: configuration.node)
+    }
+
     /// Asks the cluster to drain this node because its machine is about to be terminated. The
     /// request lasts as long as this process: a later process on the same disk asks to be undrained
     /// (see ``DepartureNote``).
@@ -427,5 +433,27 @@ extension ProtoNode {
             $0.version = configuration.version
             $0.rules = UInt32(configuration.featureVersion)
         }
+    }
+}
+
+/// Detects a disk thread that has work but completes none of it. It counts heartbeats rather than
+/// time, so that a pause of the whole process does not look like a stall.
+struct DiskStall {
+    static let heartbeatsMax: Int = 5
+
+    private var last: [UInt64?] = []
+    private var unchanged: [Int] = []
+
+    /// - Parameter progress: Each disk thread's progress counter; `nil` for an idle thread.
+    /// - Returns: The problem to show in `dstnode status`, if the disk is stalled.
+    mutating func sample(_ progress: [UInt64?]) -> String? {
+        unchanged = progress.indices.map { index in
+            let isStuck =
+                index < last.count && progress[index] != nil && progress[index] == last[index]
+            return isStuck ? unchanged[index] + 1 : 0
+        }
+        last = progress
+        guard unchanged.contains(where: { $0 >= Self.heartbeatsMax }) else { return nil }
+        return "its disk is stalled, so requests use other nodes where they can: check the disk"
     }
 }
