@@ -31,6 +31,6 @@ struct VersionContent: Sendable {
     }
 
     private func open(_ range: Range<Int>) async throws -> ObjectBody {
-        try await PacedTransfer.$current.withValue(transfer) { try await stored.open(range) }
+        try await stored.open(range, pacedBy: transfer)
     }
 }

@@ -34,7 +34,7 @@ extension ObjectService {
             command.timeMs = command.timeMs / 1_000 * 1_000
         }
         command.kind = kind
-        if let requester = ChangeOrigin.requester { command.requester = requester }
+        if let requester = caller.requester { command.requester = requester }
         let result: ProtoRangeResult
         do {
             result = try await catalogue.propose(command, bucket: bucket, deadline: deadline)

@@ -1,7 +1,7 @@
-/// The user on whose behalf a task runs. A ``FairQueue`` gives each such client equal turns.
+/// The user on whose behalf a request runs. A ``FairQueue`` gives each such client equal turns.
 package struct QueueClient: Sendable {
     /// Background work and anonymous requests count as one client.
-    @TaskLocal package static var current: QueueClient = QueueClient(name: "")
+    package static let background: QueueClient = QueueClient(name: "")
 
     let name: String
     /// An administrator's requests are served first.

@@ -118,21 +118,21 @@ package final class MemoryBudget: Sendable {
     ///   counts as a small request.
     /// - Throws: ``ObjectStoreError/slowDown(_:)`` if the memory is not granted in time.
     package func reserve(
-        _ bytes: Int, isBrief: Bool = false
+        _ bytes: Int, isBrief: Bool = false, for caller: Caller = Caller()
     ) async throws(ObjectStoreError) -> Reservation {
         let isLarge = !isBrief && bytes > ObjectStoreLimits.smallStreamBytesMax
         var share: Reservation?
-        if let paced = PacedTransfer.current {
+        if let paced = caller.transfer {
             // While memory is scarce, charge the account's share double, which leaves memory for
             // more accounts.
             share = try await paced.share.reserve(
                 isScarce ? 2 * bytes : bytes, isLarge: isLarge, streamsMax: paced.streamsMax,
-                timeout: paced.timeout)
+                timeout: paced.timeout, client: caller.client)
         }
         if let reservation = reserveNow(bytes, isLarge: isLarge, share: share) {
             return reservation
         }
-        return try await reserveInTurn(bytes, isLarge: isLarge, share: share)
+        return try await reserveInTurn(bytes, isLarge: isLarge, for: caller.client, share: share)
     }
 
     /// Reserves memory without waiting; `nil` if there is too little or others are queued.
@@ -144,9 +144,9 @@ package final class MemoryBudget: Sendable {
     }
 
     package func reserveInTurn(
-        _ bytes: Int, isLarge: Bool, share: Reservation? = nil
+        _ bytes: Int, isLarge: Bool, for client: QueueClient, share: Reservation? = nil
     ) async throws(ObjectStoreError) -> Reservation {
-        guard await waitForRoom(bytes, isLarge: isLarge) else {
+        guard await waitForRoom(bytes, isLarge: isLarge, client: client) else {
             if Mutation.isOn(.refusedKeepsMemory) { state.withLock { $0.usedBytes += bytes } }
             if !Task.isCancelled { state.withLock { $0.refusals += 1 } }
             throw .slowDown(ObjectStoreError.memoryInUse)
@@ -154,7 +154,7 @@ package final class MemoryBudget: Sendable {
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
     }
 
-    private func waitForRoom(_ bytes: Int, isLarge: Bool) async -> Bool {
+    private func waitForRoom(_ bytes: Int, isLarge: Bool, client: QueueClient) async -> Bool {
         let number = state.withLock { state in
             state.nextNumber += 1
             return state.nextNumber
@@ -165,7 +165,6 @@ package final class MemoryBudget: Sendable {
                 let waiter = Waiter(
                     number: number, bytes: bytes, isLarge: isLarge,
                     deadline: MonotonicTime(milliseconds: deadline), continuation: continuation)
-                let client = QueueClient.current
                 let (refused, admitted) = state.withLock { state in
                     // Memory may have been released since the caller's first attempt.
                     (state.wait(waiter, of: client), state.admit())

@@ -38,7 +38,7 @@ extension ObjectService {
             _ = try await commit(.setObjectLock(lock), bucket: id)
         }
         let result = try await commit(system: .createBucket(command))
-        if result.failure != .none { createdBuckets.withLock { $0.removeAll { $0 == id } } }
+        if result.failure != .none { shared.createdBuckets.withLock { $0.removeAll { $0 == id } } }
         if result.failure == .bucketAlreadyExists {
             throw Self.conflict(with: BucketInfo(result.bucket), owner: owner)
         }
@@ -77,7 +77,7 @@ extension ObjectService {
         }
         let counts = await objectCounts(at: starts)
         // Under one lock, so that concurrent requests see each other's choices.
-        return createdBuckets.withLock { created in
+        return shared.createdBuckets.withLock { created in
             var placement = BucketPlacement(starts: starts, objectCounts: counts)
             placement.add(load.buckets, created: created, now: clocks.wall)
             var random = random
@@ -125,7 +125,7 @@ extension ObjectService {
             // An interrupted migration has left its record of local changes.
             try await endImport(bucket.id, migration: .max)
         }
-        createdBuckets.withLock { $0.removeAll { $0 == bucket.id } }
+        shared.createdBuckets.withLock { $0.removeAll { $0 == bucket.id } }
         var removal = ProtoDeleteBucket()
         removal.id = bucket.id.rawValue
         let result = try await commit(system: .deleteBucket(removal))

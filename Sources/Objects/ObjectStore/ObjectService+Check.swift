@@ -20,7 +20,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> [CopyCheck] {
         let reservation = try await budget.reserve(
             CopyReader.concurrency * ObjectStoreLimits.getStreamBytes
-                * (widestProfile == nil ? 1 : 2))
+                * (widestProfile == nil ? 1 : 2), for: caller)
         defer { withExtendedLifetime(reservation) {} }
         let reader = CopyReader(reading(BucketID(rawValue: 0)), formerMembers: formerMembers)
         let jobs = entries.flatMap { entry in

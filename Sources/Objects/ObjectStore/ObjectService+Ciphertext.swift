@@ -8,7 +8,7 @@ extension ObjectService {
     /// - Throws: ``ObjectStoreError/damaged(_:)`` if trying again will not help.
     package func ciphertext(of chunk: ListedChunk) async throws(ObjectStoreError) -> [ByteBuffer] {
         let size = Limits.sealedBytes(ofPlain: chunk.plainBytes)
-        let reservation = try await budget.reserve(min(memoryForCopy, 3 * size))
+        let reservation = try await budget.reserve(min(memoryForCopy, 3 * size), for: caller)
         defer { withExtendedLifetime(reservation) {} }
         let reader = try ciphertextReader(
             of: .with {

@@ -8,8 +8,13 @@ import S3
 struct BodySource: ByteSource {
     private var iterator: ObjectBody.AsyncIterator
     private let checkAccess: @Sendable () async throws -> Void
+    private let transfer: PacedTransfer?
 
-    init(_ body: ObjectBody, _ checkAccess: @escaping @Sendable () async throws -> Void) {
+    init(
+        _ body: ObjectBody, _ checkAccess: @escaping @Sendable () async throws -> Void,
+        pacedBy transfer: PacedTransfer?
+    ) {
+        self.transfer = transfer
         iterator = body.makeAsyncIterator()
         self.checkAccess = checkAccess
     }
@@ -17,7 +22,7 @@ struct BodySource: ByteSource {
     mutating func next() async throws -> ByteBuffer? {
         try await checkAccess()
         guard let piece = try await iterator.next() else { return nil }
-        try await PacedTransfer.current?.pace(piece.readableBytes)
+        try await transfer?.pace(piece.readableBytes)
         return piece
     }
 }
@@ -107,7 +112,8 @@ extension ObjectService {
         }
         do {
             var copy = try await self.put(
-                put, body: BodySource(body, request.checkAccess), hasMemory: true)
+                put, body: BodySource(body, request.checkAccess, pacedBy: caller.transfer),
+                hasMemory: true)
             copy.sourceVersion = info.version
             return copy
         } catch ObjectStoreError.preconditionFailed where replacesSource {

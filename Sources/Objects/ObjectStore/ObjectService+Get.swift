@@ -199,7 +199,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> ObjectBody {
         guard !range.isEmpty else { return ObjectBody(length: 0, first: nil, rest: nil) }
         if let remote = found.remote { return try await remote.open(range, isCopied: isCopied) }
-        let isScarce = budget.isScarce || PacedTransfer.current != nil
+        let isScarce = budget.isScarce || caller.transfer != nil
         let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
         // An erasure-coded step costs K requests, so double its length if memory allows.
         let scale = widest != nil && budget.isPlentiful ? 2 : 1
@@ -219,7 +219,7 @@ extension ObjectService {
             : FragmentReader.memory(widest, stepBytes: stepBytes, length: range.count)
         let reservation = try await budget.reserve(
             readBytes + fragmentBytes
-                + (isCopied ? Self.memoryForWrite(of: range.count, widest) : 0))
+                + (isCopied ? Self.memoryForWrite(of: range.count, widest) : 0), for: caller)
         let cursor = try ReadCursor(found.body, size: found.info.size, range: range)
         var reading = reading(bucket.id)
         reading.encryption = found.encryption

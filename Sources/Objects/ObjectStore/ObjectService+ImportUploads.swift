@@ -18,7 +18,7 @@ extension ObjectService {
         while try await commit(.endImport(command), bucket: bucket).deletedCount > 0 {
             if Task.isCancelled { throw .slowDown("cancelled") }
         }
-        await readThrough.withLock({ $0 })?.stopCopies(in: bucket)
+        await shared.readThrough.withLock({ $0 })?.stopCopies(in: bucket)
         do {
             try await abortImportUploads(in: bucket, begunBefore: WallTime(milliseconds: .max))
         } catch .noSuchBucket {

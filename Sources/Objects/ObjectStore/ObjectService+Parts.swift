@@ -55,7 +55,7 @@ extension ObjectService {
     /// bits.
     private func nextUploadID() -> UploadID {
         let now = UInt64(clamping: clocks.wall.milliseconds) << 16
-        let high = lastUpload.withLock { last in
+        let high = shared.lastUpload.withLock { last in
             last = max(last &+ 1, now)
             return last
         }
@@ -173,7 +173,8 @@ extension ObjectService {
         put.customerKey = request.customerKey
         put.kmsKeys = request.kmsKeys
         var part = try await putPart(
-            put, body: BodySource(body, request.checkAccess), hasMemory: true)
+            put, body: BodySource(body, request.checkAccess, pacedBy: caller.transfer),
+            hasMemory: true)
         part.sourceVersion = source.version
         return part
     }

@@ -69,7 +69,7 @@ extension ObjectService {
         return try await budget.reserve(
             length.map { Self.memoryForWrite(of: $0, profile) }
                 ?? ObjectStoreLimits.putStreamBytesUnknownLength
-                + ObjectStoreLimits.putStreamExtraBytes(for: profile))
+                + ObjectStoreLimits.putStreamExtraBytes(for: profile), for: caller)
     }
 
     /// The bytes to reserve from the memory budget for writing a body of this length.

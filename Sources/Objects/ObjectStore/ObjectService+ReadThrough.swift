@@ -8,7 +8,7 @@ import Synchronization
 // objects). Without a migration, each hook costs one comparison.
 extension ObjectService {
     func requireReadThrough() throws(ObjectStoreError) -> any ReadThrough {
-        guard let attached = readThrough.withLock({ $0 }) else { throw .migrationNotLoaded }
+        guard let attached = shared.readThrough.withLock({ $0 }) else { throw .migrationNotLoaded }
         return attached
     }
 

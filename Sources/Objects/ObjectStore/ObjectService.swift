@@ -9,7 +9,23 @@ import Synchronization
 ///
 /// Thread-safe. It holds no durable state, only soft state such as the memory budget and which
 /// nodes failed recently.
+///
+/// An instance acts for one ``Caller``. ``acting(for:)`` returns another that shares all its state.
 package final class ObjectService: Sendable {
+    /// The mutable state that the instances for all callers have in common.
+    package final class Shared: Sendable {
+        /// The high 64 bits of the newest upload id, so that ids ascend.
+        let lastUpload = Mutex<UInt64>(0)
+        /// The ids of the buckets that this gateway created last, or is creating. Placement counts them
+        /// before the cached cluster view does.
+        let createdBuckets = Mutex<[BucketID]>([])
+        /// Set by the module `Migration`. Read only for buckets that have or had a migration.
+        package let readThrough = Mutex<(any ReadThrough)?>(nil)
+        fileprivate let kms = Mutex<(any KMSKeySource)?>(nil)
+    }
+
+    package let caller: Caller
+    package let shared: Shared
     package let cluster: any ClusterDoor
     let load: (any CatalogueLoadDoor)?
     let catalogue: any CatalogueDoor
@@ -22,21 +38,15 @@ package final class ObjectService: Sendable {
     private let chunks: any ChunkDoor
     let keys: KeyRing
     private let watch: WriteWatch
-    private let stragglers = StragglerWatch()
-    /// The high 64 bits of the newest upload id, so that ids ascend.
-    let lastUpload = Mutex<UInt64>(0)
-    /// The ids of the buckets that this gateway created last, or is creating. Placement counts them
-    /// before the cached cluster view does.
-    let createdBuckets = Mutex<[BucketID]>([])
-    /// Set by the module `Migration`. Read only for buckets that have or had a migration.
-    package let readThrough = Mutex<(any ReadThrough)?>(nil)
-    private let kms = Mutex<(any KMSKeySource)?>(nil)
+    private let stragglers: StragglerWatch
 
     package init(
         cluster: any ClusterDoor, catalogue: any CatalogueDoor, chunks: any ChunkDoor,
         keys: KeyRing, clocks: any Clocks = SystemClocks(), random: Randomness = .system,
         memoryBytesMax: Int = ObjectStoreLimits.memoryBytesMax
     ) {
+        caller = Caller()
+        shared = Shared()
         self.cluster = cluster
         load = cluster as? any CatalogueLoadDoor
         self.catalogue = catalogue
@@ -46,6 +56,7 @@ package final class ObjectService: Sendable {
         self.random = random
         avoided = AvoidedNodes()
         watch = WriteWatch()
+        stragglers = StragglerWatch()
         accountQuotas = AccountQuotas(clocks: clocks)
         budget = MemoryBudget(bytesMax: memoryBytesMax, clocks: clocks)
         writer = BodyWriter(
@@ -54,6 +65,26 @@ package final class ObjectService: Sendable {
                 avoided: avoided, watch: watch, stragglers: stragglers),
             keys: keys, load: load)
     }
+
+    private init(_ base: ObjectService, caller: Caller) {
+        self.caller = caller
+        shared = base.shared
+        cluster = base.cluster
+        load = base.load
+        catalogue = base.catalogue
+        clocks = base.clocks
+        random = base.random
+        writer = base.writer
+        avoided = base.avoided
+        budget = base.budget
+        accountQuotas = base.accountQuotas
+        chunks = base.chunks
+        keys = base.keys
+        watch = base.watch
+        stragglers = base.stragglers
+    }
+
+    package func acting(for caller: Caller) -> ObjectService { ObjectService(self, caller: caller) }
 
     /// Runs the timers for stalled transfers and for requests that wait for memory, until its task
     /// is cancelled. Without it, a write waits forever for an unresponsive replica node.
@@ -66,7 +97,7 @@ package final class ObjectService: Sendable {
             budget.tick(now: clocks.monotonic)
         }
         await transfers
-        await readThrough.withLock({ $0 })?.stopCopies(in: nil)
+        await shared.readThrough.withLock({ $0 })?.stopCopies(in: nil)
     }
 
     /// Runs the periodic checks of ``run()`` once.
@@ -99,8 +130,8 @@ package final class ObjectService: Sendable {
 
     /// The SSE-KMS key source for migration and replication, to which no access policy applies.
     package var importKeys: (any KMSKeySource)? {
-        get { kms.withLock { $0 } }
-        set { kms.withLock { $0 = newValue } }
+        get { shared.kms.withLock { $0 } }
+        set { shared.kms.withLock { $0 = newValue } }
     }
 
     /// The widest erasure profile in use. It bounds the memory for a chunk whose profile is not
@@ -124,7 +155,7 @@ package final class ObjectService: Sendable {
         _ bytes: Int, isBrief: Bool = false
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
         // Cap the request, so that under a low memory limit it runs alone instead of failing.
-        try await budget.reserve(min(bytes, budget.largeBytesMax), isBrief: isBrief)
+        try await budget.reserve(min(bytes, budget.largeBytesMax), isBrief: isBrief, for: caller)
     }
 
     /// Reserves memory for a buffer that already exists. Throws instead of waiting.

@@ -44,7 +44,10 @@ package struct StoredVersion: Sendable {
         return parts
     }
 
-    package func open(_ range: Range<Int>) async throws(ObjectStoreError) -> ObjectBody {
-        try await service.open(found, bucket, range, key: key)
+    package func open(_ range: Range<Int>, pacedBy transfer: PacedTransfer)
+        async throws(ObjectStoreError) -> ObjectBody
+    {
+        try await service.acting(for: Caller(transfer: transfer)).open(
+            found, bucket, range, key: key)
     }
 }

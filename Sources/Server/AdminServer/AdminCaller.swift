@@ -1,5 +1,6 @@
 import Access
 import Audit
+import ObjectStore
 import S3
 
 /// The authenticated sender of an admin request.
@@ -7,14 +8,19 @@ package struct AdminCaller: Sendable {
     let identity: Authenticator.Identity
     /// The secret that signed a request to MinIO's admin API; otherwise empty.
     let secret: String
+    /// Decides the sender's turn in queues.
+    let client: QueueClient
     /// With the rights that the caller has now. Throws if its credentials have been revoked.
     let authorizer: @Sendable () async throws -> Authorizer
 
     package init(
-        _ identity: Authenticator.Identity, secret: String,
+        _ identity: Authenticator.Identity, secret: String, client: QueueClient,
         authorizer: @escaping @Sendable () async throws -> Authorizer
     ) {
-        (self.identity, self.secret, self.authorizer) = (identity, secret, authorizer)
+        self.identity = identity
+        self.secret = secret
+        self.client = client
+        self.authorizer = authorizer
     }
 
     /// - Throws: `AccessDenied` unless the caller has the right now.

@@ -51,6 +51,11 @@ package struct AdminContext: JobContext {
 
     package var system: AdminCatalogue { AdminCatalogue(catalogue: catalogue, clocks: clocks) }
 
+    /// The object service, with waits for memory counted as this caller's.
+    func objects(for caller: AdminCaller) -> ObjectService {
+        objects.acting(for: Caller(client: caller.client))
+    }
+
     /// Refuses a feature until the feature version that it needs is active.
     ///
     /// - Parameter feature: The subject of the message, such as "A backup".

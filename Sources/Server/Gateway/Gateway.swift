@@ -144,16 +144,26 @@ package final class Gateway: Service {
         self.configuration = configuration
         self.base = base
         base.pool.roundTrips.enable()
-        let follower = Self.follower(on: base)
+        let follower = ClusterFollower(
+            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
+            seeds: base.seeds,
+            mark: HighWaterMark(
+                directory: base.directory, isSaved: base.savesMark, logger: base.logger))
         self.follower = follower
         let catalogue = CatalogueOverWire(follower: follower, clocks: base.clocks)
         keyRing = KeyRingController(
             values: configuration.encryptionKeys, vault: configuration.vault, follower: follower,
             catalogue: catalogue, logger: base.logger)
-        let (keyCheck, ring) = (keyRing.check, keyRing.check.ring)
-        let cluster = Self.clusterView(configuration)
+        let keyCheck = keyRing.check
+        let ring = keyCheck.ring
+        let cluster = ClusterByWatch(
+            zone: configuration.node.zone, address: configuration.node.address,
+            inlineBytesMax: configuration.settings[.data.inlineLimit])
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
-        let access = Self.accessStore(configuration, follower, catalogue, base)
+        let access = AccessStore(
+            follower: follower, catalogue: catalogue, logger: base.logger,
+            rootKeyID: configuration.rootKey?.id,
+            corrections: MinIOCorrections(rootName: configuration.rootKey?.id))
         let startup = StartupProvisioning(configuration.provisioning, directory: base.directory)
         providers = IdentityProviders(registeredIn: access, on: base)
         let refusals = RefusalReporter(
@@ -164,12 +174,28 @@ package final class Gateway: Service {
             access.update(state)
             keys.update(state.accessKeys, users: state.users)
         }
-        chunks = ChunksOverWire(configuration.settings, follower, base)
+        let readsDirectly: Bool = configuration.settings[.data.directReads]
+        chunks = ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger) {
+            readsDirectly && follower.state.featureVersion >= FeatureVersion.integrity
+        }
         let objects = ObjectService(
             cluster: cluster, catalogue: catalogue, chunks: chunks, keys: ring, clocks: base.clocks,
             memoryBytesMax: configuration.settings[.s3.gatewayMemory])
         self.objects = objects
-        heartbeats = Self.heartbeats(configuration.node, base, follower, objects, keyRing, refusals)
+        heartbeats = Heartbeats(
+            node: configuration.node, pool: base.pool, follower: follower, logger: base.logger,
+            report: { [keyRing] in
+                let keyProblems = [keyCheck.problem, keyRing.vaultProblem, ring.problem]
+                var report = Heartbeats.Report(
+                    problems: base.problems() + keyProblems.compactMap { $0 })
+                report.encryptionKeys = keyCheck.reportedValueIDs
+                refusals.describe(in: &report)
+                report.notes +=
+                    base.notes + Self.notes(onSlow: objects.slowNodes, in: follower.state)
+                return report
+            },
+            heard: { _ in refusals.heartbeatWasAccepted() },
+            answered: { [keyRing] in keyRing.note($0, $1) })
         limiter = AccountLimiter(configuration, base, follower: follower, objects: objects)
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
@@ -193,70 +219,38 @@ package final class Gateway: Service {
         let admin = AdminRouter(
             context, keys: keys, jobs: jobs, traffic: traffic, keyRing: keyRing,
             provisioner: provisioner, localProblems: base.problems)
-        listeners = Self.listeners(configuration, context, jobs)
-        var settings = Self.settings(configuration, traffic, refusals, kms, limiter, follower)
-        (settings.delivery, settings.listeners) = (jobs.delivery, listeners)
-        directories = Self.directories(configuration, provisioner, status)
-        (settings.directories, settings.takeover) = (directories, jobs.migration.gate)
-        let application = S3Application(
-            configuration: settings, objects: objects,
-            authenticator: Self.authenticator(configuration.settings, keys, base),
-            access: access, identityProviders: providers, admin: admin,
-            metrics: RequestMetrics(factory: base.metrics), logger: base.logger,
-            clocks: base.clocks, isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },
-            iam: IAMService(context: context, access: access, keys: keys))
-        service = HTTPService(
-            endpoints: Self.endpoints(status, base), application: application,
-            options: configuration.http, logger: base.logger, clocks: base.clocks)
-    }
-
-    private static func clusterView(_ configuration: Configuration) -> ClusterByWatch {
-        ClusterByWatch(
-            zone: configuration.node.zone, address: configuration.node.address,
-            inlineBytesMax: configuration.settings[.data.inlineLimit])
-    }
-
-    private static func accessStore(
-        _ configuration: Configuration, _ follower: ClusterFollower, _ catalogue: any CatalogueDoor,
-        _ base: Foundation
-    ) -> AccessStore {
-        AccessStore(
-            follower: follower, catalogue: catalogue, logger: base.logger,
-            rootKeyID: configuration.rootKey?.id,
-            corrections: MinIOCorrections(rootName: configuration.rootKey?.id))
-    }
-
-    private static func follower(on base: Foundation) -> ClusterFollower {
-        ClusterFollower(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds,
-            mark: HighWaterMark(
-                directory: base.directory, isSaved: base.savesMark, logger: base.logger))
-    }
-
-    private static func authenticator(
-        _ settings: NodeSettings, _ keys: AccessKeys, _ base: Foundation
-    ) -> Authenticator {
-        Authenticator(
-            keys: keys, region: settings[.s3.region], clocks: base.clocks,
-            allowsVersion2Headers: settings[.http.signatureV2])
-    }
-
-    private static func directories(
-        _ configuration: Configuration, _ provisioner: Provisioner, _ status: GatewayStatus
-    ) -> DirectoryBuckets? {
-        configuration.bucketDrives.map {
+        listeners = Listeners(
+            log: jobs.delivery.log, clocks: base.clocks, region: context.region,
+            requestsInFlightMax: configuration.requestsInFlightMax,
+            timeline: { follower.state.timeline })
+        directories = configuration.bucketDrives.map { [provisioner, status] in
             DirectoryBuckets($0, provisioner: provisioner) { status.readiness == .fine }
         }
-    }
 
-    private static func listeners(
-        _ configuration: Configuration, _ context: some JobContext, _ jobs: BackgroundJobs
-    ) -> Listeners {
-        Listeners(
-            log: jobs.delivery.log, clocks: context.clocks, region: context.region,
-            requestsInFlightMax: configuration.requestsInFlightMax,
-            timeline: { context.follower.state.timeline })
+        var settings = GatewayContext.Configuration(configuration.settings)
+        settings.requestsInFlightMax = configuration.requestsInFlightMax
+        let authenticator = Authenticator(
+            keys: keys, region: settings.region, clocks: base.clocks,
+            allowsVersion2Headers: configuration.settings[.http.signatureV2])
+        let shared = GatewayContext(
+            configuration: settings, objects: objects,
+            gate: AccessGate(
+                authenticator: authenticator, access: access, isFresh: { follower.isFresh }),
+            limiter: limiter, refusals: refusals, logger: base.logger, clocks: base.clocks,
+            keyRefusal: { keyCheck.refusal })
+        let features = S3Handler.Features(
+            kms: kms, delivery: jobs.delivery, listeners: listeners, directories: directories)
+        let recorder = RequestRecorder(
+            context: shared, metrics: RequestMetrics(factory: base.metrics), traffic: traffic,
+            auditLog: configuration.audit, accessLogLevel: configuration.accessLogLevel)
+        let router = RequestRouter(
+            s3: S3Handler(context: shared, features: features), admin: admin,
+            iam: IAMService(context: context, access: access, keys: keys),
+            identityProviders: providers, recorder: recorder, takeover: jobs.migration.gate,
+            cluster: { follower.state.cluster })
+        service = HTTPService(
+            endpoints: Self.endpoints(status, base), application: router,
+            options: configuration.http, logger: base.logger, clocks: base.clocks)
     }
 
     private static func endpoints(_ status: GatewayStatus, _ base: Foundation) -> NodeEndpoints {
@@ -272,50 +266,11 @@ package final class Gateway: Service {
             metrics: base.metricsText)
     }
 
-    private static func settings(
-        _ configuration: Configuration, _ traffic: TrafficCounters, _ refusals: RefusalReporter,
-        _ kms: KMSService?, _ limiter: AccountLimiter, _ follower: ClusterFollower
-    ) -> S3Application.Configuration {
-        var own = S3Application.Configuration(configuration.settings)
-        own.requestsInFlightMax = configuration.requestsInFlightMax
-        (own.accessLogLevel, own.audit) = (configuration.accessLogLevel, configuration.audit)
-        (own.kms, own.traffic, own.refusals, own.limiter) = (kms, traffic, refusals, limiter)
-        own.cluster = { follower.state.cluster }
-        return own
-    }
-
-    private static func heartbeats(
-        _ node: ProtoNode, _ base: Foundation, _ follower: ClusterFollower,
-        _ objects: ObjectService,
-        _ keyRing: KeyRingController, _ refusals: RefusalReporter
-    ) -> Heartbeats {
-        Heartbeats(
-            node: node, pool: base.pool, follower: follower, logger: base.logger,
-            report: {
-                var report = report(base, keyRing.check.ring, keyRing, refusals)
-                report.notes += base.notes + notes(onSlow: objects.slowNodes, in: follower.state)
-                return report
-            },
-            heard: { _ in refusals.heartbeatWasAccepted() }, answered: { keyRing.note($0, $1) })
-    }
-
     private static func notes(onSlow nodes: Set<NodeID>, in state: ClusterState) -> [String] {
         nodes.filter { state.liveness[$0]?.state == .up }.compactMap { state.nodes[$0]?.label }
             .sorted().prefix(GatewayLimits.slowNodesNamedMax).map {
                 "storage node \($0) is slow, so requests avoid it: check its disk, CPU and network"
             }
-    }
-
-    private static func report(
-        _ base: Foundation, _ ring: KeyRing, _ keyRing: KeyRingController,
-        _ refusals: RefusalReporter
-    ) -> Heartbeats.Report {
-        var report = Heartbeats.Report(
-            problems: base.problems()
-                + [keyRing.check.problem, keyRing.vaultProblem, ring.problem].compactMap { $0 })
-        report.encryptionKeys = keyRing.check.reportedValueIDs
-        refusals.describe(in: &report)
-        return report
     }
 
     /// For the port's listener.
@@ -435,17 +390,6 @@ package final class Gateway: Service {
                 status.refuse("\(error)")
                 throw error
             }
-        }
-    }
-}
-
-extension ChunksOverWire {
-    fileprivate convenience init(
-        _ settings: NodeSettings, _ follower: ClusterFollower, _ base: Gateway.Foundation
-    ) {
-        let isEnabled = settings[.data.directReads]
-        self.init(pool: base.pool, clocks: base.clocks, logger: base.logger) {
-            isEnabled && follower.state.featureVersion >= FeatureVersion.integrity
         }
     }
 }

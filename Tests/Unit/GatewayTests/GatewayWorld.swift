@@ -43,7 +43,7 @@ final class GatewayWorld: Sendable {
         var settings = NodeSettings()
         settings[.s3.region] = region
         settings[.s3.domain] = domain
-        var configuration = S3Application.Configuration(settings)
+        var configuration = GatewayContext.Configuration(settings)
         (configuration.requestsInFlightMax, configuration.silenceMax) = (inFlightMax, silenceMax)
         let world = try await GatewayWorld(configuration)
         do { try await body(world) } catch {
@@ -53,7 +53,7 @@ final class GatewayWorld: Sendable {
         await world.stop()
     }
 
-    private init(_ configuration: S3Application.Configuration) async throws {
+    private init(_ configuration: GatewayContext.Configuration) async throws {
         let clocks = SystemClocks()
         let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
         let objects = ObjectService(
@@ -75,13 +75,16 @@ final class GatewayWorld: Sendable {
             StatusReport.make([], state: .init(), isFresh: true)
         }
         let fresh = FreshFlag()
-        let application = S3Application(
-            configuration: configuration, objects: objects,
-            authenticator: Authenticator(
-                keys: keys, region: configuration.region, clocks: clocks),
-            access: access, identityProviders: .init(clocks: clocks, logger: logger) { [] },
-            admin: admin, metrics: RequestMetrics(), logger: logger, clocks: clocks,
-            isFresh: { fresh.value.load(ordering: .relaxed) })
+        let gate = AccessGate(
+            authenticator: Authenticator(keys: keys, region: configuration.region, clocks: clocks),
+            access: access, isFresh: { fresh.value.load(ordering: .relaxed) })
+        let context = GatewayContext(
+            configuration: configuration, objects: objects, gate: gate, logger: logger,
+            clocks: clocks)
+        let application = RequestRouter(
+            s3: S3Handler(context: context), admin: admin, iam: nil,
+            identityProviders: .init(clocks: clocks, logger: logger) { [] },
+            recorder: RequestRecorder(context: context, metrics: RequestMetrics()))
         self.fresh = fresh
         let service = HTTPService(
             endpoints: NodeEndpoints(

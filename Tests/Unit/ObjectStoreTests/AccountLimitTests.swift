@@ -60,17 +60,16 @@ import Testing
         let share = MemoryShare(bytes: 8 << 20, clocks: ExpiredClocks())
         let transfer = PacedTransfer(share: share, streamsMax: streams, timeout: .seconds(1)) { _ in
         }
-        try await PacedTransfer.$current.withValue(transfer) {
-            var held: [MemoryBudget.Reservation] = []
-            for _ in 0..<fit { held.append(try await budget.reserve(mebibytes << 20)) }
-            await #expect(throws: ObjectStoreError.slowDown(ObjectStoreError.shareInUse)) {
-                try await budget.reserve(mebibytes << 20)
-            }
-            held.removeLast()
-            held.append(try await budget.reserve(mebibytes << 20))
-            held.append(try await budget.reserve(1))
-            withExtendedLifetime(held) { #expect(budget.usedBytes == fit * (mebibytes << 20) + 1) }
+        let caller = Caller(transfer: transfer)
+        var held: [MemoryBudget.Reservation] = []
+        for _ in 0..<fit { held.append(try await budget.reserve(mebibytes << 20, for: caller)) }
+        await #expect(throws: ObjectStoreError.slowDown(ObjectStoreError.shareInUse)) {
+            try await budget.reserve(mebibytes << 20, for: caller)
         }
+        held.removeLast()
+        held.append(try await budget.reserve(mebibytes << 20, for: caller))
+        held.append(try await budget.reserve(1, for: caller))
+        withExtendedLifetime(held) { #expect(budget.usedBytes == fit * (mebibytes << 20) + 1) }
         #expect(budget.usage.refusals == 0)
     }
 }

@@ -2,6 +2,7 @@ import Core
 import Foundation
 import IAM
 import Messages
+import ObjectStore
 import S3
 
 /// The console's client secrets at OIDC providers are encrypted like the secrets of access keys.
@@ -18,9 +19,11 @@ extension AccessKeys {
     /// Encrypts under the current cluster secret those that only an older one decrypts.
     ///
     /// - Returns: Their number, and the ARNs of the providers whose secret none decrypts.
-    package func reencryptClientSecrets(in access: AccessStore) async throws -> (
-        count: Int, unreadable: [String]
-    ) {
+    package func reencryptClientSecrets(in access: AccessStore, for client: QueueClient)
+        async throws -> (
+            count: Int, unreadable: [String]
+        )
+    {
         var count = 0
         var unreadable: [String] = []
         for old in try await access.directory()[account: UserName.builtIn].all(.provider) {
@@ -31,7 +34,7 @@ extension AccessKeys {
                 unreadable.append(old.arn)
                 continue
             }
-            try await access.changeIAM(of: UserName.builtIn) { directory in
+            try await access.changeIAM(of: UserName.builtIn, for: client) { directory in
                 guard var entity = directory[account: UserName.builtIn][id: old.id],
                     let secret = clientSecret(of: entity)
                 else { return IAMChange() }

@@ -2,6 +2,7 @@ import ClusterClient
 import Core
 import IAM
 import Messages
+import ObjectStore
 import S3
 
 extension AccessStore {
@@ -40,12 +41,12 @@ extension AccessStore {
     /// Commits what `plan` returns, on the very revision that it saw, and returns when every
     /// gateway enforces it. After a concurrent change, `plan` is called again with the new state.
     package func changeIAM(
-        of account: String, plan: (IAMDirectory) async throws -> IAMChange
+        of account: String, for client: QueueClient, plan: (IAMDirectory) async throws -> IAMChange
     ) async throws {
         try await require("IAM", version: FeatureVersion.interoperability)
         let clocks = loader.system.clocks
         let deadline = clocks.monotonic.milliseconds + AccessLimits.iamChangeMilliseconds
-        let revision = try await accountLocks.withLock(of: account) {
+        let revision = try await accountLocks.withLock(of: account, for: client) {
             for attempt in 0..<AccessLimits.documentChangeAttemptsMax {
                 guard clocks.monotonic.milliseconds < deadline else { break }
                 let directory = try await iam.directory()

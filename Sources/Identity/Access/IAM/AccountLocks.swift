@@ -10,8 +10,9 @@ final class AccountLocks: Sendable {
 
     /// - Parameter body: Must end within a deadline of its own.
     /// - Throws: `SlowDown` if too many wait already.
-    func withLock<Value>(of account: String, _ body: () async throws -> Value) async throws -> Value
-    {
+    func withLock<Value>(
+        of account: String, for client: QueueClient, _ body: () async throws -> Value
+    ) async throws -> Value {
         let isAcquired = await withCheckedContinuation { continuation in
             waiters.withLock { waiters in
                 guard waiters[account] != nil else {
@@ -19,7 +20,7 @@ final class AccountLocks: Sendable {
                     return continuation.resume(returning: true)
                 }
                 let refused = waiters[account]?.add(
-                    continuation, of: .current, countMax: AccessLimits.iamChangesWaitingMax)
+                    continuation, of: client, countMax: AccessLimits.iamChangesWaitingMax)
                 refused?.resume(returning: false)
             }
         }

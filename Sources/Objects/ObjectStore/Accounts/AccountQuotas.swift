@@ -11,9 +11,6 @@ package final class AccountQuotas: Sendable {
         var buckets: Set<BucketID> = []
     }
 
-    /// Set by an admin job, such as salvage, whose writes ignore account quotas.
-    @TaskLocal static var isExempt = false
-
     private let clocks: any Clocks
     private let accounts = Mutex<[String: Account]>([:])
     /// Lets writes skip the lock when no account has a quota.
@@ -42,8 +39,8 @@ package final class AccountQuotas: Sendable {
     }
 
     /// - Returns: `nil` if no quota applies.
-    func owner(of bucket: BucketInfo) -> Account? {
-        guard !isEmpty.load(ordering: .relaxed), !Self.isExempt,
+    func owner(of bucket: BucketInfo, for caller: Caller) -> Account? {
+        guard !isEmpty.load(ordering: .relaxed), !caller.ignoresAccountQuota,
             var account = accounts.withLock({ $0[bucket.user] })
         else { return nil }
         // The cached cluster view may not include a new bucket yet.

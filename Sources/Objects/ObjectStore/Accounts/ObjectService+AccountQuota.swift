@@ -9,7 +9,8 @@ extension ObjectService {
     func commitWithinQuota(
         _ kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
-        guard let account = accountQuotas.owner(of: bucket), let write = ProtoCheckQuota(kind)
+        guard let account = accountQuotas.owner(of: bucket, for: caller),
+            let write = ProtoCheckQuota(kind)
         else { return try await commit(write: kind, in: bucket, conditions: conditions) }
         let bytes = try await admit(write, to: account)
         do {
@@ -24,7 +25,7 @@ extension ObjectService {
 
     /// Rejects a write that would exceed the quota, before its body is read. Reserves nothing.
     func checkAccountQuota(growth: Int, in bucket: BucketInfo) async throws(ObjectStoreError) {
-        guard growth > 0, let account = accountQuotas.owner(of: bucket) else { return }
+        guard growth > 0, let account = accountQuotas.owner(of: bucket, for: caller) else { return }
         let verdict = try await account.meter.admit(
             0, quota: account.quota - growth, measure: measure(account))
         if verdict == .exceeds { throw Self.exceeded(account) }

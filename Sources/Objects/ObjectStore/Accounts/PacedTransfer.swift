@@ -4,9 +4,6 @@ import Core
 /// for a long time, so it must fit into the account's ``MemoryShare`` before it reserves any of the
 /// gateway's memory.
 package struct PacedTransfer: Sendable {
-    /// Applies to the operations of ``ObjectService`` that run while it is set.
-    @TaskLocal package static var current: PacedTransfer?
-
     let share: MemoryShare
     /// The most large transfers of the account that may run at once.
     let streamsMax: Int
@@ -40,14 +37,16 @@ package struct MemoryShare: Sendable {
     /// Reserves from the share. A large transfer's size is clamped so that one always fits, and no
     /// more than `streamsMax` do.
     func reserve(
-        _ bytes: Int, isLarge: Bool, streamsMax: Int, timeout: Duration
+        _ bytes: Int, isLarge: Bool, streamsMax: Int, timeout: Duration, client: QueueClient
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
         let largeMax = budget.largeBytesMax
         let counted = isLarge ? min(largeMax, max(bytes, largeMax / streamsMax)) : bytes
         if let reservation = budget.reserveNow(counted, isLarge: isLarge) { return reservation }
         // Nothing calls `tick` on this budget, so each waiter runs its own timeout.
         let reservation = await withTaskGroup(of: MemoryBudget.Reservation?.self) { group in
-            group.addTask { try? await budget.reserveInTurn(counted, isLarge: isLarge) }
+            group.addTask {
+                try? await budget.reserveInTurn(counted, isLarge: isLarge, for: client)
+            }
             group.addTask {
                 try? await clocks.sleep(for: timeout)
                 return nil

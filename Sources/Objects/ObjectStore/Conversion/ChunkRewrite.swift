@@ -28,7 +28,8 @@ struct ChunkRewrite {
 
     /// - Throws: ``Unreadable`` or ``ObjectStoreError``. The new chunk is discarded then.
     func write(as profile: ErasureProfile?) async throws -> Written {
-        let reservation = try await objects.budget.reserve(objects.memoryForCopy)
+        let reservation = try await objects.budget.reserve(
+            objects.memoryForCopy, for: objects.caller)
         defer { withExtendedLifetime(reservation) {} }
         let reader = try objects.ciphertextReader(
             of: .with {

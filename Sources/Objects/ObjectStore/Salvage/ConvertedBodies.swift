@@ -75,7 +75,8 @@ struct ConvertedBodies {
     ) async throws -> Bool {
         for position in positions {
             try observer.checkRunning()
-            let reservation = try await objects.budget.reserve(objects.memoryForCopy)
+            let reservation = try await objects.budget.reserve(
+                objects.memoryForCopy, for: objects.caller)
             defer { withExtendedLifetime(reservation) {} }
             let reader = try objects.ciphertextReader(of: chunks[position], at: position, key: key)
             if (try? await reader.next(fetchesAhead: false)) == nil { return false }

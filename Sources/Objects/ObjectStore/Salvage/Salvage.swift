@@ -170,8 +170,10 @@ package struct Salvage: Sendable {
     }
 
     private func copy(_ plan: SalvagePlan, to key: ObjectKey) async throws -> SalvageResult.Action {
+        var caller: Caller = objects.caller
+        caller.ignoresAccountQuota = true
         let copy = SalvageCopy(
-            objects: objects, observer: observer, plan: plan,
+            objects: objects.acting(for: caller), observer: observer, plan: plan,
             address: ObjectAddress(bucket: settings.bucket, key: key))
         guard let conditions = try await copy.condition() else { return .alreadyCopied }
         if settings.isDryRun { return .wouldCopy }

@@ -82,15 +82,14 @@ struct SalvageCopy: Sendable {
         }
     }
 
-    /// Runs `body` with the memory of a copy reserved and exempt from account quotas. Retries on
-    /// SlowDown.
+    /// Runs `body` with the memory of a copy reserved. Retries on SlowDown.
     private func copying<Value>(_ body: () async throws -> Value) async throws -> Value {
         var attempt = 1
         while true {
             do {
                 let reservation = try await objects.reserveMemory(objects.memoryForCopy)
                 defer { withExtendedLifetime(reservation) {} }
-                return try await AccountQuotas.$isExempt.withValue(true) { try await body() }
+                return try await body()
             } catch {
                 guard case .slowDown? = error as? ObjectStoreError,
                     attempt < SalvageLimits.attemptsMax

@@ -10,7 +10,7 @@ extension AdminCall {
     /// - Returns: Also the key, for the response: a second derivation could fail after the change.
     func decrypted(_ context: AdminContext) async throws -> (body: [UInt8], key: BodyKey) {
         let body = try EncryptedBody(bytes)
-        let key = try await context.deriveKey(body.scheme, salt: body.salt, secret: caller.secret)
+        let key = try await context.deriveKey(body.scheme, salt: body.salt, for: caller)
         let plain = try body.decrypted(with: key)
         // The right may have been revoked during the wait.
         if let right = route.operation.right { try await caller.require(right, audit: audit) }
@@ -20,7 +20,7 @@ extension AdminCall {
     func responseKey(_ context: AdminContext) async throws -> BodyKey {
         try await context.deriveKey(
             .argon2AESGCM, salt: Randomness.system.bytes(EncryptedBody.saltBytes),
-            secret: caller.secret)
+            for: caller)
     }
 }
 
@@ -37,18 +37,21 @@ extension Reply {
 extension AdminContext {
     private static let derivationThread = DiskThread(name: "key-derivation", jobCountMax: 64)
 
-    fileprivate func deriveKey(_ scheme: EncryptedBody.Scheme, salt: [UInt8], secret: String)
+    fileprivate func deriveKey(
+        _ scheme: EncryptedBody.Scheme, salt: [UInt8], for caller: AdminCaller
+    )
         async throws -> BodyKey
     {
         // Slow transfers can hold all of the budget, so a derivation has memory beside it. A low
         // memory limit has none to spare, and there only administrators may exceed the budget.
         let isCounted =
-            ProcessMemory.current.hasSmallBuffers && !QueueClient.current.isAdministrator
-        let memory = isCounted ? try await objects.reserveMemory(Argon2.memoryBytes) : nil
-        let turn = try await derivationTurn.reserve(1)
+            ProcessMemory.current.hasSmallBuffers && !caller.client.isAdministrator
+        let memory =
+            isCounted ? try await objects(for: caller).reserveMemory(Argon2.memoryBytes) : nil
+        let turn = try await derivationTurn.reserve(1, for: Caller(client: caller.client))
         defer { withExtendedLifetime((turn, memory)) {} }
         return try await Self.derivationThread.run {
-            try BodyKey(scheme, salt: salt, secret: secret, argon2: Argon2.key)
+            try BodyKey(scheme, salt: salt, secret: caller.secret, argon2: Argon2.key)
         }
     }
 }

@@ -28,7 +28,8 @@ struct MinIOIdentityStore: Sendable {
             FeatureVersion.integrity, for: "A change through MinIO's admin API")
         for _ in 0..<Self.passesMax {
             var (isComplete, losses) = (false, [String]())
-            try await context.access.changeIAM(of: UserName.builtIn) { stored in
+            try await context.access.changeIAM(of: UserName.builtIn, for: call.caller.client) {
+                stored in
                 if let right = call.route.operation.right {
                     try await call.caller.require(right, audit: call.audit)
                 }

@@ -20,7 +20,7 @@ struct AdminFsck: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.fsck.start) { _ in try await start() }
         router.on(adminAPI.fsck.show) { _ in try await progress() }
-        router.on(adminAPI.fsck.deep) { try await deep($0.body()) }
+        router.on(adminAPI.fsck.deep) { try await deep($0.body(), for: $0.caller) }
         router.on(adminAPI.fsck.damaged) { try await damaged($0.body()) }
     }
 
@@ -51,7 +51,8 @@ struct AdminFsck: AdminHandlers {
         return page
     }
 
-    private func deep(_ request: FsckCursor) async throws -> DeepCheckPage {
+    private func deep(_ request: FsckCursor, for caller: AdminCaller) async throws -> DeepCheckPage
+    {
         let (range, from): (RangeID, ProtoWalkCursor) = try await position(request)
         var walk = ProtoWalkObjects()
         (walk.from, walk.withBodies) = (from, true)
@@ -60,7 +61,8 @@ struct AdminFsck: AdminHandlers {
         let former = context.follower.state.nodes(of: .storage).filter { !$0.isMember }.map(\.id)
         let checks: [CopyCheck]
         do throws(ObjectStoreError) {
-            checks = try await context.objects.check(found.entries, formerMembers: Set(former))
+            checks = try await context.objects(for: caller).check(
+                found.entries, formerMembers: Set(former))
         } catch {
             throw S3Error(.slowDown, "The gateway cannot read the copies now: \(error).")
         }

@@ -32,7 +32,8 @@ struct AdminIAMImport: AdminHandlers {
         -> IAMImportReport
     {
         try await context.require(FeatureVersion.interoperability, for: "Importing IAM entities")
-        let memory = try await context.objects.reserveMemory(MinIOLimits.memoryBytes)
+        let memory = try await context.objects(for: call.caller).reserveMemory(
+            MinIOLimits.memoryBytes)
         defer { withExtendedLifetime(memory) {} }
         let request = try call.body()
         let archive = try await Self.offload { try Self.archive(of: request) }

@@ -28,7 +28,7 @@ struct AdminKeys: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.keys.list) { _ in try await list() }
         router.on(adminAPI.keys.create) { try await create($0.body(), $0.bytes) }
-        router.on(adminAPI.keys.reseal) { _ in try await reseal() }
+        router.on(adminAPI.keys.reseal) { try await reseal(for: $0.caller) }
         router.on(adminAPI.keys.enable) { try await setEnabled($0.name, true) }
         router.on(adminAPI.keys.disable) { try await setEnabled($0.name, false) }
         router.on(adminAPI.keys.setExpiry) {
@@ -88,7 +88,7 @@ struct AdminKeys: AdminHandlers {
 
     /// Seals anew what only an older CLUSTER_SECRET opens. What ends half-way goes on when it is
     /// asked again.
-    private func reseal() async throws -> ResealedAccessKeys {
+    private func reseal(for caller: AdminCaller) async throws -> ResealedAccessKeys {
         let before = cluster()
         let (resealed, unreadable) = keys.resealed()
         var report = ResealedAccessKeys(count: 0, unreadable: unreadable)
@@ -114,7 +114,8 @@ struct AdminKeys: AdminHandlers {
         }
         if let revision { try await barrier(revision) }
         if let access {
-            let clientSecrets = try await keys.reencryptClientSecrets(in: access)
+            let clientSecrets = try await keys.reencryptClientSecrets(
+                in: access, for: caller.client)
             report.count += clientSecrets.count
             report.unreadable += clientSecrets.unreadable
         }

@@ -20,28 +20,31 @@ struct AdminRestore: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(
             adminAPI.restore.cluster,
-            handler { request, reply in
+            handler { request, reply, _ in
                 if request.hasChange { try await change(request.change) }
                 let state = context.follower.state
                 reply.featureVersion = UInt32(state.featureVersion)
                 if let restore = state.restore { reply.cluster = restore }
                 if request.change.append.records.isEmpty { reply.buckets = state.restoringBuckets }
             })
-        router.on(adminAPI.restore.bucket, handler { $1.state = try await step($0) })
+        router.on(
+            adminAPI.restore.bucket,
+            handler { request, reply, _ in reply.state = try await step(request) })
         router.on(
             adminAPI.restore.chunks,
-            handler { request, reply in
+            handler { request, reply, caller in
                 guard let bucket = try await bucket(of: request), bucket.hasRestore else {
                     throw Self.notInProgress
                 }
-                reply.chunks = try await context.objects.restore(
+                reply.chunks = try await context.objects(for: caller).restore(
                     request.chunks, into: BucketInfo(bucket))
             })
     }
 
     private func handler(
         _ fill:
-            @escaping @Sendable (ProtoRestoreRequest, inout ProtoRestoreReply) async throws -> Void
+            @escaping @Sendable (ProtoRestoreRequest, inout ProtoRestoreReply, AdminCaller)
+            async throws -> Void
     ) -> AdminRouter.Handler<ProtobufBody, ProtobufBody, Reply.Body> {
         {
             try await context.require(FeatureVersion.interoperability, for: "A restore")
@@ -50,7 +53,7 @@ struct AdminRestore: AdminHandlers {
                 request.change.append.records.count <= RestoreLimits.recordsMax
             else { throw S3Error(.invalidRequest, "The body is not a request of a restore.") }
             var reply = ProtoRestoreReply()
-            try await fill(request, &reply)
+            try await fill(request, &reply, $0.caller)
             return .bytes(ByteBuffer(bytes: try reply.serializedData()))
         }
     }

@@ -10,6 +10,7 @@ import IAM
 import IAMAPI
 import Logging
 import Messages
+import ObjectStore
 import S3
 
 /// Runs `IAMCall` on the cluster's state, and commits what it returns.
@@ -20,7 +21,8 @@ struct IAMService: Sendable {
 
     /// - Parameter caller: Called again for each attempt, since rights may be revoked meanwhile.
     func perform(
-        _ request: IAMRequest, from ownAccount: String, audit: RequestAudit?,
+        _ request: IAMRequest, from ownAccount: String, as client: QueueClient,
+        audit: RequestAudit?,
         caller: () async throws -> IAMCaller
     ) async throws -> [IAMField]? {
         try await access.require("IAM", version: FeatureVersion.interoperability)
@@ -33,7 +35,7 @@ struct IAMService: Sendable {
         if request.action.isRead { return try call.run().result }
         var result: [IAMField]?
         var keyRevision: UInt64?
-        try await access.changeIAM(of: account) { directory in
+        try await access.changeIAM(of: account, for: client) { directory in
             let caller = try await caller()
             let outcome = try authorized(request, by: caller, in: account, of: directory, audit)
                 .run()

@@ -19,6 +19,8 @@ final class S3Request: @unchecked Sendable {
     /// `nil`: anonymous.
     let user: String?
     let grant: AccessGrant
+    /// The object service, acting for this request's client.
+    private(set) var objects: ObjectService
     /// `nil` where the audit log is off.
     let audit: RequestAudit?
     /// `nil` for ListBuckets and CreateBucket.
@@ -43,7 +45,7 @@ final class S3Request: @unchecked Sendable {
     private(set) var objectCheck: ObjectAuthorizer = { _ in false }
     private(set) var readsObject = false
 
-    init(_ call: S3Call, proof: SigV4Proof, grant: AccessGrant) {
+    init(_ call: S3Call, proof: SigV4Proof, grant: AccessGrant, objects: ObjectService) {
         exchange = call.exchange
         head = call.head
         target = call.target
@@ -52,6 +54,13 @@ final class S3Request: @unchecked Sendable {
         audit = call.audit
         self.proof = proof
         self.grant = grant
+        self.objects = objects
+    }
+
+    func updateCaller(_ change: (inout Caller) -> Void) {
+        var caller: Caller = objects.caller
+        change(&caller)
+        objects = objects.acting(for: caller)
     }
 
     var headers: S3Headers { head.headers }

@@ -63,7 +63,7 @@ final class BackgroundCopies: Sendable {
     private func perform(_ copy: VersionCopy, _ name: Name) async {
         var failure: (any Error)?
         do {
-            _ = try await PacedTransfer.$current.withValue(nil) { try await copy.run() }
+            _ = try await copy.run()
         } catch {
             failure = error
         }

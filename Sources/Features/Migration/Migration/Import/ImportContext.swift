@@ -44,14 +44,18 @@ package struct ImportContext: Sendable {
 
     /// Copies queue for their share, so they leave the rest of the budget to clients.
     func reserve(_ bytes: Int) async throws -> [MemoryBudget.Reservation] {
-        guard let share else { return [try await objects.budget.reserve(bytes)] }
+        guard let share else {
+            return [try await objects.budget.reserve(bytes, for: objects.caller)]
+        }
         let counted = min(bytes, share.largeBytesMax)
         let isLarge = bytes > ObjectStoreLimits.smallStreamBytesMax
         while true {
             // The share has no timer. It refuses only when its queue is full of other copies.
-            if let held = try? await share.reserveInTurn(counted, isLarge: isLarge) {
+            if let held = try? await share.reserveInTurn(
+                counted, isLarge: isLarge, for: objects.caller.client)
+            {
                 // The share is released last.
-                return [try await objects.budget.reserve(bytes), held]
+                return [try await objects.budget.reserve(bytes, for: objects.caller), held]
             }
             try await objects.clocks.sleep(for: ImportBounds.retryPause)
         }

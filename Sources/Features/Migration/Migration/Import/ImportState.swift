@@ -21,7 +21,7 @@ final class ImportState: Sendable {
 extension ObjectService {
     /// Its first use makes it the service's `ReadThrough`.
     var importState: ImportState {
-        readThrough.withLock { attached in
+        shared.readThrough.withLock { attached in
             if let state = attached as? ImportState { return state }
             let state = ImportState(memoryBytesMax: budget.bytesMax, clocks: clocks)
             attached = state

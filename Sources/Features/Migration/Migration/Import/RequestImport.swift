@@ -88,7 +88,11 @@ struct RequestImport: Sendable {
             return true
         }
         let state = objects.importState
-        let own = ImportContext(forRequest: objects, context.target, share: state.backgroundShare)
+        // The copy outlives the request, so it must not hold its account's share of the memory.
+        var caller: Caller = objects.caller
+        caller.transfer = nil
+        let own = ImportContext(
+            forRequest: objects.acting(for: caller), context.target, share: state.backgroundShare)
         return try await state.background.run(VersionCopy(own, step))
     }
 }

@@ -51,7 +51,8 @@ final class RemoteVersion: RemoteObject {
             ObjectStoreLimits.getStreamBytes,
             max(ObjectStoreLimits.smallStreamBytesMin, 2 * range.count))
         let writeBytes = ObjectService.memoryForWrite(of: range.count, service.widestProfile)
-        let reservation = try await service.budget.reserve(readBytes + (isCopied ? writeBytes : 0))
+        let reservation = try await service.budget.reserve(
+            readBytes + (isCopied ? writeBytes : 0), for: service.caller)
         let body = try await require { [self] source throws(SourceError) in
             try await source.read(
                 key, version: object.id, etag: object.head.etag,
