@@ -123,7 +123,7 @@ extension ObjectService {
         try await fence(bucket)
         if bucket.migration == .ended {
             // An interrupted migration has left its record of local changes.
-            try await endImport(bucket.id, migration: .max)
+            try await ImportCleanup(self).endImport(bucket.id, migration: .max)
         }
         shared.createdBuckets.withLock { $0.removeAll { $0 == bucket.id } }
         var removal = ProtoDeleteBucket()

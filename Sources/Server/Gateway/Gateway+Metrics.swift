@@ -5,7 +5,7 @@ import ObjectStore
 extension Gateway {
     package var memoryUsage: MemoryUsage { objects.memoryUsage }
 
-    package var readThroughCounts: ReadThroughCounts { objects.readThroughCounts }
+    package var readThroughCounts: ReadThroughCounts { ImportService(objects).readThroughCounts }
 
     package var erasureCounts: ErasureCounters.Values { objects.erasureCounters.values }
 

@@ -210,7 +210,7 @@ package final class Gateway: Service {
         status = GatewayStatus(
             follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup,
             targets: DeclaredTargets(configuration.targets), takeover: jobs.migration.gate)
-        objects.attach(imports: jobs.migration.directory, kms: kms?.importKeys)
+        ImportService(objects).attach(imports: jobs.migration.directory, kms: kms?.importKeys)
         traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
         provisioner = Provisioner(

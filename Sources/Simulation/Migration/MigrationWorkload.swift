@@ -47,7 +47,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
                 }
                 var bucket = try await gateway.bucket(name)
                 if isVersioned { try await gateway.setVersioning(enabled: true, of: name) }
-                try await gateway.beginImport(bucket.id, migration: Self.migration)
+                try await ImportService(gateway).beginImport(bucket.id, migration: Self.migration)
                 bucket.migration = .active
                 clients.append(MigrationClient(bucket, isVersioned: isVersioned, self))
             }
@@ -74,7 +74,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
             await insist("the last pass") { try await pass(client, $0) }
             if reclaims { await insist("the last reclaim") { try await reclaim(client, $0) } }
             await insist("ending the import") {
-                try await $0.endImport(client.bucket.id, migration: Self.migration)
+                try await ImportCleanup($0).endImport(client.bucket.id, migration: Self.migration)
             }
         }
     }
@@ -91,7 +91,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
             while !isStopped {
                 await sleep(milliseconds)
                 guard let gateway = anyGateway else { continue }
-                gateway.attach(imports: self)
+                ImportService(gateway).attach(imports: self)
                 await body(gateway)
             }
         }

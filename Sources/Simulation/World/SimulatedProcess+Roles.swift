@@ -139,7 +139,7 @@ extension SimulatedProcess {
             chunks: WatchedChunks(chunks, node.watch),
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32), older: []),
             clocks: base.clocks, memoryBytesMax: node.settings.gatewayMemoryBytes)
-        objects.attach(imports: nil)
+        ImportService(objects).attach(imports: nil)
         self.objects = objects
         let heartbeats = Heartbeats(
             node: .with {

@@ -44,11 +44,11 @@ final class ReadThroughFixture: Sendable {
         service = ObjectService(
             cluster: world.cluster, catalogue: range, chunks: world.chunks, keys: world.keys,
             clocks: timers, random: World.seeded(1))
-        service.attach(imports: Directory(source: source))
+        ImportService(service).attach(imports: Directory(source: source))
         var bucket = try await service.createBucket("b", owner: "root", withObjectLock: isLocked)
         bucket.migration = .active
         self.bucket = bucket
-        try await service.beginImport(bucket.id, migration: 7)
+        try await ImportService(service).beginImport(bucket.id, migration: 7)
         if isVersioned { try await service.setVersioning(enabled: true, of: bucket) }
     }
 
@@ -62,12 +62,12 @@ final class ReadThroughFixture: Sendable {
         let copy = KeyCopy(context, isThorough: true) {
             if case .failed(_, let reason) = $0 { Issue.record("\(reason)") }
         }
-        for key in keys { try await copy.run(service.history(of: ObjectKey(key), in: target)) }
+        for key in keys { try await copy.run(ImportService(service).history(of: ObjectKey(key), in: target)) }
     }
 
     func finish(_ keys: [String]) async throws {
         try await copy(keys)
-        try await service.endImport(bucket.id, migration: 7)
+        try await ImportCleanup(service).endImport(bucket.id, migration: 7)
     }
 
     /// Runs `action` once, before the source handles its next request of that kind.

@@ -99,7 +99,7 @@ private struct Run {
             let tags = someTags()
             fixture.source.update(key, version: id) { $0.object.tags = tags }
         case 7: try await fixture.copy([key])
-        case 8: try await service.importNow(ObjectKey(key), version: id, from: fixture.target)
+        case 8: try await ImportService(service).importNow(ObjectKey(key), version: id, from: fixture.target)
         case 9, 10: try await put(key)
         case 11, 12: try await delete(key, id)
         case 13: try await tag(key, id)

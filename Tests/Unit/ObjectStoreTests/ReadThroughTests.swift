@@ -99,7 +99,7 @@ struct ReadThroughTests {
         fixture.timers.expire.store(true, ordering: .relaxed)
         for _ in 0..<10 { #expect(try await fixture.get("k") == [1]) }
         #expect(
-            fixture.service.readThroughCounts
+            ImportService(fixture.service).readThroughCounts
                 == ReadThroughCounts(calls: 3, failedCalls: 3, unconfirmedReads: 10))
         fixture.timers.expire.store(false, ordering: .relaxed)
         fixture.source.state.withLock { $0.before = nil }

@@ -39,7 +39,7 @@ extension BackupProducer: BackupChunkSource {
                 return .unreadable(reason: "the key ring does not have its key")
             }
             do throws(ObjectStoreError) {
-                let pieces = try await objects.ciphertext(of: chunk)
+                let pieces = try await CiphertextReader(objects).ciphertext(of: chunk)
                 return ChunkRecord(
                     encrypting: pieces, of: chunk.id, key: BackupKey(key), random: .system)
             } catch {

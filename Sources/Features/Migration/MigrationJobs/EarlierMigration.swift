@@ -19,13 +19,13 @@ struct EarlierMigration {
 
     /// - Throws: A permanent fault if the bucket holds data that has nothing to do with the source.
     init(of bucket: BucketInfo, _ source: SourceBuckets, _ context: MigrationContext) async throws {
-        let isEmpty = try await context.objects.isEmpty(bucket.id)
+        let isEmpty = try await ImportService(context.objects).isEmpty(bucket.id)
         guard bucket.migration != .none else {
             if !isEmpty { throw MigrationPreflight.holdsData(bucket.name) }
             return
         }
         let origin = try await context.origin(of: bucket.name)
-        let settings = try await context.objects.importSettings(of: bucket.id)
+        let settings = try await ImportService(context.objects).importSettings(of: bucket.id)
         (appliedSettings, hiddenNames) = (origin.applied, origin.hiddenNames.map(\.versionName))
         // A bucket that was emptied after the end is meant for a new copy.
         let isUntouched = settings.pastMigration.changesLeft == ImportBounds.laterChangesMax

@@ -42,7 +42,7 @@ extension MigrationJob {
         // An open bucket lacks this after the restore of a backup that ran while it was opened.
         let hasBegun = try await beginImport(id, named: name, existing, settings, source)
         if existing == nil || hasBegun && !isPlanned {
-            try await objects.presetBucket(
+            try await ImportService(objects).presetBucket(
                 id, versioning: settings.versioning, isLockEnabled: settings.isLockEnabled,
                 defaultRetention: settings.defaultRetention)
         }
@@ -65,7 +65,7 @@ extension MigrationJob {
         if existing?.id == claimed { return claimed }
         if let existing { try MigrationPreflight.check(existing, belongsTo: migration.account) }
         // The earlier id never got the name, or its bucket was deleted before the import began.
-        if row.id != 0 { try await objects.endImport(claimed, migration: migration.id) }
+        if row.id != 0 { try await ImportCleanup(objects).endImport(claimed, migration: migration.id) }
         let id = if let existing { existing.id } else { await objects.newBucketID() }
         journal.update { ($0[name].id, $0[name].stage) = (id.rawValue, .planned) }
         try await journal.save { $0.settings.bucket = name }
@@ -77,23 +77,23 @@ extension MigrationJob {
         _ id: BucketID, named name: String, _ existing: BucketInfo?, _ settings: SourceSettings,
         _ source: SourceBuckets
     ) async throws -> Bool {
-        let current = try await objects.importingMigration(of: id)
+        let current = try await ImportService(objects).importingMigration(of: id)
         if current == migration.id { return false }
         // The range does not know the lease, so confirm it before and after.
         try await journal.save()
         if current != 0 {
-            try await objects.endImport(id, migration: current, outcome: .interrupted)
+            try await ImportCleanup(objects).endImport(id, migration: current, outcome: .interrupted)
         }
         var resumes = false
         if let existing { resumes = try await takeUp(existing, settings, source) }
         do {
-            try await objects.beginImport(id, migration: migration.id, resumes: resumes)
+            try await ImportService(objects).beginImport(id, migration: migration.id, resumes: resumes)
         } catch .bucketNotEmpty {
             throw MigrationPreflight.holdsData(name)
         }
         let now = try await context.catalogue.state().migration
         guard now.id == migration.id, now.isCopying else {
-            try await objects.endImport(id, migration: migration.id, outcome: .interrupted)
+            try await ImportCleanup(objects).endImport(id, migration: migration.id, outcome: .interrupted)
             throw MigrationFault(.cluster, "the migration has ended")
         }
         return true
@@ -107,7 +107,7 @@ extension MigrationJob {
     ) async throws -> Bool {
         let earlier = try await EarlierMigration(of: bucket, source, context)
         guard bucket.migration != .none else { return false }
-        if !earlier.resumes { try await objects.endImport(bucket.id, migration: migration.id) }
+        if !earlier.resumes { try await ImportCleanup(objects).endImport(bucket.id, migration: migration.id) }
         try await context.sources.remember(
             hidden: earlier.hiddenNames, in: bucket, migration: migration.id)
         var record = try await context.catalogue.settings(of: bucket.name)
@@ -120,7 +120,7 @@ extension MigrationJob {
     }
 
     private func adoptIfNeeded(_ bucket: BucketInfo, _ source: SourceBuckets) async throws {
-        let past = try await objects.importSettings(of: bucket.id).pastMigration
+        let past = try await ImportService(objects).importSettings(of: bucket.id).pastMigration
         guard past.needsAdoption else { return }
         let target = BucketImport(
             bucket: bucket, migration: migration.id, source: source.store.bucket(bucket.name),
@@ -215,7 +215,7 @@ extension MigrationJob {
     func close(_ name: String) async throws {
         let id = BucketID(rawValue: journal.ledger[name].id)
         let bucket = try await context.bucket(named: name).flatMap { $0.id == id ? $0 : nil }
-        let current = try await objects.importingMigration(of: id)
+        let current = try await ImportService(objects).importingMigration(of: id)
         let isMarked = bucket?.migration == .active
         var applied = try await context.catalogue.settings(of: name).applied
         if let bucket, migration.phase == .cancelling, isMarked || current == migration.id {
@@ -227,7 +227,7 @@ extension MigrationJob {
             if migration.phase != .cancelling, isMarked {
                 outcome = row.failures == 0 && row.problem.isEmpty ? .complete : .unknown
             }
-            try await objects.endImport(id, migration: migration.id, outcome: outcome)
+            try await ImportCleanup(objects).endImport(id, migration: migration.id, outcome: outcome)
         }
         if isMarked { try await mark(id, .ended, origin(of: name, applied: applied)) }
         journal.update { $0[name].stage = .closed }

@@ -159,13 +159,13 @@ extension MigrationJob {
                 throw MigrationFault(.cluster, "a census is checking whether copies are missing")
             }
         }
-        return try await context.objects.unreadableVersions(in: bucket)
+        return try await ImportService(context.objects).unreadableVersions(in: bucket)
     }
 
     /// - Returns: `nil` while coordinators of release 0.3.0 may refuse that query from a gateway.
     private func census(of bucket: BucketID) async throws -> ProtoCensusRecord? {
         guard context.follower.state.featureVersion >= FeatureVersion.integrity else { return nil }
-        return try await context.objects.lastCensus(of: bucket)
+        return try await ImportService(context.objects).lastCensus(of: bucket)
     }
 
     /// Adds the buckets that have appeared, and drops those that went before they were opened.
@@ -183,7 +183,7 @@ extension MigrationJob {
         for name in journal.ledger.names(where: { $0.stage == .planned })
         where !listed.contains(name) {
             let id = BucketID(rawValue: journal.ledger[name].id)
-            if try await context.objects.importingMigration(of: id) != 0 { continue }
+            if try await ImportService(context.objects).importingMigration(of: id) != 0 { continue }
             journal.update { $0.drop(name) }
             try await journal.save { $0.dropBuckets = [name] }
         }

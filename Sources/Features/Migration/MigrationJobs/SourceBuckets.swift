@@ -75,7 +75,7 @@ final class SourceBuckets: Sendable {
     ///
     /// - Returns: `nil` if nothing has been copied.
     func hasAnyCopiedVersion(of row: ProtoMigrationBucket) async throws -> Bool? {
-        let copies = try await context.objects.sampleImportedVersions(
+        let copies = try await ImportService(context.objects).sampleImportedVersions(
             in: BucketID(rawValue: row.id), count: Self.samplesMax)
         let source = store.bucket(row.name)
         for copy in copies {

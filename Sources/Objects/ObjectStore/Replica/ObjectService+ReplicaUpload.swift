@@ -66,7 +66,7 @@ extension ObjectService {
         } catch {
             switch error {
             case .versionChanged, .badDigest:
-                try await abortImportUpload(id.data, of: request.key.data, in: request.bucket.id)
+                try await ImportCleanup(self).abortImportUpload(id.data, of: request.key.data, in: request.bucket.id)
             default: break
             }
             guard error == .versionChanged else { throw error }

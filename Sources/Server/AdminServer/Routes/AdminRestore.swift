@@ -36,7 +36,7 @@ struct AdminRestore: AdminHandlers {
                 guard let bucket = try await bucket(of: request), bucket.hasRestore else {
                     throw Self.notInProgress
                 }
-                reply.chunks = try await context.objects(for: caller).restore(
+                reply.chunks = try await RestoreWriter(context.objects(for: caller)).restore(
                     request.chunks, into: BucketInfo(bucket))
             })
     }
@@ -139,7 +139,7 @@ struct AdminRestore: AdminHandlers {
             default: throw Self.notInProgress
             }
         }
-        let state = try await context.objects.restore(request.command)
+        let state = try await RestoreWriter(context.objects).restore(request.command)
         if case .finish = request.command.step { try await publish(bucket, request) }
         if state.phase == .discarded {
             let result = try await context.system.result(

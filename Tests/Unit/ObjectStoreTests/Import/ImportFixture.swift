@@ -69,14 +69,14 @@ struct ImportFixture: Sendable {
             cluster: cluster, catalogue: range, chunks: chunks,
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32)), clocks: clocks,
             random: World.seeded(1), memoryBytesMax: memory)
-        objects.attach(imports: nil)
+        ImportService(objects).attach(imports: nil)
         source = MemorySource(clocks: clocks, isVersioned: versioned)
         var bucket = BucketInfo(
             id: BucketID(rawValue: 9), name: "b", created: clocks.wall, owner: "root")
         // The tests see what is stored, without read-through.
         bucket.migration = .ended
         target = BucketImport(bucket: bucket, migration: 7, source: source)
-        try await objects.beginImport(bucket.id, migration: 7)
+        try await ImportService(objects).beginImport(bucket.id, migration: 7)
         if versioned { try await objects.setVersioning(enabled: true, of: bucket) }
     }
 
@@ -94,7 +94,7 @@ struct ImportFixture: Sendable {
     }
 
     func importNow(_ key: String, _ version: VersionID? = nil) async throws {
-        try await objects.importNow(ObjectKey(key), version: version, from: target)
+        try await ImportService(objects).importNow(ObjectKey(key), version: version, from: target)
     }
 
     func address(_ key: String, _ version: VersionID? = nil) throws -> ObjectAddress {
@@ -116,12 +116,12 @@ struct ImportFixture: Sendable {
     }
 
     func ids(_ key: String) async throws -> [VersionID] {
-        try await objects.storedVersions(of: Array(key.utf8), in: target.bucket.id).versions
+        try await ImportService(objects).storedVersions(of: Array(key.utf8), in: target.bucket.id).versions
             .map { try VersionID(stored: $0.version) }
     }
 
     func uploadCount() async throws -> Int {
-        try await objects.importUploads(in: target.bucket.id).uploads.count
+        try await ImportCleanup(objects).importUploads(in: target.bucket.id).uploads.count
     }
 
     /// Since the last pass began.
@@ -150,7 +150,7 @@ struct ImportFixture: Sendable {
     /// Compares the order, times, ETags and tags of all versions with the source's.
     func expectEqual(sourceLocation: SourceLocation = #_sourceLocation) async throws {
         for (key, versions) in source.state.withLock({ $0.keys }) {
-            let stored = try await objects.storedVersions(of: key, in: target.bucket.id).versions
+            let stored = try await ImportService(objects).storedVersions(of: key, in: target.bucket.id).versions
             #expect(
                 stored.map(\.version) == versions.map(\.id.data), sourceLocation: sourceLocation)
             for (ours, theirs) in zip(stored, versions) {

@@ -62,7 +62,7 @@ import Testing
             }
         }
         it.before(nil)
-        try await ImportFixture.wait { it.objects.importState.background.count == 0 }
+        try await ImportFixture.wait { ImportService(it.objects).importState.background.count == 0 }
         try await it.expectEqual()
         #expect(it.reads.count == 1)
     }

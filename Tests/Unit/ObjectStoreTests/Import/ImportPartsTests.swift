@@ -91,7 +91,7 @@ import Testing
         case .deleted:
             it.source.delete("k")
             try await it.pass()
-        case .ended: try await it.objects.endImport(it.target.bucket.id, migration: 7)
+        case .ended: try await ImportCleanup(it.objects).endImport(it.target.bucket.id, migration: 7)
         }
         #expect(try await it.uploadCount() == 0)
     }
@@ -138,7 +138,7 @@ import Testing
     @Test(arguments: [false, true])
     func `SSE-KMS keeps its key if the cluster has Vault`(hasVault: Bool) async throws {
         let it = try await ImportFixture()
-        if hasVault { it.objects.attach(imports: Attachments(), kms: Attachments()) }
+        if hasVault { ImportService(it.objects).attach(imports: Attachments(), kms: Attachments()) }
         let sum = ObjectChecksum(algorithm: .crc32, value: checksum(bytes, .crc32))
         let (id, layouts) = ("arn:aws:kms:known", ["whole": [], "parts": [20_000, 10_000]])
         for (key, sizes) in layouts {

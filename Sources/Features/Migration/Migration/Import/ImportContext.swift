@@ -18,7 +18,7 @@ package struct ImportContext: Sendable {
         charge: @escaping @Sendable (Int) async throws -> Void
     ) {
         (self.objects, self.target, self.lanes, self.charge) = (objects, target, lanes, charge)
-        share = objects.importState.passShare
+        share = ImportService(objects).importState.passShare
     }
 
     /// Not throttled, because a client is waiting.

@@ -18,12 +18,12 @@ final class ImportState: Sendable {
     }
 }
 
-extension ObjectService {
+extension ImportService {
     /// Its first use makes it the service's `ReadThrough`.
     var importState: ImportState {
-        shared.readThrough.withLock { attached in
+        objects.shared.readThrough.withLock { attached in
             if let state = attached as? ImportState { return state }
-            let state = ImportState(memoryBytesMax: budget.bytesMax, clocks: clocks)
+            let state = ImportState(memoryBytesMax: objects.budget.bytesMax, clocks: objects.clocks)
             attached = state
             return state
         }

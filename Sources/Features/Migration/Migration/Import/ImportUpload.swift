@@ -33,10 +33,10 @@ struct ImportUpload: Sendable {
             "\(object.head.etag) \(copy.step.listed.modifiedMs) \(object.kmsKey ?? "") "
             + "\(object.head.checksum.algorithm.rawValue)"
         let owner = version + hash(content + layout.map { " \($0.number):\($0.size)" }.joined())
-        let uploads = try await objects.importUploads(in: bucket, prefix: copy.key.data).uploads
+        let uploads = try await ImportCleanup(objects).importUploads(in: bucket, prefix: copy.key.data).uploads
             .filter { $0.key == copy.key.data && $0.owner.hasPrefix(version) }
         for old in uploads where old.owner != owner {
-            try await objects.abortImportUpload(old.id, of: old.key, in: bucket)
+            try await ImportCleanup(objects).abortImportUpload(old.id, of: old.key, in: bucket)
         }
         let id = uploads.first { $0.owner == owner }.flatMap { UploadID(bytes: $0.id) }
         let address = UploadAddress(copy.address, upload: id ?? objects.random.identifier())
@@ -158,6 +158,6 @@ struct ImportUpload: Sendable {
     }
 
     func abort() async throws(ObjectStoreError) {
-        try await objects.abortImportUpload(id, of: copy.key.data, in: bucket.id)
+        try await ImportCleanup(objects).abortImportUpload(id, of: copy.key.data, in: bucket.id)
     }
 }

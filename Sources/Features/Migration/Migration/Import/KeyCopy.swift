@@ -80,7 +80,7 @@ package struct KeyCopy: Sendable {
         for attempt in 1...ImportBounds.plansMax {
             if attempt > 1 {
                 history = try await context.retrying {
-                    try await context.objects.history(of: ObjectKey(first.key), in: context.target)
+                    try await ImportService(context.objects).history(of: ObjectKey(first.key), in: context.target)
                 }
             }
             try history.requireComplete()
@@ -88,7 +88,7 @@ package struct KeyCopy: Sendable {
             if !unlisted.isEmpty {
                 if attempt == 1 { continue }
                 history.insert(unlisted: unlisted)
-                history = try await context.objects.withOverrides([history], in: context.bucket.id)[
+                history = try await ImportService(context.objects).withOverrides([history], in: context.bucket.id)[
                     0]
             }
             let steps = ImportPlan(history) { isThorough && $0.origin.fingerprint == 0 }

@@ -32,9 +32,9 @@ struct RequestImport: Sendable {
         let bucket = context.bucket.id
         if let version {
             let name = ProtoVersionName.with { ($0.key, $0.version) = (key.data, version.data) }
-            if try await objects.overrides([name], in: bucket) == [true] { return nil }
+            if try await ImportService(objects).overrides([name], in: bucket) == [true] { return nil }
         }
-        let local = try await objects.storedVersions(of: key.bytes, in: bucket)
+        let local = try await ImportService(objects).storedVersions(of: key.bytes, in: bucket)
         let stored = local.versions.first { version == nil || $0.version == version?.data }
         if stored?.hasOrigin == false { return nil }
         var listing = VersionStream(context.source, prefix: key.bytes)
@@ -50,7 +50,7 @@ struct RequestImport: Sendable {
         // It may just have been written, and the next listing gives its exact time.
         guard unlisted.isEmpty || acceptsUnlisted else { throw ImportFault.changed }
         history.insert(unlisted: unlisted)
-        return try await objects.withOverrides([history], in: bucket)[0]
+        return try await ImportService(objects).withOverrides([history], in: bucket)[0]
     }
 
     private func isRelevant(_ listed: ProtoListedVersion) -> Bool {
@@ -87,7 +87,7 @@ struct RequestImport: Sendable {
             _ = try await VersionCopy(context, step).run()
             return true
         }
-        let state = objects.importState
+        let state = ImportService(objects).importState
         // The copy outlives the request, so it must not hold its account's share of the memory.
         var caller: Caller = objects.caller
         caller.transfer = nil

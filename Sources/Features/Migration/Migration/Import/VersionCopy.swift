@@ -158,7 +158,7 @@ struct VersionCopy: Sendable {
     /// Avoids a large download whose commit would be refused.
     func requireWanted() async throws {
         let name = ProtoVersionName.with { ($0.key, $0.version) = (key.data, version.data) }
-        guard try await objects.overrides([name], in: context.bucket.id) == [false] else {
+        guard try await ImportService(objects).overrides([name], in: context.bucket.id) == [false] else {
             throw ImportFault.overtaken
         }
         _ = try await requireRevision()

@@ -26,11 +26,11 @@ package struct BucketAdoption: Sendable {
             where !followers.contains(id) {
                 names.append(.with { ($0.key, $0.version) = (Data(history.key), id) })
                 guard names.count == ImportBounds.overridesPerQueryMax else { continue }
-                try await objects.adopt(names, in: target, isLast: false)
+                try await ImportService(objects).adopt(names, in: target, isLast: false)
                 names = []
             }
         }
-        try await objects.adopt(names, in: target, isLast: true)
+        try await ImportService(objects).adopt(names, in: target, isLast: true)
     }
 
     /// The copies that take the source's new headers, tags or lock, unless that weakens a lock

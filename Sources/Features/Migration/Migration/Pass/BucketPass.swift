@@ -48,7 +48,7 @@ package struct BucketPass: Sendable {
         let began = objects.clocks.wall
         do {
             try await copyKeys(after: cursor)
-            try await objects.abortImportUploads(in: target.bucket.id, begunBefore: began)
+            try await ImportCleanup(objects).abortImportUploads(in: target.bucket.id, begunBefore: began)
         } catch {
             try Task.checkCancellation()
             throw error

@@ -26,7 +26,7 @@ package struct KeyHistories: Sendable {
                 histories.append(history)
                 count += max(1, history.source.count, history.local.count)
             }
-            batch = try await objects.withOverrides(histories, in: target.bucket.id)[...]
+            batch = try await ImportService(objects).withOverrides(histories, in: target.bucket.id)[...]
         }
         return batch.popFirst()
     }

@@ -8,26 +8,26 @@ extension ImportState: ReadThrough {
     ) async throws(ObjectStoreError) -> (
         answer: ProtoRangeAnswer, remote: (any RemoteObject)?, headETag: String?
     ) {
-        let visible = try await service.visibleVersion(query, in: bucket, allowsStale: true)
+        let visible = try await ImportService(service).visibleVersion(query, in: bucket, allowsStale: true)
         return (visible.answer, visible.remote, visible.headETag)
     }
 
     func listObjects(
         _ query: ProtoListObjects, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> ProtoObjectList? {
-        try await service.mergedObjects(query, in: bucket)
+        try await ImportService(service).mergedObjects(query, in: bucket)
     }
 
     func listVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> ProtoVersionList? {
-        try await service.mergedVersions(query, in: bucket)
+        try await ImportService(service).mergedVersions(query, in: bucket)
     }
 
     func delete(
         _ entries: [DeleteEntry], owner: String?, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> [DeleteOutcome]? {
-        try await service.deleteMigrating(entries, in: bucket, owner: owner)
+        try await ImportService(service).deleteMigrating(entries, in: bucket, owner: owner)
     }
 
     func importForChange(
@@ -35,7 +35,7 @@ extension ImportState: ReadThrough {
         of service: ObjectService,
         check: (ProtoRangeAnswer, ProtoGetObject) throws(ObjectStoreError) -> Void
     ) async throws(ObjectStoreError) {
-        try await service.importVisible(
+        try await ImportService(service).importVisible(
             address.key, version: address.version, withTags: withTags, in: bucket
         ) { visible, query throws(ObjectStoreError) in
             guard visible.info != nil, !needsLock || visible.answer.isLockEnabled else {
@@ -50,7 +50,7 @@ extension ImportState: ReadThrough {
         _ key: ObjectKey, if conditions: WriteConditions, in bucket: BucketInfo,
         of service: ObjectService
     ) async throws(ObjectStoreError) -> ProtoExpectedVersion {
-        try await service.importVisible(key, in: bucket) { visible, _ throws(ObjectStoreError) in
+        try await ImportService(service).importVisible(key, in: bucket) { visible, _ throws(ObjectStoreError) in
             if let info = visible.info {
                 try conditions.check(info)
             } else if conditions.ifMatch != nil {

@@ -36,7 +36,7 @@ extension MigratingBucket {
     /// - Returns: `nil` if the source does not have the key.
     func hiddenHistory(of key: Data) async throws(ObjectStoreError) -> MergedHistory? {
         guard key.contains(Self.slash), try await source().hidesKeys else { return nil }
-        let names = try await service.importDirectory?.hiddenNames(in: bucket) ?? []
+        let names = try await ImportService(service).importDirectory?.hiddenNames(in: bucket) ?? []
         let ids: [Data] = names.filter { $0.key == key }.map(\.version)
         let limit: Int = ObjectStoreLimits.pageEntriesMax
         let stored = try await storedVersions(of: key, limit: limit)
@@ -76,6 +76,6 @@ extension MigratingBucket {
 
     private func remember(_ names: [ProtoVersionName]) async throws(ObjectStoreError) {
         if names.isEmpty { return }
-        try await service.importDirectory?.remember(hidden: names, in: bucket, migration: migration)
+        try await ImportService(service).importDirectory?.remember(hidden: names, in: bucket, migration: migration)
     }
 }

@@ -4,7 +4,7 @@ import Messages
 import ObjectStore
 import Synchronization
 
-extension ObjectService {
+extension ImportService {
     /// GetObject in a bucket that reads through.
     ///
     /// - Parameter allowsStale: Whether an imported version counts while the source is down.
@@ -12,9 +12,9 @@ extension ObjectService {
         _ query: ProtoGetObject, in bucket: BucketInfo, allowsStale: Bool
     ) async throws(ObjectStoreError) -> VisibleVersion {
         for _ in 0..<ObjectStoreLimits.headAttemptsMax {
-            let stored = try await self.query(.getObject(query), bucket: bucket.id)
+            let stored = try await objects.query(.getObject(query), bucket: bucket.id)
             if stored.isFinal(for: query) { return VisibleVersion(stored: stored) }
-            let both = MigratingBucket(service: self, bucket: bucket, migration: stored.migration)
+            let both = MigratingBucket(service: objects, bucket: bucket, migration: stored.migration)
             let need: SourceCircuit.Need = allowsStale && stored.isImported ? .optional : .required
             let found = try await both.unlessEnded { () throws(ObjectStoreError) in
                 try await both.lookUp(query, stored: stored, need: need)
@@ -39,7 +39,7 @@ extension MigratingBucket {
                 stored: try await service.query(.getObject(query), bucket: bucket.id))
         }
         guard let visible = try await askSource(query, stored: stored, need: need) else {
-            service.importState.reads.withLock { $0.counts.unconfirmedReads += 1 }
+            ImportService(service).importState.reads.withLock { $0.counts.unconfirmedReads += 1 }
             return VisibleVersion(stored: stored)
         }
         let id = visible.answer.foundID
@@ -119,7 +119,7 @@ extension MigratingBucket {
         }
         var named = query
         named.version = newest.version
-        visible = try await service.visibleVersion(named, in: bucket, allowsStale: false)
+        visible = try await ImportService(service).visibleVersion(named, in: bucket, allowsStale: false)
         guard visible.answer.failure == .none else { return nil }
         visible.answer.object.noncurrentMs = 0
         // The same version may have been imported or replaced since.

@@ -68,7 +68,7 @@ extension MigratingBucket {
     private func copy(_ key: Data, _ version: Data) async throws(ObjectStoreError) {
         let from = BucketImport(bucket: bucket, migration: migration, source: try await source())
         do {
-            try await service.importNow(
+            try await ImportService(service).importNow(
                 ObjectKey(stored: key), version: try VersionID(stored: version), from: from)
         } catch .damaged {
             // Passes report it as a failure, and the newer version must remain deletable.

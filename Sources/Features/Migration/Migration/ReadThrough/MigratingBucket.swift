@@ -23,7 +23,7 @@ struct MigratingBucket: Sendable {
         do {
             return try await body()
         } catch {
-            guard try await service.migrating(bucket).migration != migration else { throw error }
+            guard try await ImportService(service).migrating(bucket).migration != migration else { throw error }
             return nil
         }
     }
@@ -70,7 +70,7 @@ struct MigratingBucket: Sendable {
     // MARK: The source
 
     func source() async throws(ObjectStoreError) -> any ObjectSource {
-        guard let directory = service.importDirectory else {
+        guard let directory = ImportService(service).importDirectory else {
             throw .migrationNotLoaded
         }
         return try await directory.source(of: bucket, migration: migration)
@@ -90,13 +90,13 @@ struct MigratingBucket: Sendable {
     ) async -> Result<Value, SourceError> {
         let (id, started) = (bucket.id, service.clocks.monotonic)
         guard
-            service.importState.reads.withLock({
+            ImportService(service).importState.reads.withLock({
                 $0.circuits[id]?.admit(need, now: started) ?? true
             })
         else { return .failure(.unavailable("recent requests to the source have failed")) }
         let result = await race(body, timeout: need.timeout)
         let now = service.clocks.monotonic
-        service.importState.reads.withLock { state in
+        ImportService(service).importState.reads.withLock { state in
             state.counts.calls += 1
             switch result {
             case .failure where Task.isCancelled: state.circuits[id]?.cancel(need)
@@ -135,10 +135,10 @@ struct MigratingBucket: Sendable {
     }
 }
 
-extension ObjectService {
+extension ImportService {
     func migrating(_ bucket: BucketInfo) async throws(ObjectStoreError) -> MigratingBucket {
         let query = ProtoGetBucketSettings.with { $0.bucket = bucket.id.rawValue }
-        let settings = try await ask(.getBucketSettings(query), bucket: bucket.id).settings
-        return MigratingBucket(service: self, bucket: bucket, migration: settings.migration)
+        let settings = try await objects.ask(.getBucketSettings(query), bucket: bucket.id).settings
+        return MigratingBucket(service: objects, bucket: bucket, migration: settings.migration)
     }
 }

@@ -28,7 +28,7 @@ struct ReadThroughState {
     var partLists: [PartList] = []
 }
 
-extension ObjectService {
+extension ImportService {
     package var readThroughCounts: ReadThroughCounts { importState.reads.withLock { $0.counts } }
 }
 

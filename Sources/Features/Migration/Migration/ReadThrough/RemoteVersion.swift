@@ -29,7 +29,7 @@ final class RemoteVersion: RemoteObject {
 
     private func sourceParts() async throws(ObjectStoreError) -> [SourcePart] {
         let id = bucket.bucket.id
-        let known = bucket.service.importState.reads.withLock { state in
+        let known = ImportService(bucket.service).importState.reads.withLock { state in
             state.partLists.first { $0.bucket == id && $0.key == key && $0.object == object }
         }
         if let known { return known.parts }
@@ -37,7 +37,7 @@ final class RemoteVersion: RemoteObject {
             try await source.parts(of: key, object)
         }
         guard !parts.isEmpty else { return [] }
-        bucket.service.importState.reads.withLock { state in
+        ImportService(bucket.service).importState.reads.withLock { state in
             state.partLists.append(.init(bucket: id, key: key, object: object, parts: parts))
             state.partLists = state.partLists.suffix(ReadThroughLimits.partListsMax)
         }
@@ -99,11 +99,11 @@ final class RemoteDownload: RemoteStream {
             if bytesLeft < 0 { throw wrongLength }
             // Reading the end also lets the connection be reused.
             if bytesLeft == 0, try await body.next() != nil { throw wrongLength }
-            service.importState.reads.withLock { $0.counts.bytes += UInt64(piece.readableBytes) }
+            ImportService(service).importState.reads.withLock { $0.counts.bytes += UInt64(piece.readableBytes) }
             return piece
         } catch {
             if !Task.isCancelled {
-                service.importState.reads.withLock { $0.counts.failedCalls += 1 }
+                ImportService(service).importState.reads.withLock { $0.counts.failedCalls += 1 }
             }
             throw ObjectStoreError(readingThrough: error)
         }

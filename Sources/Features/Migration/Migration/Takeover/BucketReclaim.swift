@@ -158,16 +158,16 @@ package struct BucketReclaim: Sendable {
         let verdict = try await compareHeaders(history, target)
         guard verdict == .reclaimable else { return verdict }
         // A pass removes a copy that is recorded as lost, to copy it again.
-        let lost = try await objects.unreadableVersions(in: target.bucket.id)
+        let lost = try await ImportService(objects).unreadableVersions(in: target.bucket.id)
         if lost.contains(where: { $0.address.key.elementsEqual(history.key) }) {
             return .kept("its copy is recorded as damaged: see `dstnode fsck`")
         }
         let verified = VersionPair.all(of: history).compactMap(\.copy)
-        let copies = VersionPair.all(of: try await objects.refreshed(history, in: target))
+        let copies = VersionPair.all(of: try await ImportService(objects).refreshed(history, in: target))
             .compactMap(\.copy)
         guard copies.map(\.origin) == verified.map(\.origin) else { return .pending }
         // Also those that are marked as edited: the end of a migration has dropped their overrides.
-        if mode == .delete, target.migration != 0 { try await objects.detach(copies, in: target) }
+        if mode == .delete, target.migration != 0 { try await ImportService(objects).detach(copies, in: target) }
         return .reclaimable
     }
 }

@@ -32,11 +32,11 @@ package struct TakeoverPass: Sendable {
         let (objects, target) = (context.objects, context.target)
         var history = listed
         if case let orphans = history.orphans, !orphans.isEmpty, keepsCopies() {
-            try await objects.detach(orphans, in: target)
-            history = try await objects.refreshed(history, in: target)
+            try await ImportService(objects).detach(orphans, in: target)
+            history = try await ImportService(objects).refreshed(history, in: target)
         }
         if try await reattach(history, context) {
-            history = try await objects.refreshed(history, in: target)
+            history = try await ImportService(objects).refreshed(history, in: target)
         }
         let uncopied = VersionPair.all(of: history).filter { $0.copy == nil && !$0.isOverridden }
         let bytes = uncopied.compactMap(\.source).reduce(0) {
@@ -52,7 +52,7 @@ package struct TakeoverPass: Sendable {
         }
         if !keepsCopies(), let revived = history.revivedVersion { return revived }
         guard verifies(history.key) else { return nil }
-        if !uncopied.isEmpty { history = try await objects.refreshed(history, in: target) }
+        if !uncopied.isEmpty { history = try await ImportService(objects).refreshed(history, in: target) }
         let result = try await CopyCheck(objects: objects, target: target).run(history)
         guard case .differs(let failure) = result else { return nil }
         try await willFail(history.key)
@@ -67,7 +67,7 @@ package struct TakeoverPass: Sendable {
         guard seenUntilMs != .max else { return false }
         let copies = VersionPair.all(of: history).filter(\.isOutdatedCopy).compactMap(\.local)
             .filter(\.origin.isEdited)
-        let overrides = try await context.objects.overrides(
+        let overrides = try await ImportService(context.objects).overrides(
             copies.map(\.name), in: context.bucket.id)
         for (copy, isOverridden) in zip(copies, overrides) where !isOverridden {
             let step = ImportStep(
@@ -146,7 +146,7 @@ extension KeyHistory {
     }
 }
 
-extension ObjectService {
+extension ImportService {
     /// Passes and read-through then keep these copies, whatever the source has.
     func detach(_ copies: [ProtoListedVersion], in target: BucketImport) async throws {
         let step = ImportBounds.overridesPerQueryMax
@@ -157,7 +157,7 @@ extension ObjectService {
 
     /// Detaches each copy of the bucket that the source lacks.
     package func detachOrphans(in target: BucketImport) async throws {
-        var histories = KeyHistories(self, target, after: [])
+        var histories = KeyHistories(objects, target, after: [])
         var orphans: [ProtoListedVersion] = []
         while let history = try await histories.next() {
             orphans += history.orphans

@@ -43,7 +43,7 @@ package struct CompletenessCheck: Sendable {
         count: @escaping @Sendable (PassCounts) -> Void
     ) async throws -> String? {
         guard let listed = missing.listed else { return Missing.reason }
-        let stored = try await objects.storedVersions(of: missing.key, in: target.bucket.id)
+        let stored = try await ImportService(objects).storedVersions(of: missing.key, in: target.bucket.id)
             .versions
         let history = KeyHistory(key: missing.key, source: [listed], local: stored)
         let context = ImportContext(objects, target, lanes: TransferLanes(idle: 0), charge: charge)
@@ -87,7 +87,7 @@ package struct CompletenessCheck: Sendable {
     private func check(_ entry: PlainListing.Entry) async throws -> Missing? {
         let unreadable = Missing(key: entry.key, listed: nil)
         guard let key = try? ObjectKey(entry.key) else { return unreadable }
-        let stored = try await objects.storedVersions(of: entry.key, in: target.bucket.id).versions
+        let stored = try await ImportService(objects).storedVersions(of: entry.key, in: target.bucket.id).versions
         if stored.contains(where: { !$0.isMarker && $0.etag == entry.etag }) { return nil }
         var listed: ProtoListedVersion?
         do {
@@ -105,7 +105,7 @@ package struct CompletenessCheck: Sendable {
         let name = ProtoVersionName.with {
             ($0.key, $0.version) = (key.data, listed?.version ?? Data())
         }
-        let isOverridden = try await objects.overrides([name], in: target.bucket.id) == [true]
+        let isOverridden = try await ImportService(objects).overrides([name], in: target.bucket.id) == [true]
         let isReplaced = stored.contains { $0.version == name.version && !$0.hasOrigin }
         return isOverridden || isReplaced ? nil : Missing(key: entry.key, listed: listed)
     }

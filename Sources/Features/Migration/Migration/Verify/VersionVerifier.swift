@@ -134,9 +134,9 @@ struct VersionVerifier: Sendable {
     private func hasChanged(_ pair: VersionPair) async throws -> Bool {
         guard pair.isOverridden else {
             let name = ProtoVersionName.with { ($0.key, $0.version) = (Data(pair.key), pair.id) }
-            return try await objects.overrides([name], in: bucket.id) == [true]
+            return try await ImportService(objects).overrides([name], in: bucket.id) == [true]
         }
-        let stored = try await objects.storedVersions(of: pair.key, in: bucket.id).versions
+        let stored = try await ImportService(objects).storedVersions(of: pair.key, in: bucket.id).versions
         return !stored.contains { $0.version == pair.id && $0.hasOrigin }
     }
 

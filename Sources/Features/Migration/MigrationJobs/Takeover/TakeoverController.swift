@@ -212,7 +212,7 @@ struct TakeoverController: Sendable {
         for name in try await volume.store.buckets().map(\.name) {
             var joins = !record.buckets.contains(name)
             if BucketName.isValid(name), let bucket = try await context.bucket(named: name) {
-                if joins { joins = try await context.objects.isEmpty(bucket.id) }
+                if joins { joins = try await ImportService(context.objects).isEmpty(bucket.id) }
                 if try await context.origin(of: name).url == url { joins = true }
             }
             if joins || joined.contains(name) {
@@ -251,7 +251,7 @@ struct TakeoverController: Sendable {
         for row in rows where row.stage == .open && present.contains(row.name) {
             guard let target = try await volume.target(row.name, context), target.migration != 0
             else { continue }
-            try await context.objects.detachOrphans(in: target)
+            try await ImportService(context.objects).detachOrphans(in: target)
         }
     }
 }
@@ -274,7 +274,7 @@ extension TakeoverVolume {
             try await context.origin(of: name).url == store.url
         else { return nil }
         return BucketImport(
-            bucket: bucket, migration: try await context.objects.importingMigration(of: bucket.id),
+            bucket: bucket, migration: try await ImportService(context.objects).importingMigration(of: bucket.id),
             source: store.bucket(name))
     }
 }

@@ -4,7 +4,7 @@ import Messages
 import ObjectStore
 
 // Deletes with a condition, a version id or a notification, which depend on what the source has.
-extension ObjectService {
+extension ImportService {
     private struct PlannedDelete: Sendable {
         var target: ProtoDeleteTarget
         /// The named version is a delete marker, which the range may not have.
@@ -66,7 +66,8 @@ extension ObjectService {
         var accepted: [(index: Int, plan: PlannedDelete)] = []
         var planned = await plans(for: entries, in: bucket, settings)
         if settings.versioning != .never {
-            let both = MigratingBucket(service: self, bucket: bucket, migration: settings.migration)
+            let both = MigratingBucket(
+                service: objects, bucket: bucket, migration: settings.migration)
             await Self.addUncovered(to: &planned, in: both)
         }
         for (index, plan) in planned.enumerated() {
@@ -76,7 +77,7 @@ extension ObjectService {
             }
         }
         guard !accepted.isEmpty else { return outcomes }
-        let results = try await delete(
+        let results = try await objects.delete(
             accepted.map { entries[$0.index] }, as: accepted.map(\.plan.target), in: bucket,
             owner: owner)
         for ((index, plan), result) in zip(accepted, results) {
@@ -177,7 +178,7 @@ extension ObjectService {
 
     private func isLocked(_ head: ProtoObjectHead, against entry: DeleteEntry) -> Bool {
         let retention = head.retention
-        let binds = retention.mode != .none && retention.untilMs > clocks.wall.milliseconds
+        let binds = retention.mode != .none && retention.untilMs > objects.clocks.wall.milliseconds
         return head.legalHold == .on
             || binds && !(entry.bypassesGovernance && retention.mode == .governance)
     }
@@ -189,12 +190,12 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> ProtoListedVersion? {
         var lookup = ProtoGetObject()
         (lookup.bucket, lookup.key, lookup.version) = (bucket.id.rawValue, key.data, version.data)
-        let stored = try await query(.getObject(lookup), bucket: bucket.id)
+        let stored = try await objects.query(.getObject(lookup), bucket: bucket.id)
         // The source can replace a null version with a delete marker.
         guard !stored.isFinal(for: lookup), stored.foundID == nil || version.isNull else {
             return nil
         }
-        let both = MigratingBucket(service: self, bucket: bucket, migration: stored.migration)
+        let both = MigratingBucket(service: objects, bucket: bucket, migration: stored.migration)
         let result = await both.call(.optional) { source throws(SourceError) in
             try await source.head(key, version: version)
         }

@@ -3,10 +3,13 @@ import Foundation
 import Messages
 import NIOCore
 
-// Restores a bucket from a backup: stores its encrypted chunks and its catalogue rows. Chunks get
-// new ids and the layout of the new bucket. Data keys stay the same, so SSE-C and SSE-KMS objects
-// are restored without the customer's key.
-extension ObjectService {
+/// Stores the ciphertext and catalogue rows of a backup. Chunks get new ids and the layout of their
+/// new bucket. Data keys stay the same, so SSE-C and SSE-KMS objects need no customer key.
+package struct RestoreWriter: Sendable {
+    private let objects: ObjectService
+
+    package init(_ objects: ObjectService) { self.objects = objects }
+
     private static let restoredChunksAtOnce = 16
 
     /// Applies one step of a restore. The rows arrive with plaintext data keys (marked by an empty
@@ -22,7 +25,7 @@ extension ObjectService {
         }
         do throws(ObjectStoreError) {
             let bucket = BucketID(rawValue: command.bucket)
-            return try await commit(.restoreBucket(command), bucket: bucket).restore
+            return try await objects.commit(.restoreBucket(command), bucket: bucket).restore
         } catch {
             guard case .damaged(let reason) = error else { throw error }
             throw ObjectStoreError.invalidRequest(reason)
@@ -35,7 +38,7 @@ extension ObjectService {
         _ chunks: [ProtoChunkToRestore], into bucket: BucketInfo
     ) async throws -> [ProtoRestoredChunk] {
         let bytes = chunks.reduce(0) { $0 + $1.ciphertext.count }
-        let reservation = try await reserveMemory(memoryForCopy + bytes)
+        let reservation = try await objects.reserveMemory(objects.memoryForCopy + bytes)
         defer { withExtendedLifetime(reservation) {} }
         var written: [Int: ChunkRewrite.Written] = [:]
         var failure: (any Error)?
@@ -59,7 +62,7 @@ extension ObjectService {
             }
         }
         if let failure {
-            writer.writing.discard(written.values.map { ($0.chunk, $0.nodes) })
+            objects.writer.writing.discard(written.values.map { ($0.chunk, $0.nodes) })
             throw failure
         }
         return chunks.indices.compactMap { written[$0] }.map { chunk in
@@ -77,9 +80,10 @@ extension ObjectService {
             chunk.ciphertext.count == Limits.sealedBytes(ofPlain: Int(chunk.plainBytes))
         else { throw ObjectStoreError.invalidRequest("A chunk does not have its recorded length.") }
         var upload = try ChunkUpload(
-            writer.writing, sealedBytes: chunk.ciphertext.count,
-            owner: try owner(of: chunk, in: bucket).sealed(by: keys, random: random),
-            layout: .preferring(cluster.snapshot.erasureProfile(of: bucket.id)))
+            objects.writer.writing, sealedBytes: chunk.ciphertext.count,
+            owner: try owner(of: chunk, in: bucket).sealed(
+                by: objects.keys, random: objects.random),
+            layout: .preferring(objects.cluster.snapshot.erasureProfile(of: bucket.id)))
         do {
             var rest = chunk.ciphertext
             while !rest.isEmpty {
@@ -105,7 +109,8 @@ extension ObjectService {
         }
         var record = OwnerRecord(
             bucket: bucket.id, key: try ObjectKey(Array(chunk.key)), write: write,
-            bodyBytes: Int(clamping: chunk.bodyBytes), written: clocks.wall, wrappedKey: key)
+            bodyBytes: Int(clamping: chunk.bodyBytes), written: objects.clocks.wall, wrappedKey: key
+        )
         record.upload = UploadID(bytes: chunk.upload)
         record.part = Int(chunk.part)
         record.chunk = Int(chunk.position)
@@ -125,7 +130,7 @@ extension ObjectService {
         let secret = Array(plain.sealed)
         let nonce = HMACSHA256.derive(
             from: secret, info: "dstorage restore v1 nonce", byteCount: BlockCipher.nonceBytes)
-        var key = keys.wrap(secret, nonce: nonce)
+        var key = objects.keys.wrap(secret, nonce: nonce)
         if plain.hasCustomerKey { key.customerKey = plain.customerKey }
         return key
     }

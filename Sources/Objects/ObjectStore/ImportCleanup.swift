@@ -2,9 +2,13 @@ import Core
 import Foundation
 import Messages
 
-// Cleans up the state that a migration or an incoming replica leaves in a bucket, chiefly the
-// multipart uploads of unfinished copies ("import uploads"). DeleteBucket uses it too.
-extension ObjectService {
+/// Removes what a migration or an incoming replica leaves in a bucket: its import state and its
+/// unfinished uploads. DeleteBucket needs this too, so it is here and not in the module `Migration`.
+package struct ImportCleanup: Sendable {
+    private let objects: ObjectService
+
+    package init(_ objects: ObjectService) { self.objects = objects }
+
     /// Closes the bucket for imports and aborts unfinished copies. Unless the outcome is
     /// `interrupted`, it also drops the record of keys that clients changed during the migration.
     /// Idempotent.
@@ -15,10 +19,10 @@ extension ObjectService {
         command.bucket = bucket.rawValue
         command.migration = migration
         command.outcome = outcome
-        while try await commit(.endImport(command), bucket: bucket).deletedCount > 0 {
+        while try await objects.commit(.endImport(command), bucket: bucket).deletedCount > 0 {
             if Task.isCancelled { throw .slowDown("cancelled") }
         }
-        await shared.readThrough.withLock({ $0 })?.stopCopies(in: bucket)
+        await objects.shared.readThrough.withLock({ $0 })?.stopCopies(in: bucket)
         do {
             try await abortImportUploads(in: bucket, begunBefore: WallTime(milliseconds: .max))
         } catch .noSuchBucket {
@@ -50,7 +54,7 @@ extension ObjectService {
         query.afterKey = page.nextAfterKey
         query.afterUpload = page.nextAfterUpload
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
-        return try await ask(.listUploads(query), bucket: bucket).uploads
+        return try await objects.ask(.listUploads(query), bucket: bucket).uploads
     }
 
     package func abortImportUpload(
@@ -61,7 +65,7 @@ extension ObjectService {
         command.key = key
         command.upload = id
         do {
-            _ = try await commit(.abortUpload(command), bucket: bucket)
+            _ = try await objects.commit(.abortUpload(command), bucket: bucket)
         } catch .noSuchUpload {
             // Another gateway has completed or aborted it.
         }

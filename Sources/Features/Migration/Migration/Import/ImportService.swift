@@ -3,15 +3,20 @@ import Foundation
 import Messages
 import ObjectStore
 
-// Migration from another store. Since feature version 4.
-extension ObjectService {
+/// The operations that copy a bucket from another store, and that serve it meanwhile from both.
+/// They exist since feature version 4.
+package struct ImportService: Sendable {
+    let objects: ObjectService
+
+    package init(_ objects: ObjectService) { self.objects = objects }
+
     /// Enables read-through. Without a directory, requests that need the source fail.
     ///
     /// - Parameter kms: For versions that the source stores with SSE-KMS. Without it they get the
     ///   standard encryption.
     package func attach(imports: (any ImportDirectory)?, kms: (any KMSKeySource)? = nil) {
         importState.directory.withLock { $0 = imports }
-        importKeys = kms
+        objects.importKeys = kms
     }
 
     package var importDirectory: (any ImportDirectory)? {
@@ -26,7 +31,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) {
         var command = ProtoBeginImport()
         (command.bucket, command.migration, command.resumes) = (bucket.rawValue, migration, resumes)
-        _ = try await commit(.beginImport(command), bucket: bucket)
+        _ = try await objects.commit(.beginImport(command), bucket: bucket)
     }
 
     /// Records the versions as clients' changes, so that the migration leaves them as they are.
@@ -36,7 +41,7 @@ extension ObjectService {
         var command = ProtoAdoptVersions()
         (command.bucket, command.migration) = (target.bucket.id.rawValue, target.migration)
         (command.versions, command.isLast) = (names, isLast)
-        _ = try await commit(.adoptVersions(command), bucket: target.bucket.id)
+        _ = try await objects.commit(.adoptVersions(command), bucket: target.bucket.id)
     }
 
     /// Afterwards the version is stored exactly as clients see it, or is absent here too.
@@ -48,9 +53,9 @@ extension ObjectService {
         _ key: ObjectKey, version: VersionID?, from target: BucketImport
     ) async throws(ObjectStoreError) {
         let request = RequestImport(
-            context: ImportContext(forRequest: self, target), key: key, version: version)
+            context: ImportContext(forRequest: objects, target), key: key, version: version)
         do {
-            try await withThrowingTaskGroup(of: Void.self) { [clocks] group in
+            try await withThrowingTaskGroup(of: Void.self) { [clocks = objects.clocks] group in
                 group.addTask { try await request.run() }
                 group.addTask {
                     try await clocks.sleep(for: ImportBounds.requestTimeout)
@@ -89,7 +94,8 @@ extension ObjectService {
             var query = ProtoFindOverrides()
             query.bucket = bucket.rawValue
             query.versions = Array(names[start...].prefix(ImportBounds.overridesPerQueryMax))
-            found += try await ask(.findOverrides(query), bucket: bucket).overrides.isOverridden
+            found += try await objects.ask(.findOverrides(query), bucket: bucket).overrides
+                .isOverridden
         }
         guard found.count == names.count else { throw .damaged("a range left out an override") }
         return found
@@ -129,7 +135,7 @@ extension ObjectService {
     package func storedVersions(
         of key: [UInt8], in bucket: BucketID
     ) async throws -> VersionStream.Group {
-        var listing = VersionStream(self, bucket: bucket, prefix: key)
+        var listing = VersionStream(objects, bucket: bucket, prefix: key)
         return try await listing.take(key)
     }
 }

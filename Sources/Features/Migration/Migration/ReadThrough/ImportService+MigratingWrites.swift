@@ -5,7 +5,7 @@ import ObjectStore
 
 // The range judges a command by what it stores. So a write that depends on a version imports it
 // first, and commits only on that version.
-extension ObjectService {
+extension ImportService {
     /// What a request needs in the range before its command.
     enum ImportNeed { case nothing, version, versionAndMetadata }
 
@@ -24,7 +24,8 @@ extension ObjectService {
             let mayBeOutdated =
                 need == .versionAndMetadata && attempt == 0 && stored.isImported && !stored.isEdited
             guard need != .nothing, !visible.isStored || mayBeOutdated else { return visible }
-            let both = MigratingBucket(service: self, bucket: bucket, migration: stored.migration)
+            let both = MigratingBucket(
+                service: objects, bucket: bucket, migration: stored.migration)
             try await both.unlessEnded { () throws(ObjectStoreError) in
                 try await both.importNow(key, version: version)
             }
@@ -39,7 +40,7 @@ extension MigratingBucket {
         let from = BucketImport(
             bucket: bucket, migration: migration, source: try await source())
         do {
-            try await service.importNow(key, version: version, from: from)
+            try await ImportService(service).importNow(key, version: version, from: from)
         } catch .damaged(let why) {
             throw .source(why)
         }

@@ -3,16 +3,17 @@ import Messages
 import ObjectStore
 
 // A bucket's range as a migration checks and prepares it. The bucket need not have its name yet.
-extension ObjectService {
+extension ImportService {
     private static let samplePagesMax = 100
 
     /// Whether it has no version, delete marker or multipart upload.
     package func isEmpty(_ bucket: BucketID) async throws(ObjectStoreError) -> Bool {
         let versions = ProtoListVersions.with { ($0.bucket, $0.limit) = (bucket.rawValue, 1) }
         let uploads = ProtoListUploads.with { ($0.bucket, $0.limit) = (bucket.rawValue, 1) }
-        guard try await ask(.listVersions(versions), bucket: bucket).versions.versions.isEmpty
+        guard
+            try await objects.ask(.listVersions(versions), bucket: bucket).versions.versions.isEmpty
         else { return false }
-        return try await ask(.listUploads(uploads), bucket: bucket).uploads.uploads.isEmpty
+        return try await objects.ask(.listUploads(uploads), bucket: bucket).uploads.uploads.isEmpty
     }
 
     /// - Returns: 0 unless the bucket is open for imports.
@@ -26,7 +27,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> ProtoBucketSettings {
         let query = ProtoGetBucketSettings.with { $0.bucket = bucket.rawValue }
         do {
-            return try await ask(.getBucketSettings(query), bucket: bucket).settings
+            return try await objects.ask(.getBucketSettings(query), bucket: bucket).settings
         } catch .noSuchBucket {
             return ProtoBucketSettings()
         }
@@ -41,12 +42,12 @@ extension ObjectService {
             var command = ProtoSetObjectLock()
             (command.bucket, command.enablesVersioning) = (bucket.rawValue, true)
             if let defaultRetention { command.defaultRetention = defaultRetention }
-            _ = try await commit(.setObjectLock(command), bucket: bucket)
+            _ = try await objects.commit(.setObjectLock(command), bucket: bucket)
         } else if versioning != .unversioned {
             var command = ProtoSetVersioning()
             command.bucket = bucket.rawValue
             command.versioning = versioning == .enabled ? .enabled : .suspended
-            _ = try await commit(.setVersioning(command), bucket: bucket)
+            _ = try await objects.commit(.setVersioning(command), bucket: bucket)
         }
     }
 
@@ -56,7 +57,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> [ProtoListedVersion] {
         var query = ProtoListVersions.with { ($0.bucket, $0.limit) = (bucket.rawValue, 1000) }
         for _ in 0..<Self.samplePagesMax {
-            let page = try await ask(.listVersions(query), bucket: bucket).versions
+            let page = try await objects.ask(.listVersions(query), bucket: bucket).versions
             let found = page.versions.filter { $0.hasOrigin && !$0.isMarker }
             if !found.isEmpty || !page.isTruncated {
                 return stride(from: 0, to: found.count, by: found.count / count + 1)

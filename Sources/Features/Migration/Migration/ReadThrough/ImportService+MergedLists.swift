@@ -4,7 +4,7 @@ import Messages
 import ObjectStore
 
 // The range's listings, as clients see them during and after a migration.
-extension ObjectService {
+extension ImportService {
     func mergedObjects(
         _ query: ProtoListObjects, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ProtoObjectList? {
@@ -41,7 +41,7 @@ extension ObjectService {
         if let place = try await storedPlace(after: query) {
             query.afterVersion = place.data
         }
-        return try await askIfKnown(.listVersions(query), bucket: bucket.id)?.versions
+        return try await objects.askIfKnown(.listVersions(query), bucket: bucket.id)?.versions
     }
 
     /// Translates the marker of a page that was listed before the migration ended.
@@ -55,7 +55,7 @@ extension ObjectService {
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
         let bucket = BucketID(rawValue: query.bucket)
         for _ in 0..<ReadThroughLimits.historyPagesMax {
-            let list = try await ask(.listVersions(query), bucket: bucket).versions
+            let list = try await objects.ask(.listVersions(query), bucket: bucket).versions
             let found = list.versions.first {
                 $0.key == query.afterKey && VersionMarker.isPlace(marker, of: $0)
             }

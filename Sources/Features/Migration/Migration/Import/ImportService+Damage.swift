@@ -4,7 +4,7 @@ import Messages
 import ObjectStore
 
 // What a migration must know about lost data before its source is retired.
-extension ObjectService {
+extension ImportService {
     /// The versions of a bucket that are known to have no good copy.
     package func unreadableVersions(
         in bucket: BucketID
@@ -12,7 +12,8 @@ extension ObjectService {
         var found: [ProtoDamagedObject] = []
         var query = ProtoListDamaged.with { $0.after.bucket = bucket.rawValue }
         while true {
-            let page: ProtoDamagedList = try await ask(.listDamaged(query), bucket: bucket).damaged
+            let page: ProtoDamagedList = try await objects.ask(.listDamaged(query), bucket: bucket)
+                .damaged
             found += page.objects.filter {
                 $0.address.bucket == bucket.rawValue && $0.address.upload.isEmpty
                     && $0.damage.isUnreadable
@@ -26,6 +27,6 @@ extension ObjectService {
     package func lastCensus(
         of bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoCensusRecord {
-        try await ask(.getCensus(.init()), bucket: bucket).census.last
+        try await objects.ask(.getCensus(.init()), bucket: bucket).census.last
     }
 }
