@@ -3,8 +3,8 @@ import Foundation
 
 @testable import ChunkStore
 
-/// What a store must hold, by what it acknowledged: for each chunk the states that it may be in.
-/// One, but for operations that nobody answered.
+/// A reference model of the store: the states that each chunk may be in, given what the store has
+/// acknowledged. A chunk has several only after an operation that was not acknowledged.
 struct ChunkModel: Hashable, Sendable {
     enum Fate: Hashable { case absent, stored, deleted }
 
@@ -16,10 +16,10 @@ struct ChunkModel: Hashable, Sendable {
 
     subscript(chunk: ChunkID) -> Set<Fate> { fates[chunk] ?? [.absent] }
 
-    /// Acknowledged, or seen.
+    /// Records a state that was acknowledged or observed.
     mutating func set(_ chunk: ChunkID, _ fate: Fate) { fates[chunk] = [fate] }
 
-    /// Asked for and not answered: it may have happened, now or when the next opening finds it.
+    /// Records an unacknowledged operation. It may have taken effect, or do so at the next opening.
     mutating func allow(_ chunk: ChunkID, _ fate: Fate) {
         fates[chunk] = self[chunk].union([fate])
     }
@@ -84,9 +84,9 @@ struct ChunkModel: Hashable, Sendable {
 
     // MARK: Check
 
-    /// Holds the store to the model, then takes over what the store decided where it had a choice.
+    /// Checks the store against the model, then adopts its state where several were allowed.
     ///
-    /// - Returns: What is wrong; empty when all is well.
+    /// - Returns: The violations found.
     mutating func check(_ store: ChunkStore) throws -> [String] {
         var wrong = broken
         var listed: Set<ChunkID> = []
@@ -124,7 +124,7 @@ struct ChunkModel: Hashable, Sendable {
         return wrong
     }
 
-    /// What the store says of one chunk, by every way to ask.
+    /// The state of one chunk, checked for consistency across look-up, listing and reading.
     private static func look(
         at chunk: ChunkID, _ store: ChunkStore, isListed: Bool, _ wrong: inout [String]
     ) throws -> Fate {
@@ -150,7 +150,8 @@ struct ChunkModel: Hashable, Sendable {
         }
     }
 
-    /// Without what came to nothing, and without ends: the sums remember those of what is gone.
+    /// The nonzero counts. Segment ends are left out, because the sums keep those of deleted
+    /// chunks.
     private static func numbers(_ sums: ChunkSums) -> [String: [Int]] {
         let segments = sums.segments.map { ("segment \($0)", [$1.chunkCount, $1.bytes]) }
         let partitions = sums.partitions.map { ("\($0)", [$1]) }

@@ -5,7 +5,7 @@ import Testing
 @testable import ChunkStore
 
 @Suite struct ChunkStoreTests {
-    @Test func `writes that nobody ends take so much memory, and no more`() async throws {
+    @Test func `the memory of unfinished writes is bounded`() async throws {
         let test = try TestStore(capacity: 1 << 30)
         let store = test.store
         var writes = try (0..<UInt64(ChunkStoreLimits.writeWindowsMax)).map {
@@ -18,7 +18,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a chunk comes back whole and by blocks`() async throws {
+    @Test func `a chunk can be read back whole and by blocks`() async throws {
         let test = try TestStore(segmentBytes: 16 << 20)
         let store = test.store
         var random = SeededRandom(seed: 1)
@@ -50,7 +50,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `breaking a limit is refused and leaves nothing`() async throws {
+    @Test func `a write that breaks a limit is refused and leaves nothing behind`() async throws {
         let test = try TestStore()
         let store = test.store
         func expectInvalid(_ bytes: Int, owner: [UInt8] = []) {
@@ -83,7 +83,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `writing the same again is acknowledged without a second copy`() async throws {
+    @Test func `a repeated write is acknowledged without a second copy`() async throws {
         let test = try TestStore()
         let store = test.store
         let bytes = payload(chunk(1), bytes: 5_000)
@@ -115,7 +115,9 @@ import Testing
         await store.close()
     }
 
-    @Test func `who waits for a write's end does not write its last bytes`() async throws {
+    @Test func `a commit does not write on the caller's thread, and fails if the queue is full`()
+        async throws
+    {
         let test = try TestStore()
         let store = test.store
         let write = try #require(try store.beginWrite(chunk(1), bytes: 3, owner: []))
@@ -136,7 +138,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a delete wins over a write under way`() async throws {
+    @Test func `a delete wins over a write in flight`() async throws {
         let test = try TestStore()
         let store = test.store
         let write = try #require(try store.beginWrite(chunk(1), bytes: 3, owner: []))
@@ -149,7 +151,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a deleted chunk is gone for good, also without the index`() async throws {
+    @Test func `a deleted chunk stays deleted, even if the index is lost`() async throws {
         var test = try TestStore()
         _ = try await test.store.write(
             chunk(1), owner: [], payload: payload(chunk(1), bytes: 9_000))
@@ -173,7 +175,7 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `a dropped chunk may come back`() async throws {
+    @Test func `a dropped chunk can be written again`() async throws {
         var test = try TestStore()
         let bytes = payload(chunk(1), bytes: 9_000)
         _ = try await test.store.write(chunk(1), owner: [], payload: bytes)
@@ -206,7 +208,9 @@ import Testing
         await store.close()
     }
 
-    @Test func `a segment whose last chunk goes while it is sealed is no failure`() async throws {
+    @Test func `deleting a segment's last chunk while it is being sealed does not fail`()
+        async throws
+    {
         let test = try TestStore()
         let store = test.store
         // Three fill a segment.
@@ -225,7 +229,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `lists in order and by pages, recent and old together`() async throws {
+    @Test func `listing is ordered and paged across flushed and unflushed chunks`() async throws {
         let test = try TestStore()
         let store = test.store
         var expected: Set<ChunkID> = []
@@ -250,7 +254,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a corrupt block is found, named and never returned`() async throws {
+    @Test func `a corrupt block is detected, reported and never returned`() async throws {
         var test = try TestStore(segmentBytes: 4 << 20)
         let id = chunk(1)
         let bytes = payload(id, bytes: 3 * Limits.sealedBlockBytes)
@@ -265,7 +269,7 @@ import Testing
         #expect(throws: ChunkStoreError.corrupt(id)) { try reader.read(1..<2) }
         #expect(try reader.read(0..<1).elementsEqual(bytes[..<Limits.sealedBlockBytes]))
         #expect(test.store.problems.contains { $0.contains(id.hex) })
-        // A crash does not make it torn, hence gone: it was acknowledged.
+        // After a crash it is still corrupt, not discarded as a torn write: it was acknowledged.
         test.store.flush()
         test.store.index.close()
         try test.reopen()
@@ -284,7 +288,7 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `a segment is not opened where nobody may wait for the disk`() async throws {
+    @Test func `a non-blocking read does not open a segment file`() async throws {
         let test = try TestStore()
         let store = test.store
         _ = try await store.write(chunk(1), owner: [], payload: [1])
@@ -296,7 +300,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a corrupt header is found`() async throws {
+    @Test func `a corrupt extent header is detected`() async throws {
         let test = try TestStore()
         _ = try await test.store.write(chunk(1), owner: [1, 2, 3], payload: [9, 9, 9])
         let name = test.disk.segmentNames[0]
@@ -333,7 +337,7 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `tombstones go when they are old`() async throws {
+    @Test func `tombstones expire`() async throws {
         var test = try TestStore(tombstoneFileBytes: 64 << 10)
         let perFile = (64 << 10) / TombstoneRecord.byteCount
         // Two files, so that the first is not the one in use.
@@ -354,7 +358,9 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `files of an unknown version are refused by name`() async throws {
+    @Test func `a file of an unknown format version is refused, with that version in the error`()
+        async throws
+    {
         for file in ["store", "segment-00000001", "deleted-00000001"] {
             var test = try TestStore()
             _ = try await test.store.write(chunk(1), owner: [], payload: [9])
@@ -376,7 +382,7 @@ import Testing
         }
     }
 
-    @Test func `a closed store refuses work and closes twice`() async throws {
+    @Test func `a closed store refuses work and can be closed again`() async throws {
         let test = try TestStore()
         await test.store.close()
         await test.store.close()

@@ -3,23 +3,23 @@ import Simulation
 
 @testable import ChunkStore
 
-/// Cuts the power at every point of a workload and looks at what is found; then does the same to
-/// the recovery itself.
+/// Simulates a power cut at every point of a workload and checks the recovered store. Then does the
+/// same during the recovery itself.
 struct CrashCheck {
     static let segmentBytes = 68 << 10
-    /// Room for seven records.
+    /// Space for seven records.
     static let tombstoneFileBytes = 512
     private static let exhaustiveMax = 256
     private static let sampleCount = 32
-    /// One of so many images is recovered with further cuts.
+    /// One in this many images also gets power cuts during its recovery.
     private static let recoveryShare = 100
 
-    /// At one of so many points the process dies alone first.
+    /// At one in this many points, the process is killed before the power cut.
     private static let killShare = 7
 
     private let workload: String
     private let points: [CrashJournal.Point]
-    /// Images looked at, without those that are equal and promise the same.
+    /// The number of images checked, not counting duplicates with the same expected state.
     private(set) var imageCount = 0
     private(set) var recoveryCount = 0
     private(set) var wrong: [String] = []
@@ -38,7 +38,7 @@ struct CrashCheck {
                 counts: point.disk.counts(of: things), exhaustiveMax: Self.exhaustiveMax,
                 sampleCount: Self.sampleCount, seed: UInt64(number))
             for (count, variant) in variants.enumerated() {
-                // Each index with some disks, the index as it is or none with each in turn.
+                // The first two disk states get every index state, and the others one each in turn.
                 let indexes: [IndexCopy?] = point.indexes + [nil]
                 let first = count < 2 ? 0 : count % indexes.count
                 let last = count < 2 ? indexes.count - 1 : first
@@ -57,8 +57,8 @@ struct CrashCheck {
         }
     }
 
-    /// The process dies and the power stays; it goes while the next process opens the store, or
-    /// when that has told others what it found.
+    /// Kills the process without a power cut. The power then fails while the next process opens the
+    /// store, or after it has opened it and may have reported the contents to peers.
     private mutating func checkKill(
         _ point: CrashJournal.Point, _ place: CrashPlace
     ) async throws {
@@ -122,7 +122,7 @@ struct CrashCheck {
         }
     }
 
-    /// - Returns: What the store holds, if it may hold that.
+    /// - Returns: The contents of the store, or `nil` if they violate `model`.
     private mutating func open(
         _ disk: SimulatedChunkDisk.State, _ index: IndexCopy?, _ model: ChunkModel,
         _ journal: CrashJournal?, _ place: String, isUndamaged: Bool = false

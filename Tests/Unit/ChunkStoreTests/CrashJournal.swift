@@ -5,14 +5,14 @@ import Synchronization
 
 @testable import ChunkStore
 
-/// Keeps a store's disk and its index as they are in front of every change of either: all points
-/// at which the power may go.
+/// Records a store's disk and index before every change to either, which gives all the points at
+/// which the power can fail.
 final class CrashJournal: Sendable {
     struct Point: Sendable {
         let disk: SimulatedChunkDisk.State
         /// What a power cut may leave of SQLite's files; the first is all of it.
         let indexes: [IndexCopy]
-        /// What was promised by then.
+        /// What the store had acknowledged by then.
         let model: ChunkModel
         /// The change that came next.
         let next: String
@@ -30,7 +30,7 @@ final class CrashJournal: Sendable {
     }
 
     private let state = Mutex(State())
-    /// Ways in which the index is cut, beside all of it.
+    /// How many power cut states of the index to sample, besides the complete one.
     private let indexCutCount: Int
 
     init(indexCutCount: Int) {
@@ -54,7 +54,7 @@ final class CrashJournal: Sendable {
         }
     }
 
-    /// Adds the point of now, and no others.
+    /// Records the final point and stops recording.
     func end() {
         let (disk, folder) = state.withLock { ($0.disk, $0.folder) }
         guard let disk else { return }
@@ -149,7 +149,7 @@ extension SimulatedChunkDisk.State {
         return Array((new ?? zeros)[..<half]) + Array((old ?? zeros)[half...])
     }
 
-    /// Equal for disks that a program cannot tell apart.
+    /// Hashes the names and contents of the files.
     func combine(into hasher: inout Hasher) {
         for (name, number) in files.sorted(by: { $0.key < $1.key }) {
             hasher.combine(name)

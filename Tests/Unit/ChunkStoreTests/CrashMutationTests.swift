@@ -3,13 +3,13 @@ import Simulation
 import Testing
 
 #if DST_MUTATIONS
-    /// Bugs that are built in must be noticed where the power goes at random. One bug is on in
-    /// the whole process, so no other test may run beside these.
+    /// Random power cuts must detect each mutation. A mutation is active in the whole process, so
+    /// no other test may run concurrently.
     @Suite(.serialized) struct CrashMutationTests {
         private static let seeds: Range<UInt64> = 0..<200
 
         @Test(arguments: KnownMutation.Crashes.chunkStore)
-        func `a bug that is built in is noticed`(mutation: Mutation) async throws {
+        func `the crash tests detect each mutation`(mutation: Mutation) async throws {
             #expect(await Self.isNoticed(mutation), "\(mutation)")
         }
 

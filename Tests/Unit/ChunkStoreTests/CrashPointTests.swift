@@ -59,7 +59,7 @@ import Testing
             { try await $0.delete([two[0]]) },
             wait(61_000),
         ],
-        // Small segments that fill up, die and go; tombstone files that follow one another.
+        // Small segments that fill up, empty and are deleted; tombstone files that roll over.
         "segments": [
             { for chunk in four { try await $0.write(chunk) } },
             { try await $0.write(two[0]) },
@@ -86,7 +86,9 @@ import Testing
     ]
 
     @Test(arguments: workloads.keys.sorted())
-    func `the power may go at any point and leave anything`(workload: String) async throws {
+    func `the store recovers from every disk state that a power cut can leave`(workload: String)
+        async throws
+    {
         guard CrashPlace.isWanted(workload: workload) else { return }
         let journal = CrashJournal(indexCutCount: 2)
         var store = try CrashingStore(

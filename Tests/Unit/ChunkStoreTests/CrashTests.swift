@@ -7,14 +7,17 @@ import Testing
 /// Power cuts and kills at random and at every point, with the index whole, old or lost.
 @Suite struct CrashTests {
     @Test(arguments: 0..<64 as Range<UInt64>)
-    func `a crash loses nothing and brings nothing back`(seed: UInt64) async throws {
+    func `a crash loses no acknowledged write and revives no deleted chunk`(seed: UInt64)
+        async throws
+    {
         var workload = try CrashWorkload(seed: seed, hasBursts: seed % 4 == 3)
         let wrong = try await workload.run(steps: 70)
         #expect(wrong.isEmpty, "\(wrong.joined(separator: "\n"))")
         #expect(workload.crashCount > 1)
     }
 
-    /// A short day of a store: what it writes goes, comes again, and goes with its segment.
+    /// A short workload: chunks are written, removed, written again, and removed with their
+    /// segment.
     private static let script: [@Sendable (inout CrashingStore) async throws -> Void] = [
         { try await $0.write(tiny) },
         { try await $0.write(wide[0]) },
@@ -47,9 +50,9 @@ import Testing
         return Array(chunks.filter { bytes.contains(ChunkModel.byteCount(of: $0)) }.prefix(2))
     }
 
-    /// Runs the script until the power goes.
+    /// Runs the script until the power cut.
     ///
-    /// - Returns: Whether it came to the end before.
+    /// - Returns: Whether the script finished first.
     private func run(
         _ store: inout CrashingStore, cutAt point: Int, appliesLast: Bool
     ) async throws -> Bool {
@@ -66,7 +69,8 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `the power may go at any operation of the disk`(appliesLast: Bool) async throws {
+    func `the store recovers from a power cut at any disk operation`(appliesLast: Bool) async throws
+    {
         var point = 0
         while true {
             var store = try CrashingStore()
@@ -92,7 +96,7 @@ import Testing
         var after = try store.afterCut(loss, indexLoss, using: &random)
         var wrong = try after.check()
         #expect(wrong.isEmpty, "\(place): \(wrong.joined(separator: "\n"))")
-        // What was decided once stays so without the index.
+        // The recovered state stays the same if the index is then lost.
         if indexLoss != .everything {
             try await after.cut(.nothing, .everything, using: &random)
             wrong = try after.check()

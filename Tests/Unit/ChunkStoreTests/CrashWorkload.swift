@@ -7,10 +7,10 @@ import Simulation
 struct CrashWorkload {
     private var random: SeededRandom
     private var crashing: CrashingStore
-    /// Chunks in use: few, so that each sees many things. Deleted ones give their place up.
+    /// The chunks in use: few, so that each gets many operations. Deleted ones are replaced.
     private var pool: [ChunkID] = []
     private var nextNumber: UInt64
-    /// Bursts run on many threads: then the seed alone is not the whole story.
+    /// Bursts run on many threads, so the seed alone does not reproduce such a run.
     private let hasBursts: Bool
     private(set) var crashCount = 0
 
@@ -36,7 +36,7 @@ struct CrashWorkload {
         return Array(pool.shuffled(using: &random).prefix(count))
     }
 
-    /// - Returns: What went wrong, and when; empty when all is well.
+    /// - Returns: The violations found, with their step.
     mutating func run(steps: Int) async throws -> [String] {
         for number in 0..<steps {
             let wrong = try await step()
@@ -63,7 +63,7 @@ struct CrashWorkload {
         return percent(10) ? try crashing.check().map { "live: " + $0 } : []
     }
 
-    /// From now on the disk has so many changes to go.
+    /// Schedules a power cut after a random number of disk operations.
     private mutating func arm() {
         let operations = Int.random(in: 0..<16, using: &random)
         let appliesLast = Bool.random(using: &random)
@@ -73,7 +73,7 @@ struct CrashWorkload {
         }
     }
 
-    /// One of the next syncs fails, and what it should have written goes with the power.
+    /// Makes one of the next syncs fail. Its data is lost at the next power cut.
     private mutating func failSync() {
         let count = Int.random(in: 1...6, using: &random)
         crashing.test.disk.with { $0.syncsUntilFailure = count }
@@ -126,7 +126,7 @@ struct CrashWorkload {
         }
     }
 
-    /// Goes on with a write that has begun.
+    /// Continues a write in flight.
     private mutating func goOn() async throws {
         guard !crashing.writes.isEmpty else { return }
         let place = Int.random(in: 0..<crashing.writes.count, using: &random)
@@ -151,7 +151,7 @@ struct CrashWorkload {
             writes: Array(small.dropFirst(4)), deletes: deletes,
             drops: Array(small.dropFirst(1).prefix(3)))
         replace(deletes)
-        // What shared a sync must all be there, whoever comes next.
+        // All writes that shared a sync must survive a power cut right after it.
         if percent(40) { crashing.test.disk.with { $0.operationsLeft = 0 } }
     }
 

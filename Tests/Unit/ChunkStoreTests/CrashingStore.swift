@@ -45,19 +45,19 @@ enum IndexLoss: Hashable, CaseIterable {
     case everything
 }
 
-/// A store that loses its power now and then, and the model that it is held to.
+/// A store that is subjected to power cuts, with the model that it is checked against.
 struct CrashingStore {
     var test: TestStore
     var model = ChunkModel() { didSet { journal?.set(model) } }
     private let journal: CrashJournal?
-    /// Streamed writes under way.
+    /// Streamed writes in flight.
     var writes: [(write: ChunkWrite, rest: ArraySlice<UInt8>)] = []
     /// States of the index that a power loss may bring back; the last is the newest.
     private var copies: [IndexCopy] = []
     private(set) var isDead = false
 
     static let segmentBytes = 384 << 10
-    /// Room for 63 records.
+    /// Space for 63 records.
     static let tombstoneFileBytes = 4096
 
     init(
@@ -71,8 +71,8 @@ struct CrashingStore {
             index: index, journal: journal)
     }
 
-    /// What comes of the power going now, in one of the ways in which it may: this one, which must
-    /// have ended, stays as it is.
+    /// A new store that is opened on one possible outcome of a power cut. This store must have
+    /// ended, and stays unchanged.
     func afterCut(
         _ loss: PowerLoss, _ indexLoss: IndexLoss, using random: inout SeededRandom
     ) throws -> CrashingStore {
@@ -91,7 +91,7 @@ struct CrashingStore {
 
     var store: ChunkStore { test.store }
 
-    /// The power went: what comes back is not an answer.
+    /// Tolerates the errors that an injected fault or a deletion explains, and rethrows others.
     private mutating func survive(_ error: any Error) throws {
         switch error {
         case ChunkStoreError.diskFailed: isDead = true
@@ -247,7 +247,7 @@ struct CrashingStore {
         await settle()
     }
 
-    /// Waits for what goes on behind the answers, so that a seed means one order of operations.
+    /// Waits for background work, so that a seed determines the order of operations.
     private mutating func settle() async {
         await store.runMaintenance { _ in }
         if store.failure != nil { isDead = true }
@@ -261,12 +261,12 @@ struct CrashingStore {
 
     // MARK: Crash
 
-    /// Ends the process; the power stays.
+    /// Ends the process without a power cut.
     mutating func kill(_ indexLoss: IndexLoss) async throws {
         try await end()
         let former = copies
         try reopen(on: test.disk.killed(), indexLoss == .latest ? .nothing : indexLoss)
-        // The power may go still, and bring an older state back.
+        // A later power cut may still bring back an older state of the index.
         if indexLoss != .everything { copies = former.suffix(3) + copies }
     }
 
@@ -286,7 +286,7 @@ struct CrashingStore {
             do {
                 try reopen(on: disk, indexLoss)
             } catch DiskError.failed {
-                // Dead within recovery: what the index has got by now is there, or is not.
+                // The power failed during recovery, so the index may or may not keep its progress.
                 copies.append(IndexCopy(of: test.indexPath, disk))
                 let again = IndexLoss.allCases.randomElement(using: &random)!
                 try reopen(on: disk.crashed(loss, using: &random), again)
@@ -298,7 +298,7 @@ struct CrashingStore {
         }
     }
 
-    /// Everything ends as the disk is now; the index stays as it is now.
+    /// Stops the store, freezing the disk and the index in their current state.
     mutating func end() async throws {
         test.disk.with { $0.operationsLeft = 0 }
         copies.append(IndexCopy(of: test.indexPath, test.disk))
@@ -319,7 +319,7 @@ struct CrashingStore {
         isDead = false
         test.disk = disk
         try test.reopen()
-        // What was found is what there is: nothing older comes back.
+        // The recovered index is durable, so no older state can come back.
         copies = [IndexCopy(of: test.indexPath, test.disk)]
     }
 

@@ -6,7 +6,7 @@ import Testing
 
 /// Disks that fill up and fail.
 @Suite struct DiskFaultTests {
-    @Test func `the capacity is a limit for writers at the same time`() async throws {
+    @Test func `concurrent writers do not exceed the capacity`() async throws {
         let test = try TestStore(capacity: 1 << 20)
         let store = test.store
         let outcomes = await withTaskGroup(of: (UInt64, Bool).self) { group in
@@ -36,15 +36,16 @@ import Testing
         #expect(store.usage.usedBytes == stored.count * 12_288)
         #expect(store.usage.freeBytes < 12_288)
         for number in stored { #expect(try store.readAll(chunk(number)).count == 10_000) }
-        // Room comes back.
+        // Deleting frees space.
         try await store.delete(stored.prefix(3).map { chunk($0) })
         _ = try await store.write(chunk(1_000), owner: [], payload: [1])
         await store.close()
     }
 
-    /// One bad sector kept a node with all its good copies from starting.
+    /// One bad sector must not keep a node with many good copies from starting.
     @Test(arguments: [false, true])
-    func `what can't be read at the start is lost, and nothing else`(isMadeAnew: Bool) async throws
+    func `unreadable pages at startup lose only the chunks that they hold`(isMadeAnew: Bool)
+        async throws
     {
         var test = try TestStore()
         let chunks = (1...9 as ClosedRange<UInt64>).map { chunk($0) }
@@ -73,7 +74,8 @@ import Testing
             #expect(try test.store.readAll(chunk) == payload(chunk, bytes: 9_000))
         }
         #expect(throws: ChunkStoreError.self) { try test.store.readAll(victim) }
-        // Its segment lives on, whatever else goes from it, and the disk may give it once more.
+        // Its segment is kept even if all other chunks are deleted, as the page may be readable
+        // again.
         try await test.store.delete(chunks.filter { $0 != victim && $0 != chunks[8] })
         await test.store.maintain()
         await test.store.close()
@@ -85,7 +87,9 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `a disk that gives hardly anything opens nothing, and loses nothing`() async throws {
+    @Test func `a store on a mostly unreadable disk fails to open, and deletes nothing`()
+        async throws
+    {
         var test = try TestStore()
         let id = chunk(1)
         _ = try await test.store.write(id, owner: [], payload: payload(id, bytes: 100_000))
@@ -106,7 +110,7 @@ import Testing
     }
 
     /// A scan meets a page in its block, and again as a place where a header might be.
-    @Test func `a store opens with as many bad pages as it may, however often it meets them`()
+    @Test func `a store opens at the limit of bad pages, counting each page once`()
         async throws
     {
         var test = try TestStore()
@@ -128,7 +132,7 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `a store that does not open for its bad pages says so`() async throws {
+    @Test func `a store with too many bad pages fails to open, and reports them`() async throws {
         var test = try TestStore()
         for id in [chunk(1), chunk(2), chunk(3)] {
             _ = try await test.store.write(id, owner: [], payload: payload(id, bytes: 200_000))
@@ -142,7 +146,7 @@ import Testing
         #expect(throws: DiskError.failed(text)) { try test.reopen() }
     }
 
-    @Test func `what the disk has left and makes no segment is no room`() async throws {
+    @Test func `disk space that is too small for a segment does not count as free`() async throws {
         let test = try TestStore()
         let store = test.store
         _ = try await store.write(chunk(1), owner: [], payload: [1])
@@ -163,7 +167,8 @@ import Testing
         await store.close()
     }
 
-    @Test func `no room within a write is full, not a failure`() async throws {
+    @Test func `running out of space during a write reports full, not a disk failure`() async throws
+    {
         let test = try TestStore()
         let store = test.store
         _ = try await store.write(chunk(1), owner: [], payload: [1])
@@ -184,7 +189,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `after a failed sync nothing is acknowledged, and reading goes on`() async throws {
+    @Test func `after a failed sync no write is acknowledged, but reads continue`() async throws {
         var test = try TestStore()
         let store = test.store
         _ = try await store.write(chunk(1), owner: [], payload: [1])
@@ -218,10 +223,10 @@ import Testing
         await test.store.close()
     }
 
-    /// The machine stays up: the next process finds all that the one before could not sync, and
-    /// says that it has it. Nothing of that may go with the power.
+    /// Without a reboot, the next process reads the data that its predecessor failed to sync, and
+    /// reports it as stored. A later power cut must not lose that data.
     @Test(arguments: 1...6)
-    func `what a failed sync left in memory is on the disk once the store is open`(
+    func `reopening the store makes the data of a failed sync durable`(
         failed: Int
     ) async throws {
         var test = try TestStore()
@@ -267,14 +272,16 @@ import Testing
         await store.close()
     }
 
-    @Test func `no read of the index blocks while it can't be written`() async throws {
+    @Test func `with a failed index, recent chunks are readable and other look-ups fail`()
+        async throws
+    {
         let test = try TestStore()
         let store = test.store
         for number in 0..<10 as Range<UInt64> {
             _ = try await store.write(chunk(number), owner: [], payload: [1])
         }
         store.index.close()
-        // Recent chunks are found without it, and what it would have to answer is an error.
+        // Recent chunks are found without the index, and look-ups that need it fail.
         #expect(try store.readAll(chunk(3)) == [1])
         #expect(throws: ChunkStoreError.self) { try store.readAll(chunk(99)) }
         #expect(store.failure != nil)

@@ -61,7 +61,7 @@ import Testing
     }
 
     @Test(arguments: Damage.allCases)
-    func `a segment that is whole again gives all its chunks back`(damage: Damage) async throws {
+    func `a restored segment file gives all its chunks back`(damage: Damage) async throws {
         await (try filled()).close()
         let whole = try Data(contentsOf: URL(filePath: segment))
         try apply(damage)
@@ -126,7 +126,7 @@ import Testing
     }
 
     @Test(arguments: Damage.allCases)
-    func `a damaged segment is found at the start`(damage: Damage) async throws {
+    func `a damaged segment is detected at startup`(damage: Damage) async throws {
         try await filled().close()
         try apply(damage)
         try await expectRecovery(keeping: damage.keptCount)
@@ -155,7 +155,9 @@ import Testing
     @Test(arguments: [
         "index.sqlite", "index.sqlite-wal", "segments/deleted-00000001", "segments/store",
     ])
-    func `the deletion of another file is found and loses no chunk`(name: String) async throws {
+    func `the deletion of a file other than a segment is detected and loses no chunk`(name: String)
+        async throws
+    {
         var store = try await filled()
         #expect(unlink(folder.path + "/" + name) == 0)
         await store.maintain()
@@ -168,7 +170,9 @@ import Testing
     }
 
     @Test(arguments: ["index.sqlite", "index.sqlite-wal"])
-    func `a deletion right after the index gets checksums is found`(name: String) async throws {
+    func `the deletion of the index right after it gets checksums is detected`(name: String)
+        async throws
+    {
         var store = try await filled()
         #expect(try store.addIndexChecksums(until: Interruption()))
         #expect(try store.contains(chunks[0]))
@@ -192,7 +196,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `adding checksums is no damage, and can be retried`() async throws {
+    @Test func `adding checksums is not reported as damage, and can be retried`() async throws {
         let store = try await filled()
         try store.index.pool.write { try $0.execute("PRAGMA busy_timeout = 0") }
         try SQLitePool(path: store.indexPath, readerCountMax: 1, cacheKiB: 64).write { _ in
@@ -219,7 +223,9 @@ import Testing
         await store.close()
     }
 
-    @Test func `deleting the newest chunks, or storing zeros, is no damage`() async throws {
+    @Test func `deleting the newest chunks, or storing zeros, is not reported as damage`()
+        async throws
+    {
         var store = try await filled()
         try await store.delete(Array(chunks[5...]))
         await store.maintain()
@@ -244,7 +250,9 @@ import Testing
         await store.close()
     }
 
-    @Test func `an irreparable copy is no problem of the store, and is not counted`() async throws {
+    @Test func `an irreparable copy is reported as corrupt, but not as a problem of the store`()
+        async throws
+    {
         let store = try await filled()
         try store.noteCorrupt([chunks[0], chunk(99)])
         #expect(store.problems == ["corrupt chunks: \(chunks[0].hex)"])

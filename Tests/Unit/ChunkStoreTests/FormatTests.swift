@@ -9,7 +9,7 @@ import Testing
     private let segment = StorageIdentity(high: 0x1112_1314_1516_1718, low: 0x191A_1B1C_1D1E_1F20)
     private let chunk = ChunkID(high: 0x0070_2122_2324_2526, low: 0x2728_292A_2B2C_2D2E)
 
-    @Test func `the limits agree with each other`() { ChunkStoreLimits.check() }
+    @Test func `the limits are consistent with each other`() { ChunkStoreLimits.check() }
 
     @Test func `a segment header has the bytes of version 1`() throws {
         let header = SegmentHeader(
@@ -22,7 +22,7 @@ import Testing
         #expect(try SegmentHeader.decode(header.encoded()) == header)
     }
 
-    @Test func `files are told by their names`() {
+    @Test func `file numbers and file names convert both ways`() {
         #expect(SegmentHeader.number(ofFile: SegmentHeader.fileName(258)) == 258)
         #expect(TombstoneLog.number(ofFile: TombstoneLog.fileName(258)) == 258)
         for digits in ["00000000", "ffffffff", "0000000A", "+0000001", "102", "0000010g"] {
@@ -32,7 +32,7 @@ import Testing
         #expect(SegmentHeader.number(ofFile: TombstoneLog.fileName(1)) == nil)
     }
 
-    @Test func `a segment of a size that none has is damaged`() {
+    @Test func `a segment header with an impossible size is damaged`() {
         for bytes in [ChunkStoreLimits.segmentBytesMax + 1, Int.max, -1] {
             let header = SegmentHeader(
                 kind: .large, number: 5, store: store, identity: segment, bytes: 0)
@@ -117,7 +117,7 @@ import Testing
                     try flipped.withUnsafeBytes { _ = try TombstoneRecord.decode($0) }
                 }
             }
-            // Half a record is none, whichever half.
+            // Neither half of a record decodes.
             for half in [writer.bytes[..<32], writer.bytes[32...]] {
                 #expect(throws: HeaderProblem.self) {
                     try Array(half).withUnsafeBytes { _ = try TombstoneRecord.decode($0) }
@@ -126,7 +126,7 @@ import Testing
         }
     }
 
-    @Test func `headers of unknown versions and flipped bits are told apart`() {
+    @Test func `a header of an unknown version is distinguished from a corrupt one`() {
         var bytes = SegmentHeader(
             kind: .small, number: 1, store: store, identity: segment, bytes: 1 << 20
         ).encoded()
@@ -144,7 +144,7 @@ import Testing
         }
     }
 
-    @Test func `a flipped bit in an extent header is found`() {
+    @Test func `a flipped bit in an extent header is detected`() {
         let bytes = ExtentHeader(
             chunk: chunk, segment: segment, offset: 0, payloadBytes: 9, checksums: [1],
             owner: [7]

@@ -50,7 +50,9 @@ import Testing
         #expect(try bytes.withUnsafeBytes { try ExtentHeader.decode($0) } == header)
     }
 
-    @Test func `a small chunk's fragment keeps older binaries from the store`() async throws {
+    @Test func `a small chunk's fragment raises the store's version to lock out older binaries`()
+        async throws
+    {
         var test = try TestStore()
         let (small, payload) = (chunk(9, partition: 0x1007), [UInt8](repeating: 4, count: 70_024))
         let fragment = FragmentInfo(slot: 2, chunkBytes: 140_048)

@@ -5,11 +5,11 @@ import Testing
 
 @testable import ChunkStore
 
-/// The index rots like everything on a disk. The segments are the truth: a new one is made of them.
+/// Corruption of the index. The segments are authoritative, so the index is rebuilt from them.
 struct IndexDamageTests {
     private static let chunks = (1...400 as ClosedRange<UInt64>).map { chunk($0) }.sorted()
 
-    /// A store whose index has all it knows.
+    /// A store whose index is fully flushed.
     private func filled(with chunks: [ChunkID] = Self.chunks) async throws -> TestStore {
         let test = try TestStore()
         for chunk in chunks {
@@ -19,7 +19,7 @@ struct IndexDamageTests {
         return test
     }
 
-    /// A new index, and nothing is missing.
+    /// Checks that the index was rebuilt and no chunk is missing.
     private func checkMadeAnew(_ test: TestStore) async throws {
         #expect(test.store.counters.indexRebuilds == 1)
         for chunk in Self.chunks {
@@ -32,7 +32,9 @@ struct IndexDamageTests {
         "segment = 77", "segment = -3", "segment = 1 << 40", "segment = 'x'", "offset = -4096",
         "offset = 1 << 29", "offset = x'00'", "header = -1", "bytes = 1 << 40", "bytes = 1 << 62",
     ])
-    func `a place that can't be stops the store, not the process`(_ rot: String) async throws {
+    func `an impossible location in the index fails the store, not the process`(_ rot: String)
+        async throws
+    {
         for isDelete in [false, true] {
             var test = try await filled()
             try test.openIndex().write { db in
@@ -56,9 +58,9 @@ struct IndexDamageTests {
         }
     }
 
-    /// Found in a container with little room for temporary files: its node could not start any more
-    /// once it had some millions of chunks.
-    @Test func `a start sorts nothing in temporary files`() async throws {
+    /// Otherwise a node with millions of chunks cannot start in a container that has little space
+    /// for temporary files.
+    @Test func `the count query at startup needs no temporary files`() async throws {
         let test = try await filled()
         let plan = try test.openIndex().read { db in
             try db.prepare("EXPLAIN QUERY PLAN " + ChunkIndex.countQuery).rows { $0.text(3) }
@@ -68,7 +70,7 @@ struct IndexDamageTests {
         await test.store.close()
     }
 
-    @Test func `sums that have rotted are made anew, and nothing else`() async throws {
+    @Test func `corrupt sums are recomputed without an index rebuild`() async throws {
         var test = try await filled()
         let usage = test.store.usage
         await test.store.close()
@@ -81,9 +83,9 @@ struct IndexDamageTests {
         await test.store.close()
     }
 
-    @Test func `a segment whose sums have rotted to another number stays`() async throws {
+    @Test func `a segment is kept if the segment number of its sums is corrupt`() async throws {
         var test = try await filled()
-        // Seals the first one: where nothing lives in it, a start removes it.
+        // Seals the first segment, so that a start would remove it if it seemed empty.
         await test.store.maintain()
         let usage = test.store.usage
         await test.store.close()
@@ -101,21 +103,22 @@ struct IndexDamageTests {
         await test.store.close()
     }
 
-    @Test func `an index with a damaged page is made anew`() async throws {
+    @Test func `an index with a damaged page is rebuilt`() async throws {
         // A start looks up the chunk that was written last.
         var test = try await filled(with: Self.chunks.reversed())
         await test.store.close()
         // A page that the write-ahead log has as well is not read from the file.
         try test.openIndex().checkpoint()
         var bytes = try Data(contentsOf: URL(fileURLWithPath: test.indexPath))
-        // The last one with rows of chunks: to open an index reads the first.
+        // Damage the last page with rows of chunks, because opening an index reads the first.
         let leaf = 0x0A as UInt8
         let pages = stride(from: 0, to: bytes.count, by: 4096).filter { bytes[$0] == leaf }
         #expect(pages.count > 1)
         let last = try #require(pages.last)
         bytes.replaceSubrange(last..<last + 4096, with: Data(repeating: 0xFF, count: 4096))
         try bytes.write(to: URL(fileURLWithPath: test.indexPath))
-        // A start reads none of them: who needs one finds out, and the next start.
+        // Startup does not read that page. A look-up detects the damage, and the next start
+        // rebuilds.
         try test.reopen()
         let store = test.store
         #expect(Self.chunks.contains { (try? store.readAll($0)) == nil })

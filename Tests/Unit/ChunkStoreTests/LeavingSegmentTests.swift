@@ -5,7 +5,7 @@ import Testing
 
 @testable import ChunkStore
 
-/// A chunk that is written slowly, while all others beside it come and go.
+/// A chunk that is written slowly, while all others in its segment are written and dropped.
 @Suite struct LeavingSegmentTests {
     /// - Returns: What is wrong in the end.
     private static func writeAlone() async throws -> [String] {
@@ -30,8 +30,8 @@ import Testing
     }
 
     #if DST_MUTATIONS
-        /// Without its segment the store does not go on: so this has a process of its own.
-        @Test func `it is noticed where the segment goes`() async {
+        /// The store traps without its segment, so this runs in a separate process.
+        @Test func `the test detects a segment that is deleted during a write`() async {
             await #expect(processExitsWith: .failure) {
                 Mutation.activate(.segmentGoesUnderWrite)
                 if try await !Self.writeAlone().isEmpty { exit(EXIT_FAILURE) }

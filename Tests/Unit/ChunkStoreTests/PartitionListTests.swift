@@ -4,7 +4,9 @@ import Testing
 @testable import ChunkStore
 
 @Suite struct PartitionListTests {
-    @Test func `partitions with chunks are listed, in the index or not`() async throws {
+    @Test func `partitions with chunks are listed, before and after the index is flushed`()
+        async throws
+    {
         var test = try TestStore()
         var random = SeededRandom(seed: 2)
         let partitions = try [0, 1, 2_047, 2_048, 4_095].map {
@@ -22,7 +24,7 @@ import Testing
         try await test.store.delete([chunks[0], chunks[3]])
         try await test.store.drop([chunks[4]])
         #expect(test.store.partitions == [partitions[1], partitions[2]])
-        // A replacement and a write that comes to nothing count for nothing.
+        // Neither a replacement nor an aborted write changes the list.
         let bytes = payload(chunks[1], bytes: 100)
         _ = try await test.store.write(chunks[1], owner: [], payload: bytes, replacing: true)
         try #require(try test.store.beginWrite(chunks[4], bytes: 5, owner: [])).abort()

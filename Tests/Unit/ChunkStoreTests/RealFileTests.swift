@@ -4,7 +4,7 @@ import Testing
 
 @testable import ChunkStore
 
-/// The same on the machine's own file system.
+/// The store on a real file system.
 @Suite struct RealFileTests {
     @Test func `zeros ahead of small chunks overwrite no streamed copy`() async throws {
         let folder = TemporaryFolder()
@@ -49,7 +49,7 @@ import Testing
         #expect(try blocks() > 0)
     }
 
-    @Test func `readers, writers and deleters at the same time`() async throws {
+    @Test func `concurrent reads, writes and deletes stay consistent`() async throws {
         let folder = TemporaryFolder()
         let store = try await ChunkStore.open(directory: folder.path, capacityBytes: 256 << 20)
         await withTaskGroup(of: Void.self) { group in

@@ -32,7 +32,7 @@ struct SegmentRewriteTests {
     }
 
     @Test(arguments: [false, true])
-    func `mostly empty segments are rewritten where holes free nothing`(isCopyOnWrite: Bool)
+    func `mostly empty segments are rewritten if hole punching frees nothing`(isCopyOnWrite: Bool)
         async throws
     {
         let test = try await mostlyEmpty {
@@ -50,7 +50,7 @@ struct SegmentRewriteTests {
         await test.store.close()
     }
 
-    @Test func `nothing is rewritten where holes free the space`() async throws {
+    @Test func `no segment is rewritten if hole punching frees the space`() async throws {
         let test = try await mostlyEmpty { _ in }
         for _ in 0..<5 { await test.store.maintain() }
         #expect(test.store.counters.chunksWritten == 41)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ChunkStore
 
-/// What a start goes through: what has changed lately, however much there is.
+/// Startup reads only recent changes, however much the store holds.
 @Suite struct StartTests {
     private static let fileBytes = 4096
     private static let chunks = (1...20 as ClosedRange<UInt64>).map { chunk($0) }
@@ -30,7 +30,7 @@ import Testing
         #expect(try test.store.isDeleted(chunk(100)))
     }
 
-    @Test func `old tombstones are not read`() async throws {
+    @Test func `startup does not read old tombstone files`() async throws {
         var test = try await filled()
         let usage = test.store.usage
         test.disk.makeUnreadable("deleted-00000001", page: 0)
@@ -38,17 +38,17 @@ import Testing
         #expect(test.store.counters.unreadablePages == 0)
         try check(test, usage)
         await test.store.close()
-        // An index that is made anew needs them all.
+        // An index rebuild needs all tombstone files.
         test.removeIndex()
         try test.reopen()
         #expect(test.store.counters.unreadablePages == 1)
         await test.store.close()
     }
 
-    @Test func `rows of chunks are not gone through`() async throws {
+    @Test func `startup does not scan the rows of chunks`() async throws {
         var test = try await filled()
         let usage = test.store.usage
-        // Whoever reads this one stops.
+        // Reading this row would fail the store.
         try test.openIndex().write { db in
             try db.execute(
                 """
@@ -62,7 +62,7 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `old tombstones go though nobody has read them since the start`() async throws {
+    @Test func `old tombstones expire even if they were not read since startup`() async throws {
         var test = try await filled()
         try test.reopen()
         test.clocks.advance(milliseconds: UInt64(ChunkStoreLimits.tombstoneMilliseconds) + 1)
@@ -72,8 +72,8 @@ import Testing
         await test.store.close()
     }
 
-    /// Places that were given are in the old tombstones alone then.
-    @Test func `an index without sums is taken over`() async throws {
+    /// Without sums, only the old tombstones record which extents were once allocated.
+    @Test func `an index without sums is upgraded`() async throws {
         var test = try await filled()
         let usage = test.store.usage
         try test.openIndex().write { db in
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test func `what a program without sums has written is counted`() async throws {
+    @Test func `rows written by a version without sums are counted`() async throws {
         var test = try await filled()
         try test.openIndex().write { db in
             try db.execute(

@@ -5,7 +5,7 @@ import Synchronization
 
 @testable import ChunkStore
 
-/// Time that stands still until told.
+/// Clocks that the test advances.
 final class TestClocks: Clocks {
     private let time = Mutex<UInt64>(1_000_000)
     func advance(milliseconds: UInt64) { time.withLock { $0 += milliseconds } }
@@ -13,12 +13,12 @@ final class TestClocks: Clocks {
     var monotonic: MonotonicTime { MonotonicTime(milliseconds: time.withLock { $0 }) }
 }
 
-/// A folder that goes with the value.
+/// A folder that is deleted when the object is released.
 final class TemporaryFolder: Sendable {
     let path: String
 
-    /// - Parameter isInMemory: Where the machine has such a place: for what is made and thrown away
-    ///   a thousand times.
+    /// - Parameter isInMemory: Use `/dev/shm` if available, for tests that create and delete files
+    ///   thousands of times.
     init(isInMemory: Bool = false) {
         let memory = "/dev/shm"
         let root =
@@ -72,7 +72,7 @@ struct TestStore {
     }
 }
 
-/// Bytes that name their chunk.
+/// Pseudo-random bytes that begin with the chunk's id.
 func payload(_ chunk: ChunkID, bytes: Int) -> [UInt8] {
     var random = SeededRandom(seed: chunk.low)
     var payload = [UInt8](repeating: 0, count: bytes)

@@ -14,7 +14,9 @@ import Testing
         disk.list().filter { $0.hasPrefix("deleted-") }.sorted()
     }
 
-    @Test func `a full disk takes deletes until the spare file is full too`() async throws {
+    @Test func `a full disk accepts deletes until the spare tombstone file is full too`()
+        async throws
+    {
         var test = try TestStore(tombstoneFileBytes: Self.fileBytes)
         _ = try await test.store.write(chunk(0), owner: [], payload: [1])
         test.disk.with { $0.freeBytes = 0 }
@@ -27,7 +29,7 @@ import Testing
         #expect(test.store.failure == nil)
         #expect(try test.store.isDeleted(chunk(0)))
         #expect(try !test.store.isDeleted(next))
-        // Room comes back: so do deletes, and the file ahead.
+        // With free space, deletes work again and the spare file is recreated.
         test.disk.with { $0.freeBytes = 1 << 30 }
         await test.store.maintain()
         try await test.store.delete([next])
@@ -57,7 +59,8 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `files of version 1 are read and not added to`(isIndexLost: Bool) async throws {
+    func `tombstone files of version 1 are read but not appended to`(isIndexLost: Bool) async throws
+    {
         var test = try TestStore()
         for number in 1...3 as ClosedRange<UInt64> {
             _ = try await test.store.write(chunk(number), owner: [], payload: [1])
@@ -85,7 +88,7 @@ import Testing
         if isIndexLost { test.removeIndex() }
         try test.reopen()
         #expect(throws: ChunkStoreError.deleted(chunk(1))) { try test.store.open(chunk(1)) }
-        // Without an index a drop that names no extent takes nothing; what comes back is whole.
+        // Without an index, a drop that names no extent has no effect. The chunk reappears intact.
         if isIndexLost {
             #expect(try test.store.readAll(chunk(2)) == [1])
         } else {
@@ -103,7 +106,9 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `a drop is of one copy, whatever becomes of holes and index`() async throws {
+    @Test func `a drop applies to one copy only, even if its hole and the index are lost`()
+        async throws
+    {
         var random = SeededRandom(seed: 1)
         var test = try TestStore()
         let bytes = payload(chunk(1), bytes: 9_000)
@@ -124,7 +129,7 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `a tombstone file that lost its records is no reason not to open`() async throws {
+    @Test func `the store opens even if a tombstone file has lost its records`() async throws {
         var test = try TestStore()
         // More than a page of records.
         try await test.store.delete((1...100 as ClosedRange<UInt64>).map { chunk($0) })
@@ -143,7 +148,7 @@ import Testing
         await test.store.close()
     }
 
-    @Test func `where no holes can be cut nothing comes back either`() async throws {
+    @Test func `removed chunks do not reappear if hole punching is unsupported`() async throws {
         var test = try TestStore()
         test.disk.with { $0.failsPunches = true }
         for number in 1...3 as ClosedRange<UInt64> {
@@ -153,7 +158,7 @@ import Testing
         try await test.store.drop([chunk(1)])
         try await test.store.delete([chunk(2)])
         await test.store.close()
-        // Not even without the records that say so.
+        // They stay removed even without the index and the tombstone files.
         test.removeIndex()
         for name in tombstoneFiles(test.disk) { try test.disk.remove(name) }
         try test.reopen()
@@ -161,12 +166,12 @@ import Testing
         await test.store.close()
     }
 
-    /// Deletes and writes wait for each: after a long absence there may be many.
-    @Test func `old files go one by one`() async throws {
+    /// Deletes and writes wait while a file expires, and after a long downtime there may be many.
+    @Test func `expired tombstone files are deleted one per round`() async throws {
         let test = try TestStore(tombstoneFileBytes: Self.fileBytes)
         let store = test.store
         for number in 0...2 * Self.perFile { try await store.delete([chunk(number)]) }
-        // The one ahead is there again.
+        // Recreates the spare file.
         await store.maintain()
         let count = tombstoneFiles(test.disk).count
         test.clocks.advance(milliseconds: UInt64(ChunkStoreLimits.tombstoneMilliseconds) + 1)
@@ -181,9 +186,9 @@ import Testing
         await store.close()
     }
 
-    /// Each second it was read again, and deletes waited for it.
+    /// Otherwise it would be read again every second, and deletes would wait for it.
     @Test(arguments: [false, true])
-    func `an old file that can't be read is tried once and keeps no other`(
+    func `an unreadable expired file is tried once and does not block the others`(
         isReopened: Bool
     ) async throws {
         // More pages than may be bad.
@@ -212,7 +217,9 @@ import Testing
         await store.close()
     }
 
-    @Test func `an old drop takes no tombstone of the same chunk along`() async throws {
+    @Test func `the expiry of a drop record keeps a newer tombstone of the same chunk`()
+        async throws
+    {
         let test = try TestStore(tombstoneFileBytes: Self.fileBytes)
         let store = test.store
         _ = try await store.write(chunk(1), owner: [], payload: [1])

@@ -14,15 +14,15 @@ import Testing
         return changes
     }
 
-    /// The leader tells who is up only where that changes.
-    @Test func `who is up outlasts a whole new state`() {
+    /// The leader sends liveness only when it changes.
+    @Test func `liveness survives a full state update`() {
         var state = ClusterState()
         state.apply([.with { ($0.node, $0.state, $0.isHeard) = (node.data, .up, true) }])
         #expect(state.apply(changes(3) { $0.isFull = true }) == true)
         #expect(state.liveness[node]?.state == .up)
     }
 
-    @Test func `changes add up`() {
+    @Test func `incremental changes accumulate`() {
         var state = ClusterState()
         let isTaken = state.apply(
             changes(3) {
@@ -71,7 +71,7 @@ import Testing
     }
 
     /// A gap here would be a second of refused writes after every election.
-    @Test func `what is known of a node holds until the new leader has heard it`() {
+    @Test func `a node's last report is kept until the new leader has its heartbeat`() {
         var state = ClusterState()
         state.apply([told(.up, isHeard: false)])
         #expect(state.liveness[node]?.refusesWrites == true)
@@ -90,7 +90,7 @@ import Testing
         #expect(state.liveness[node] == nil)
     }
 
-    @Test func `a full state replaces what was there`() {
+    @Test func `a full state replaces the previous one`() {
         var state = ClusterState()
         #expect(
             state.apply(
@@ -107,7 +107,7 @@ import Testing
         #expect(state.revision == 9)
     }
 
-    @Test func `what cannot be understood is refused`() {
+    @Test func `invalid changes are refused`() {
         var state = ClusterState()
         #expect(
             state.apply(changes(1) { $0.partitions = [.with { $0.partition = 5120 }] }) == false)
@@ -142,13 +142,13 @@ import Testing
         #expect(range(101) == 3)
     }
 
-    @Test func `the limits agree with each other`() { ClusterViewLimits.check() }
+    @Test func `the limits are consistent with each other`() { ClusterViewLimits.check() }
 }
 
 @Suite struct LeaderSearchTests {
     private let nodes = (1...3).map { NodeID(high: 0, low: $0) }
 
-    @Test func `the hint first, then each other once, then a pause`() {
+    @Test func `the search tries the hint, then each other node once, then pauses`() {
         var search = LeaderSearch(hint: nodes[1])
         var order: [NodeID] = []
         while let node = search.next(among: nodes) {
@@ -169,7 +169,7 @@ import Testing
         #expect(search.next(among: nodes) == nodes[2])
     }
 
-    @Test func `two that point at each other do not keep the caller going round`() {
+    @Test func `two nodes that redirect to each other cause no endless loop`() {
         var search = LeaderSearch(hint: nil)
         var tries = 0
         while let node = search.next(among: nodes), tries < 100 {

@@ -36,7 +36,7 @@ struct RedundancyTests {
         #expect(replaced.rebuildObstacle(of: ids[3], startedBlank: false) == waiting)
     }
 
-    @Test func `a partition that is complete or has no source is no obstacle`() {
+    @Test func `a partition that is complete or has no source does not delay a launch`() {
         let complete = state([.up, .up, .up, .up])
         #expect(complete.rebuildObstacle(of: ids[3], startedBlank: true) == nil)
         #expect(!complete.hasUnavailableReplica)

@@ -8,7 +8,7 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
 }
 
 @Suite struct TroublesTests {
-    @Test func `what is wrong is said once, and again when it has changed`() {
+    @Test func `a problem is logged once, and again when it changes`() {
         var troubles = Troubles()
         troubles.add("b:9000: no answer in time")
         troubles.add("a:9000: knows no leader")
@@ -25,7 +25,7 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
         #expect(troubles.roundEnded(now: at(61_000)) == "a:9000: knows no leader")
     }
 
-    @Test func `what changes all the time is said now and then`() {
+    @Test func `a problem that keeps changing is logged at a limited rate`() {
         var troubles = Troubles()
         var said = 0
         for round in 0..<400 {
@@ -37,7 +37,7 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
         #expect(troubles.text == "a:9000: trouble 399")
     }
 
-    @Test func `a change that came too early is said later`() {
+    @Test func `a change that was rate limited is logged later`() {
         var troubles = Troubles()
         troubles.add("a")
         #expect(troubles.roundEnded(now: at(0)) == "a")
@@ -50,7 +50,7 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
         #expect(troubles.roundEnded(now: at(5_000)) == "b")
     }
 
-    @Test func `one line holds so much and no more`() {
+    @Test func `the number of problems in one line is bounded`() {
         var troubles = Troubles()
         for number in 0..<100 { troubles.add("node \(number)") }
         let text = troubles.roundEnded(now: at(0)) ?? ""

@@ -60,7 +60,7 @@ struct ApplyLaneTests {
     }
 
     @Test(arguments: [FailingStore.Failure.apply, .checkpoint])
-    fileprivate func `whoever waits for a store that fails hears that it is uncertain`(
+    fileprivate func `proposals that wait for a failing store get an uncertain outcome`(
         failure: FailingStore.Failure
     ) async throws {
         let store = FailingStore(failure)
@@ -125,7 +125,7 @@ struct ApplyLaneTests {
         await lane.end(isClosing: true)
     }
 
-    /// Waiting for a semaphore is for threads of its own.
+    /// Runs `body` on a dedicated thread, because it blocks on a semaphore.
     private func onThread(_ body: @escaping @Sendable () -> Void) async {
         let thread = DiskThread(name: "test", jobCountMax: 1)
         _ = try? await thread.run { body() }

@@ -108,7 +108,7 @@ import Wire
         }
     }
 
-    @Test func `a command is judged as the state machine would decode it`() throws {
+    @Test func `access is checked on the command as the state machine would decode it`() throws {
         let allowed = try ProtoRangeCommand.with { $0.putObject = .init() }.serializedData()
         let refused = try ProtoRangeCommand.with { $0.raiseSweepFence.beforeS = 9 }.serializedData()
         // Of two kinds in one message, the last counts.

@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test func `the incarnation rises whatever the clock says`() throws {
+    @Test func `the incarnation increases even if the clock goes back`() throws {
         let old = try SurvivorFixture()
         #expect(try recover(rebuild(old.path, at: 9_000)).incarnation == 9_000)
         let second = try recover(rebuild(old.path, at: 10))

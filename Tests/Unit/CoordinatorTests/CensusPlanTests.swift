@@ -71,7 +71,7 @@ struct CensusPlanTests {
         #expect(verdict([.present, .tombstone, .present, .absent]).damage == .tombstone)
     }
 
-    @Test func `only a copy clears a record, and not one of unreadable bytes`() {
+    @Test func `only a present copy clears a damage record, and never a record of corruption`() {
         #expect(!verdict([nil, .absent, .absent, .absent]).clears(.noCopy))
         let one = verdict([.present, .absent, nil, .absent])
         #expect(one.clears(.noCopy) && one.clears(.unavailable))
@@ -87,7 +87,7 @@ struct CensusPlanTests {
             now: MonotonicTime(milliseconds: time), conditions: conditions)
     }
 
-    @Test func `the record, not the leader, decides when the next census is due`() {
+    @Test func `the stored census status, not leader state, decides when the next is due`() {
         let start = MonotonicTime(milliseconds: 0)
         let off = CensusSchedule(intervalMilliseconds: nil, now: start)
         let on = CensusSchedule(intervalMilliseconds: 1000, now: start)

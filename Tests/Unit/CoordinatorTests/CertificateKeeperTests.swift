@@ -8,13 +8,15 @@ import Synchronization
 import Testing
 import Wire
 
-/// How a node without the secret keeps its certificate, over real sockets.
+/// Certificate renewal by a node without the cluster secret, over real sockets.
 @Suite(.timeLimit(.minutes(2))) struct CertificateKeeperTests {
     private static let cluster = ClusterID(high: 1, low: 2)
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     private let clocks = AheadClocks()
 
-    @Test func `coordinators that discovery does not know renew a certificate`() async throws {
+    @Test func `a certificate is renewed by coordinators that discovery does not return`()
+        async throws
+    {
         let coordinator = PeerIdentity(node: NodeID(high: 0, low: 1), role: .coordinator)
         let issuer = try NodeCertificates(
             identity: coordinator, secrets: [[UInt8](repeating: 42, count: 32)], clocks: clocks)
@@ -47,8 +49,10 @@ import Wire
         await listener.close()
     }
 
-    /// Its peers would have taken it some hours later only, and the former one was gone.
-    @Test func `a certificate of a clock that is ahead replaces no good one`() async throws {
+    /// Peers would accept the new certificate only hours later, and the old one would be gone.
+    @Test func `a certificate from an issuer whose clock is ahead does not replace a valid one`()
+        async throws
+    {
         let coordinator = PeerIdentity(node: NodeID(high: 0, low: 1), role: .coordinator)
         let secrets = [[UInt8](repeating: 42, count: 32)]
         let certificates = NodeCertificates(
@@ -75,7 +79,7 @@ import Wire
             client: EnrolmentClient(group: MultiThreadedEventLoopGroup.singleton, clocks: clocks),
             addresses: AddressBook(), clocks: clocks, logger: logger, seeds: { [address] })
         let running = Task { await keeper.run() }
-        // The second question comes when the first answer was looked at.
+        // The second request shows that the first response has been processed.
         while asked.load(ordering: .relaxed) < 2 { try await Task.sleep(for: .milliseconds(5)) }
         running.cancel()
         await running.value
@@ -84,7 +88,7 @@ import Wire
         #expect(!FileManager.default.fileExists(atPath: path))
     }
 
-    /// Where `issuer` gives a certificate to whoever asks.
+    /// Starts a listener at which `issuer` grants every certificate request.
     private func door(
         of issuer: NodeCertificates, asked: @escaping @Sendable () -> Void = {}
     ) async throws -> PortListener {
@@ -121,7 +125,7 @@ import Wire
     }
 }
 
-/// The machine's clocks, people's time ahead.
+/// The system clocks, with a wall clock that the test can advance.
 private final class AheadClocks: Clocks {
     private let hours = Atomic<Int64>(0)
     private let system = SystemClocks()

@@ -29,7 +29,7 @@ private func nodes(_ numbers: Int...) -> Set<NodeID> { Set(numbers.map(node)) }
         return tally.verdict
     }
 
-    @Test func `the replica that a majority contradicts differs`() {
+    @Test func `a replica that disagrees with the majority is reported as differing`() {
         #expect(verdict("aaa", "bbb") == .init(verified: nodes(1, 2, 3)))
         #expect(verdict("aaa", "xbb") == .init(verified: nodes(2, 3), differing: nodes(1)))
         #expect(verdict("aa!") == .init(verified: nodes(1, 2), differing: nodes(3)))
@@ -98,7 +98,7 @@ private func nodes(_ numbers: Int...) -> Set<NodeID> { Set(numbers.map(node)) }
         #expect(reason(at: 600_000, third: .init()) == .followUp)
     }
 
-    @Test mutating func `a follow-up names the replica that was rebuilt`() {
+    @Test mutating func `a follow-up comparison reports the replica that was rebuilt`() {
         last.differing = [node(3).data]
         let next = last.next(.init(verified: nodes(1, 2, 3)), request: 5, reason: .followUp)
         #expect(next.rebuilt == [node(3).data])

@@ -10,7 +10,7 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(10)))
 struct ConsensusFaultTests {
-    @Test func `a lost leader is replaced, and comes back`() async throws {
+    @Test func `a crashed leader is replaced, and catches up after a restart`() async throws {
         try await withCluster(TestCluster()) { cluster in
             try await cluster.startAll()
             for number in 1...20 { #expect(await cluster.add("x", id: "\(number)") == number) }
@@ -26,7 +26,9 @@ struct ConsensusFaultTests {
     }
 
     @Test(arguments: 0..<4 as Range<UInt64>)
-    func `what was acknowledged survives a power cut of all at once`(seed: UInt64) async throws {
+    func `acknowledged writes survive a simultaneous power cut of all nodes`(seed: UInt64)
+        async throws
+    {
         try await withCluster(TestCluster(rangeCount: 2, seed: seed)) { cluster in
             var acknowledged: [RangeID: Int] = [:]
             for round in 0..<3 {
@@ -84,8 +86,8 @@ struct ConsensusFaultTests {
         }
     }
 
-    /// The log may not go on being truncated past the snapshot that is under way: another would
-    /// have to follow, and another.
+    /// The log must not be truncated past the snapshot in flight, or the newcomer would need one
+    /// snapshot after another.
     @Test func `a newcomer catches up while others write`() async throws {
         let cluster = try TestCluster(count: 4, tune: TestCluster.smallLog)
         try await withCluster(cluster) { cluster in
@@ -113,7 +115,7 @@ struct ConsensusFaultTests {
     }
 
     @Test(arguments: 0..<3 as Range<UInt64>)
-    func `a follower that slept through a truncation gets a snapshot, whatever crashes meanwhile`(
+    func `a follower that missed a truncation gets a snapshot, despite repeated crashes`(
         seed: UInt64
     ) async throws {
         let cluster = try TestCluster(seed: seed, tune: TestCluster.smallLog)
@@ -143,8 +145,8 @@ struct ConsensusFaultTests {
         }
     }
 
-    /// Whoever takes the next machine away counts on the voters that are there.
-    @Test func `a voter that was away says so until it has what was written meanwhile`()
+    /// Otherwise the next machine could be stopped on the assumption that this voter is caught up.
+    @Test func `a restarted voter reports that it is behind until it has caught up`()
         async throws
     {
         let cluster = try TestCluster(tune: TestCluster.smallLog)
@@ -183,7 +185,7 @@ struct ConsensusFaultTests {
     }
 
     @Test(arguments: 0..<6 as Range<UInt64>)
-    func `counters stay linearizable while nodes die, sleep and lose messages`(
+    func `counters stay linearizable under crashes, network partitions and message loss`(
         seed: UInt64
     ) async throws {
         let cluster = try TestCluster(seed: seed) { configuration in
@@ -220,7 +222,7 @@ struct ConsensusFaultTests {
         }
     }
 
-    /// Some disasters, one after another; a majority is up in between.
+    /// Injects faults one after another. A majority is up between them.
     private func disturb(_ cluster: TestCluster, seed: UInt64) async {
         var random = SeededRandom(seed: seed &+ 99)
         for _ in 0..<8 {
@@ -247,7 +249,7 @@ struct ConsensusFaultTests {
         }
     }
 
-    @Test func `a leader that can't read what it has leaves the group to one that can`()
+    @Test func `a leader that cannot read its store hands leadership over`()
         async throws
     {
         try await withCluster(TestCluster()) { cluster in
@@ -263,7 +265,9 @@ struct ConsensusFaultTests {
 
     /// It would vote again in terms in which it has voted, and for logs that lack what it has
     /// acknowledged.
-    @Test func `who lost log and catalogue does not begin anew as the same node`() async throws {
+    @Test func `a node that lost its log and catalogue refuses to start under its old identity`()
+        async throws
+    {
         try await withCluster(TestCluster()) { cluster in
             try await cluster.startAll()
             #expect(await cluster.add("x", id: "1") == 1)
@@ -277,7 +281,7 @@ struct ConsensusFaultTests {
         }
     }
 
-    @Test func `a node of a version that kept no record of it begins to keep one`() async throws {
+    @Test func `a node from a version without the groups-started marker creates it`() async throws {
         try await withCluster(TestCluster()) { cluster in
             try await cluster.startAll()
             #expect(await cluster.add("x", id: "1") == 1)
@@ -290,7 +294,7 @@ struct ConsensusFaultTests {
         }
     }
 
-    @Test func `a failed sync stops the host, and says why`() async throws {
+    @Test func `a failed sync stops the host and reports the reason`() async throws {
         try await withCluster(TestCluster()) { cluster in
             try await cluster.startAll()
             #expect(await cluster.add("x", id: "1") == 1)
@@ -312,10 +316,10 @@ struct ConsensusFaultTests {
         }
     }
 
-    /// Where checkpoints come late, nothing can go before the disk is full: what may go then must
-    /// do so although writes wait.
+    /// With rare checkpoints, no segment can be deleted before the disk is full. The truncation
+    /// must then proceed even though writes are waiting.
     @Test(arguments: [4 << 10, 1 << 30])
-    func `a full disk is waited out`(checkpointBytes: Int) async throws {
+    func `writes wait on a full disk until space is freed`(checkpointBytes: Int) async throws {
         let cluster = try TestCluster {
             TestCluster.smallLog(&$0)
             $0.checkpoints.bytes = checkpointBytes

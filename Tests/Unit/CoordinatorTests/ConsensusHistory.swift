@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// What clients of one counter saw, and whether one counter at one place could have answered so.
+/// The operations of clients on one counter, with a check that they are linearizable.
 ///
 /// Every `add` gets a value of its own, so a linear order is given by the values; it remains to see
 /// that it agrees with time.
@@ -30,7 +30,7 @@ final class CounterHistory: Sendable {
         return true
     }
 
-    /// - Returns: what cannot be, or nil.
+    /// - Returns: A description of a linearizability violation, or `nil`.
     func violation() -> String? {
         let all = operations.withLock { $0 }
         let adds = all.filter(\.isAdd).sorted { $0.value < $1.value }

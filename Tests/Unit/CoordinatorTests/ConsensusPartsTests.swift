@@ -16,7 +16,7 @@ struct ConsensusPartsTests {
         LogPosition(index: LogIndex(rawValue: index), term: Term(rawValue: term))
     }
 
-    @Test func `every kind of message survives the wire`() throws {
+    @Test func `every kind of message round-trips through the codec`() throws {
         let stamp = RaftMessage.Stamp(sentAt: 77, round: 5)
         let membership = Membership(voters: [from, to], learners: [NodeID(high: 3, low: 3)])
         let payloads: [RaftEntry.Payload] = [
@@ -56,7 +56,7 @@ struct ConsensusPartsTests {
         #expect(try RaftCodec.decode(bytes, from: from, to: to) == messages)
     }
 
-    @Test func `bytes that are no messages are refused`() {
+    @Test func `malformed messages are refused`() {
         let empty = ProtoRaftBatch.with { $0.messages = [ProtoRaftEnvelope()] }
         let badNode = ProtoRaftBatch.with {
             $0.messages = [
@@ -78,7 +78,7 @@ struct ConsensusPartsTests {
         }
     }
 
-    @Test func `numbers that no peer can have reached are refused`() {
+    @Test func `out-of-range terms, indexes and times are refused`() {
         let changes: [(inout ProtoRaftEnvelope) -> Void] = [
             { ($0.term, $0.timeoutNow) = (.max, ProtoRaftTimeoutNow()) },
             { $0.vote.lastIndex = .max }, { $0.vote.lastTerm = .max },
@@ -102,7 +102,7 @@ struct ConsensusPartsTests {
         }
     }
 
-    @Test func `entries whose terms do not grow, or are beyond the leader's, are refused`() {
+    @Test func `entries whose terms decrease or exceed the leader's are refused`() {
         for terms in [[3, 2], [6]] as [[UInt64]] {
             let batch = ProtoRaftBatch.with {
                 $0.messages = [
@@ -119,13 +119,13 @@ struct ConsensusPartsTests {
         }
     }
 
-    @Test func `more members than a group may have are refused`() {
+    @Test func `a membership with too many members is refused`() {
         let nodes = (0...UInt64(RaftLimits.membersMax)).map { NodeID(high: 1, low: $0) }
         let crowd = ProtoRaftMembership.with { $0.voters = nodes.map { .init($0.bytes) } }
         #expect(throws: RaftCodec.Malformed.self) { try RaftCodec.decode(crowd) }
     }
 
-    @Test func `a note comes back as it was`() {
+    @Test func `a store note round-trips through its encoding`() {
         let note = StoreNote(
             term: Term(rawValue: 3), membership: Membership(voters: [from], learners: [to]))
         #expect(StoreNote(bytes: note.bytes) == note)
@@ -145,10 +145,10 @@ struct ConsensusPartsTests {
         #expect(counts.quantile(0.8) == 1_024)
     }
 
-    @Test func `limits agree with each other`() { RaftHostLimits.check() }
+    @Test func `the limits are consistent with each other`() { RaftHostLimits.check() }
 }
 
-/// What a start makes of log and state machine.
+/// How a starting node reconciles its log with its state machine.
 struct ConsensusRecoveryTests {
     private let disk = SimulatedDisk()
     private let range = RangeID(rawValue: 1)
@@ -192,7 +192,7 @@ struct ConsensusRecoveryTests {
         #expect(try open().group(range)?.mark.membership == members)
     }
 
-    @Test func `entries above what is applied are given to the core`() throws {
+    @Test func `recovery passes the unapplied entries to the Raft core`() throws {
         let found = try GroupRecovery(
             range: range, first: members, store: store(applied: 4, term: 2), log: filled())
         #expect(found.recovery.entries == entries(5...10, term: 2))
@@ -200,7 +200,7 @@ struct ConsensusRecoveryTests {
         #expect(found.recovery.firstIndex == LogIndex(rawValue: 1))
     }
 
-    @Test func `power lost after a snapshot was installed and before the log was begun anew`()
+    @Test func `a group recovers from a power cut between snapshot install and log reset`()
         throws
     {
         let found = try GroupRecovery(
@@ -213,7 +213,7 @@ struct ConsensusRecoveryTests {
     }
 
     /// The old leader wrote more than was committed, and that was cut off elsewhere.
-    @Test func `power lost after a snapshot took the place of a tail that nobody committed`()
+    @Test func `a group recovers from a power cut after a snapshot replaced uncommitted entries`()
         throws
     {
         let found = try GroupRecovery(
@@ -224,14 +224,15 @@ struct ConsensusRecoveryTests {
         #expect(found.recovery.firstIndex == LogIndex(rawValue: 9))
     }
 
-    @Test func `a log that knows nothing of its catalogue was lost`() throws {
+    @Test func `a catalogue whose group is missing from the log is reported as a lost log`() throws
+    {
         #expect(throws: RaftHostError.logLost(range)) {
             try GroupRecovery(
                 range: range, first: members, store: store(applied: 4, term: 2), log: open())
         }
     }
 
-    @Test func `a catalogue older than the log's beginning is refused`() throws {
+    @Test func `a catalogue older than the log's first entry is refused`() throws {
         let log = try filled()
         let mark = SnapshotMark(
             position: LogPosition(index: LogIndex(rawValue: 8), term: Term(rawValue: 2)),
@@ -243,7 +244,7 @@ struct ConsensusRecoveryTests {
         }
     }
 
-    @Test func `a catalogue of another history is refused`() throws {
+    @Test func `a catalogue whose term does not match the log is refused`() throws {
         #expect(throws: RaftHostError.self) {
             try GroupRecovery(
                 range: range, first: members, store: store(applied: 4, term: 1), log: filled())

@@ -92,7 +92,7 @@ final class TestNetwork: RaftTransport {
     }
 }
 
-/// What a group tells.
+/// Records the notifications of a host.
 final class TestObserver: ConsensusObserver {
     struct State {
         var applied: [RangeID: UInt64] = [:]
@@ -107,7 +107,7 @@ final class TestObserver: ConsensusObserver {
     }
 }
 
-/// Hosts of one process, over ``TestNetwork``, with disks that forget.
+/// Hosts in one process, over ``TestNetwork``, with disks that lose unsynced writes in a crash.
 final class TestCluster: Sendable {
     struct Node: Sendable {
         let id: NodeID
@@ -265,7 +265,7 @@ final class TestCluster: Sendable {
         return found
     }
 
-    // MARK: A client that does not give up
+    // MARK: A client that retries
 
     private func ask(
         _ range: RangeID, _ call: (RaftHost, NIODeadline) async -> ConsensusOutcome

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-/// Ends the cluster after `body`, whatever came of it.
+/// Shuts the cluster down after `body`, even if that throws.
 func withCluster(
     _ cluster: TestCluster, _ body: (TestCluster) async throws -> Void
 ) async throws {
@@ -17,7 +17,7 @@ func withCluster(
 
 /// What several tests do with a cluster.
 extension TestCluster {
-    /// Logs that are cut soon: who was away needs a snapshot.
+    /// Truncates logs early, so that a node that was down needs a snapshot.
     static let smallLog: @Sendable (inout RaftHost.Configuration) -> Void = {
         $0.checkpoints.bytes = 4 << 10
         $0.checkpoints.keptEntries = 4
@@ -27,7 +27,7 @@ extension TestCluster {
         $0.maintenanceMilliseconds = 50
     }
 
-    /// Writes until every log has lost its beginning: any of them may be the next leader's.
+    /// Writes until every node's log is truncated, because any node may be the next leader.
     ///
     /// - Returns: How often it wrote.
     func writeUntilTruncated() async -> Int {

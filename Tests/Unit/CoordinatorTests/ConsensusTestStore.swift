@@ -3,8 +3,8 @@ import Core
 import Foundation
 import Synchronization
 
-/// Counters. A command is "add <id> <name>" and answers the new value; repeated with the same id it
-/// answers the same. A question is "get <name>".
+/// A state machine of counters. The command "add <id> <name>" returns the new value, and the same
+/// value if repeated with the same id. The query is "get <name>".
 struct CounterState: Codable, Equatable, Sendable {
     var applied: UInt64 = 0
     var note: [UInt8] = []
@@ -29,8 +29,8 @@ struct CounterState: Codable, Equatable, Sendable {
     }
 }
 
-/// What outlives the process: like a SQLite file, of which a power cut leaves the last checkpoint
-/// or any later transaction.
+/// The persistent state. As with a SQLite file, a power cut leaves the last checkpoint or any later
+/// transaction.
 final class CounterDisk: Sendable {
     private struct State {
         var durable = CounterState()
@@ -38,9 +38,9 @@ final class CounterDisk: Sendable {
         var isOpen = false
     }
     private let state = Mutex(State())
-    /// Whether questions meet a page that the disk does not give.
+    /// Whether queries fail with a read error.
     let isUnreadable = Atomic(false)
-    /// What removed rows have left.
+    /// The space that deleted rows have freed.
     let reusableBytes = Atomic(0)
     /// Added to the store's size.
     let claimedBytes = Atomic(0)
@@ -54,7 +54,7 @@ final class CounterDisk: Sendable {
     func commit(_ next: CounterState) {
         state.withLock { state in
             state.later.append(next)
-            // Any of the last few is as good a test as any of all.
+            // Keeping a few of the unsynced states tests as much as keeping all.
             if state.later.count > 8 { state.later.remove(at: state.later.count / 2) }
         }
     }

@@ -10,7 +10,8 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(5)))
 struct ConsensusTests {
-    @Test func `three hosts elect a leader, apply and answer, on real files`() async throws {
+    @Test func `three hosts elect a leader and serve writes and reads, on real files`() async throws
+    {
         try await withCluster(TestCluster(isOnFiles: true)) { cluster in
             try await cluster.startAll()
             #expect(await cluster.add("x", id: "1") == 1)
@@ -70,7 +71,7 @@ struct ConsensusTests {
         }
     }
 
-    @Test func `who does not lead says who does`() async throws {
+    @Test func `a follower refuses requests and returns the leader's id`() async throws {
         try await withCluster(TestCluster()) { cluster in
             try await cluster.startAll()
             let leader = try #require(await cluster.leader())
@@ -106,7 +107,7 @@ struct ConsensusTests {
         }
     }
 
-    @Test func `a leader under its lease answers without asking the others`() async throws {
+    @Test func `a leader with a lease serves reads without a quorum round`() async throws {
         try await withCluster(TestCluster()) { cluster in
             try await cluster.startAll()
             #expect(await cluster.add("x", id: "1") == 1)
@@ -119,7 +120,7 @@ struct ConsensusTests {
         }
     }
 
-    @Test func `a cut-off leader neither answers nor applies`() async throws {
+    @Test func `an isolated leader neither serves reads nor applies writes`() async throws {
         try await withCluster(TestCluster()) { cluster in
             try await cluster.startAll()
             #expect(await cluster.add("x", id: "1") == 1)
@@ -177,12 +178,12 @@ struct ConsensusTests {
         }
     }
 
-    @Test func `who departs and finds no successor goes on serving`() async throws {
+    @Test func `a departing leader that finds no successor keeps serving`() async throws {
         try await withCluster(TestCluster(count: 1, founderCount: 1)) { cluster in
             try await cluster.startAll()
             let leader = try #require(await cluster.leader())
             await leader.handOver(.departure(staying: []))
-            // The turn that has heard of it is over.
+            // Waits for the end of the loop turn that handled the hand-over.
             _ = await leader.state(of: testRange)
             let outcome = await leader.query(testRange, Array("x".utf8), deadline: .distantFuture)
             #expect(outcome != .notLeader(nil))
@@ -207,7 +208,7 @@ struct ConsensusTests {
         }
     }
 
-    @Test func `the observer hears of leadership after it is usable, and of what is applied`()
+    @Test func `the observer is notified of established leadership and of applied entries`()
         async throws
     {
         try await withCluster(TestCluster()) { cluster in

@@ -37,7 +37,7 @@ import Testing
         return await Departure(me: node(me), liveness: cluster.liveness).obstacle(consensus)
     }
 
-    @Test func `who leaves a majority of voters behind may go`() async {
+    @Test func `a coordinator may depart only if a majority of voters remains`() async {
         #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1, 3]) == nil)
         #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1]) != nil)
         #expect(await obstacle(to: 4, [[1, 2, 3]], up: [1]) == nil)
@@ -45,26 +45,28 @@ import Testing
     }
 
     /// Small groups have replaced a lost voter long before large ones have.
-    @Test func `every group has to do without it, not the system range alone`() async {
+    @Test func `a departure needs a remaining majority in every range, not just the system range`()
+        async
+    {
         #expect(await obstacle(to: 2, [[1, 2, 4], [1, 2, 3]], up: [1, 4]) != nil)
         #expect(await obstacle(to: 2, [[1, 2, 4], [1, 2, 4]], up: [1, 4]) == nil)
     }
 
-    @Test func `of two that leave at once the lower goes first`() async {
+    @Test func `of two coordinators that depart at once, the lower id goes first`() async {
         #expect(await obstacle(to: 1, [[1, 2, 3]], up: [3], leaving: [2]) == nil)
         #expect(await obstacle(to: 2, [[1, 2, 3]], up: [3], leaving: [1]) != nil)
-        // The first has said goodbye, or is gone.
+        // The coordinator that left first has sent its shutdown notice, or is down.
         #expect(await obstacle(to: 1, [[1, 2, 3]], up: [3]) != nil)
     }
 
-    /// What was written while the other was away is here and on one more disk.
-    @Test func `who has yet to catch up is not counted on`() async {
+    /// The writes that the lagging voter missed are only on this node and one other.
+    @Test func `a voter that is behind does not count towards the remaining majority`() async {
         #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1, 3], behind: [3]) != nil)
         #expect(
             await obstacle(to: 2, [[1, 2, 3, 4, 5]], up: [1, 3, 4, 5], behind: [3]) == nil)
     }
 
-    @Test func `nobody goes before the cluster knows that it leaves`() async {
+    @Test func `a coordinator does not depart before the cluster knows that it is leaving`() async {
         #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1, 2, 3]) != nil)
     }
 }

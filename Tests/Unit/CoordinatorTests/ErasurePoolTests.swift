@@ -129,7 +129,7 @@ final class ErasurePoolTests {
         #expect(InitialErasurePlan.note(on: .auto, state)?.contains("erasure set auto") == true)
     }
 
-    @Test func `auto follows joining nodes, and then stays`() throws {
+    @Test func `the auto profile widens as nodes join, and then stays fixed`() throws {
         try form("auto", nodes: 3)
         #expect(try applySetting() == nil)
         for (number, expected) in [(4, "2+2"), (5, "3+2")] as [(UInt64, String)] {
@@ -144,7 +144,7 @@ final class ErasurePoolTests {
         #expect(try applySetting() == "3+2" && state.pendingErasureSetting == nil)
     }
 
-    @Test func `the catalogue keeps the width and the slots`() throws {
+    @Test func `the catalogue enforces a coded partition's width and slot order`() throws {
         try form(nodes: 7)
         #expect(try assign([1, 2, 3, 4]) == .invalidCommand)
         #expect(try assign([1, 2, 3, 4, 4]) == .invalidCommand)
@@ -170,7 +170,8 @@ final class ErasurePoolTests {
         #expect(try mark(2, .draining) == .preconditionFailed)
     }
 
-    @Test func `a pool is retired only when unused, and empty behind its fence`() throws {
+    @Test func `a pool is retired only when it is unused, and found empty after its fence`() throws
+    {
         var retirement: PoolRetirement { PoolRetirement(state: state, profile: profile) }
         let retire = ProtoChangePartitions.with { $0.retirePool = UInt32(profile.code) }
         try form(nodes: 5)

@@ -4,19 +4,19 @@ import Messages
 import NIOCore
 import Synchronization
 
-/// Groups that are what a test says they are.
+/// Raft groups whose state the test sets.
 final class FakeConsensus: Consensus {
     struct Content: Sendable {
         var groups: [RangeID: ConsensusState] = [:]
-        /// All of the system range, whoever asks for it.
+        /// The contents of the system range, returned for every local query.
         var changes = ProtoChanges()
-        /// Questions to what is applied here that fail before one is answered.
+        /// How many local queries fail before one succeeds.
         var failureCount = 0
-        /// In force in each group.
+        /// The active feature version of every group.
         var rules = 1
-        /// To any question for the leader; `nil`: another one leads.
+        /// The response to every leader query; `nil` if another node leads.
         var answer: [UInt8]?
-        /// None of them is done.
+        /// The number of proposals, all of which are refused.
         var proposalCount = 0
     }
 

@@ -8,8 +8,8 @@ import Wire
 @testable import Coordinator
 
 @Suite struct FenceWorkerTests {
-    /// Nobody looks at a confirmed fence again: its bucket would be listed, and take nothing.
-    @Test func `a fence is not confirmed while its bucket may still be there`() async throws {
+    /// A confirmed fence is never checked again, so its bucket would stay listed but refuse writes.
+    @Test func `a bucket fence is not confirmed while its bucket may still exist`() async throws {
         let fences = ProtoRangeAnswer.with { $0.fences.buckets = [7] }
         let consensus = FakeConsensus(.init(answer: try fences.serializedBytes()))
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
@@ -18,7 +18,7 @@ import Wire
             client: CatalogueClient(
                 pool: try .reachingNobody(logger), clocks: SystemClocks(), coordinators: { [] }),
             clocks: SystemClocks(), logger: logger)
-        // It gives up at once, instead of looking for a leader until its deadline.
+        // Cancelling makes the round fail at once, instead of seeking a leader until its deadline.
         let round = Task { try await worker.round(testRange) }
         round.cancel()
         await #expect(throws: (any Error).self) { try await round.value }

@@ -42,7 +42,7 @@ import Testing
         return cores
     }
 
-    @Test func `a proposer waits for all expected servers, and three of them found`() {
+    @Test func `a proposer waits for all expected servers, and picks three as founders`() {
         var first = FormationCore(
             me: member(1), record: FormationRecord(),
             policy: .init(
@@ -69,7 +69,9 @@ import Testing
         }
     }
 
-    @Test func `the lowest of three that see each other proposes, the others wait`() throws {
+    @Test func `the lowest of three mutually reachable coordinators proposes, the others wait`()
+        throws
+    {
         var cores = trio()
         let actions = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
@@ -83,7 +85,7 @@ import Testing
         #expect(second == [])
     }
 
-    @Test func `it forms only when all have accepted`() throws {
+    @Test func `the cluster forms only when all founders have accepted`() throws {
         var cores = trio()
         _ = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
@@ -99,7 +101,7 @@ import Testing
             ])
     }
 
-    @Test func `two do not form where three are expected`() {
+    @Test func `two coordinators do not form a cluster when three are expected`() {
         var one = core(1)
         var two = core(2)
         _ = one.seen(peer(of: two), now: 0)
@@ -109,7 +111,7 @@ import Testing
         #expect(actions == [])
     }
 
-    @Test func `sight must be mutual`() {
+    @Test func `no proposal is made until reachability is mutual`() {
         var one = core(1)
         _ = one.seen(peer(of: core(2)), now: 0)
         _ = one.seen(peer(of: core(3)), now: 0)
@@ -117,7 +119,9 @@ import Testing
         #expect(actions == [])
     }
 
-    @Test func `coordinators with one NODE_ID neither propose nor accept, and say why`() throws {
+    @Test func `coordinators that share a NODE_ID neither propose nor accept, and report it`()
+        throws
+    {
         var cores = trio(label: "debian")
         let actions = cores[0].tick(now: 1)
         #expect(actions == [])
@@ -155,7 +159,7 @@ import Testing
         #expect(refused.actions == [])
     }
 
-    @Test func `a refusal withdraws, and frees the acceptors`() throws {
+    @Test func `a refusal withdraws the proposal and releases its acceptors`() throws {
         var cores = trio()
         _ = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
@@ -170,7 +174,7 @@ import Testing
         #expect(cores[1].record.phase == .blank)
     }
 
-    @Test func `a probe answered before the proposal was made frees nobody`() throws {
+    @Test func `a probe response from before the proposal does not release an acceptor`() throws {
         var cores = trio()
         let stale = peer(of: cores[0])
         _ = cores[0].tick(now: 1)
@@ -180,7 +184,7 @@ import Testing
         #expect(cores[1].record.proposal != nil)
     }
 
-    @Test func `a restarted proposer goes on where it was`() throws {
+    @Test func `a restarted proposer resends its proposal`() throws {
         var cores = trio()
         _ = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
@@ -207,7 +211,7 @@ import Testing
         #expect(actions == [.persist(late.record), .formed(proposal)])
     }
 
-    @Test func `who may only join is no founder, and holds up nobody`() throws {
+    @Test func `a join-only coordinator is not a founder and does not block formation`() throws {
         var cores = (1...4).map { core($0, mayForm: $0 != 1) }
         for _ in 0..<2 {
             for index in cores.indices {
@@ -222,7 +226,7 @@ import Testing
         #expect(proposal.members == [member(2), member(3), member(4)])
     }
 
-    @Test func `when the time for new clusters is over, none is founded any more`() {
+    @Test func `no cluster forms after the formation deadline`() {
         var cores = trio()
         _ = cores[0].tick(now: 1)
         let settings = FormationCore.Policy(
@@ -239,7 +243,7 @@ import Testing
         for other in cores.dropFirst() { _ = late.seen(peer(of: other), now: 3) }
         let actions = late.tick(now: 60_000)
         #expect(actions == [])
-        // It was a clock that nobody had set yet.
+        // Forming is allowed again if the clock was wrong and is set back.
         late.heed(WallTime(milliseconds: 1_000))
         #expect(late.policy.mayForm)
     }

@@ -25,7 +25,7 @@ import Wire
         await world.stop()
     }
 
-    @Test func `a fourth joins what three have formed, through a seed list with a dead name`()
+    @Test func `a fourth coordinator joins the cluster despite an unresolvable seed`()
         async throws
     {
         let world = try await FormationPeers.start(count: 4)
@@ -34,7 +34,7 @@ import Wire
         await world.stop()
     }
 
-    @Test func `a promise that could not be saved is not given, also when asked again`()
+    @Test func `an acceptance that could not be saved is not returned, even on a retry`()
         async throws
     {
         let world = try await FormationPeers.start(count: 2)
@@ -60,7 +60,9 @@ import Wire
         await world.stop()
     }
 
-    @Test func `a coordinator that is gone and not found any more counts no more`() async throws {
+    @Test func `a coordinator that is unreachable and no longer discovered is forgotten`()
+        async throws
+    {
         let world = try await FormationPeers.start(count: 2)
         let (gone, other) = (world.peers[0], world.formations.withLock { $0[1] })
         let running = Task { try await other.run() }

@@ -13,7 +13,7 @@ import Testing
         return trend.lossPerDay
     }
 
-    @Test func `a steady loss is known after an hour`() {
+    @Test func `a steady loss of free space is reported after an hour`() {
         #expect(loss(minutes: 50) { 9_000_000 - 1_000 * $0 } == 0)
         #expect(loss(minutes: 60) { 9_000_000 - 1_000 * $0 } == 1_440_000)
         #expect(loss(minutes: 5_000) { 9_000_000 - 1_000 * $0 } == 1_440_000)

@@ -10,16 +10,17 @@ import Wire
 
 @testable import Coordinator
 
-/// What leaves the queue while a storage node is away.
+/// Which rows leave the garbage queue, and when, such as while a storage node is down.
 @Suite struct GarbageWorkerTests {
     private let range = RangeID(rawValue: 1)
 
-    @Test func `garbage of a node that is away does not hide what lies behind it`() async throws {
+    @Test func `garbage on a node that is down does not block later rows`() async throws {
         let away = NodeID(high: 0, low: 1)
         let page = CoordinatorLimits.garbageRowsPerPage
         let hiding = CoordinatorLimits.garbagePagesPerRound * page
         var random = SeededRandom(seed: 1)
-        // The node holds partition 0; nobody holds partition 1, so that nobody need confirm.
+        // The node holds partition 0. Partition 1 has no replica nodes, so it needs no
+        // confirmation.
         let rows = (0...hiding).map { number in
             let partition = PartitionID(rawValue: number < hiding ? 0 : 1)!
             let chunk = ChunkID(
@@ -39,12 +40,12 @@ import Wire
         let second = try await worker.round(range, &place)
         #expect(second == 1)
         #expect(consensus.count == hiding)
-        // And from the beginning again: the node may be back.
+        // The cursor returns to the start, because the node may be back.
         #expect(place.after == 0)
     }
 
     /// It may have copied the chunk already.
-    @Test func `garbage waits for a node that its partition has just begun to move to`()
+    @Test func `garbage waits for the destination of a move that has just begun`()
         async throws
     {
         var random = SeededRandom(seed: 1)
@@ -62,7 +63,7 @@ import Wire
         #expect(consensus.count == 1)
     }
 
-    @Test func `garbage that no second replica has stays`() async throws {
+    @Test func `garbage that a second replica does not confirm is not deleted`() async throws {
         let consensus = GarbageQueue(
             rows: [.with { ($0.row, $0.isLastBatch) = (1, true) }], holder: NodeID(high: 0, low: 1))
         let worker = try await worker(
@@ -72,8 +73,8 @@ import Wire
         #expect(consensus.count == 1)
     }
 
-    /// A minute of grace, and a look every half.
-    @Test func `a row is known once this node has had it for the grace period`() {
+    /// The grace period is a minute, and the queue is sampled every 30 seconds.
+    @Test func `a row is eligible once this node has had it for the grace period`() {
         var place = GarbagePlace()
         var known: [UInt64] = []
         for (look, newest) in [5, 7, 9, 9, 0, 12].enumerated() {
@@ -87,9 +88,9 @@ import Wire
         #expect(known == [0, 0, 5, 7, 9, 9])
     }
 
-    /// Were it asked for the time that a row bears, a gateway whose clock is behind would take from
-    /// readers what it overwrites.
-    @Test func `whatever time a row bears, it waits for the grace period of who leads then`()
+    /// If the row's timestamp decided, a gateway whose clock is behind would have overwritten
+    /// chunks deleted while they are still being read.
+    @Test func `a row waits the grace period on the leader's clock, whatever its timestamp`()
         async throws
     {
         let clocks = HandClocks()
@@ -107,7 +108,7 @@ import Wire
         clocks.advance(milliseconds: 59_999)
         consensus.isLeading.store(true, ordering: .relaxed)
         #expect(try await worker.round(range, &place) == 0)
-        // What it has seen as a follower counts: leaders may change as often as they like.
+        // Time spent as a follower counts, so frequent leader changes do not delay collection.
         clocks.advance(milliseconds: 1)
         consensus.isLeading.store(false, ordering: .relaxed)
         #expect(try await worker.round(range, &place) == 0)
@@ -116,7 +117,7 @@ import Wire
         #expect(consensus.count == 0)
     }
 
-    @Test func `garbage goes although no coordinator runs for as long as the grace period`()
+    @Test func `garbage is collected even if no coordinator stays up for the grace period`()
         async throws
     {
         // Since 1970, in milliseconds.
@@ -174,7 +175,7 @@ private final class GarbageQueue: Consensus {
     /// Whether partition 1 moves to the node.
     let isMoving = Atomic(false)
     let isLeading = Atomic(true)
-    /// Of the sweep, in seconds.
+    /// The sweep fence, in seconds.
     let fence = Atomic<UInt32>(0)
 
     init(rows: [ProtoGarbageRow], holder: NodeID) {
@@ -254,7 +255,7 @@ private final class GarbageQueue: Consensus {
     func transferLeadership(_ range: RangeID, to node: NodeID) async {}
 }
 
-/// Time that goes on by hand.
+/// Clocks that the test advances.
 private final class HandClocks: Clocks {
     private let passed = Atomic<UInt64>(0)
     var monotonic: MonotonicTime {

@@ -10,7 +10,7 @@ import Testing
     private let stale = MonotonicTime(
         milliseconds: 1_000 + ClusterViewLimits.staleAfterMilliseconds)
 
-    @Test func `a gateway that has watched lately counts although it is not expected`() {
+    @Test func `a gateway that watched recently counts even if it is not expected`() {
         var revisions = GatewayRevisions()
         revisions.record(gateway, revision: 6, at: start)
         #expect(!revisions.haveApplied(7, expected: [], at: start))

@@ -6,14 +6,16 @@ import Testing
 import Wire
 
 @Suite(.timeLimit(.minutes(2))) struct GoodbyeTests {
-    /// What the leader is told, and whether the one before it answers the first heartbeat.
+    /// The heartbeats that the leader received, and a gate on the former leader's first response.
     private final class Told: Sendable {
         let isLeaving = Mutex<[Bool]>([])
         let isHeld = Mutex(false)
         let mayAnswer = Mutex(false)
     }
 
-    @Test func `a heartbeat that was begun before the goodbye calls nobody back`() async throws {
+    @Test func `a heartbeat begun before the shutdown notice does not mark the node up again`()
+        async throws
+    {
         let told = Told()
         let leader = try await StubCoordinator(2, .heartbeat) { (request: ProtoHeartbeatRequest) in
             told.isLeaving.withLock { $0.append(request.isLeaving) }

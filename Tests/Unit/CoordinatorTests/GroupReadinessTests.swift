@@ -7,7 +7,7 @@ import Testing
     private static let me: UInt64 = 4
     private func node(_ number: UInt64) -> NodeID { NodeID(high: 0, low: number) }
 
-    /// Of the fourth coordinator.
+    /// Why the fourth coordinator is not ready, or `nil` if it is.
     private func problem(
         voters: [UInt64], learners: [UInt64] = [], leader: UInt64? = 1, up: [UInt64],
         lost: [UInt64] = [], isBehind: Bool = false
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test func `a replacement is ready once it votes`() {
-        // It has heard the leader, and nothing else.
+        // It has had contact with the leader, but has not received a membership yet.
         #expect(problem(voters: [], up: [1, 2, 4], lost: [3]) != nil)
         #expect(problem(voters: [1, 2, 3], learners: [4], up: [1, 2, 4], lost: [3]) != nil)
         #expect(problem(voters: [1, 2], learners: [4], up: [1, 2, 4], lost: [3]) != nil)
@@ -66,15 +66,15 @@ import Testing
         #expect(problem(voters: [1, 2, 4], leader: nil, up: [1, 2, 4], lost: [3]) != nil)
     }
 
-    @Test func `who was away is ready once it has what was written meanwhile`() {
+    @Test func `a restarted coordinator is ready once it has caught up`() {
         #expect(problem(voters: [1, 2, 4], up: [1, 2, 4], isBehind: true) != nil)
         #expect(
             problem(voters: [1, 2, 3], learners: [4], up: [1, 2, 3, 4], isBehind: true) != nil)
     }
 
-    @Test func `who stands by is ready while nobody has to be replaced`() {
+    @Test func `a standby learner is ready as long as no voter needs replacing`() {
         #expect(problem(voters: [1, 2, 3], learners: [4], up: [1, 2, 3, 4]) == nil)
-        // Silent, and not given up yet: the next one may not go now.
+        // A voter is unresponsive but not yet lost, so no other coordinator may be stopped now.
         #expect(problem(voters: [1, 2, 3], learners: [4], up: [1, 2, 4]) != nil)
     }
 }

@@ -16,7 +16,7 @@ import Testing
         batch(.heartbeatReply(.init(stamp: .init(sentAt: 0, round: round))))
     }
 
-    @Test func `only a routine reply waits, until the next tick or message`() {
+    @Test func `only a routine reply is held, until the next tick or message`() {
         var held = HeldReplies()
         func sent(_ messages: [NodeID: [RangeMessage]], isIdle: Bool = true, isTick: Bool = false)
             -> Int

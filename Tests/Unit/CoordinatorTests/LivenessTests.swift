@@ -5,7 +5,8 @@ import Testing
 @Suite struct LivenessTests {
     private let node = NodeID(high: 0, low: 1)
 
-    @Test func `a silent node is suspect after 3 s, down after 10 s, up again when heard`() {
+    @Test func `a node is suspect after 3 s without a heartbeat, down after 10 s, up on the next`()
+    {
         var liveness = Liveness()
         liveness.heard(node, .init(), isLeaving: false, now: 1_000)
         for (now, state) in [
@@ -18,8 +19,8 @@ import Testing
         #expect(liveness.entries[node]?.state == .up)
     }
 
-    /// A machine that was suspended for a night gave up all others when it woke up.
-    @Test func `time in which the leader stood still counts for nobody's silence`() {
+    /// Otherwise a leader that was suspended overnight would mark all other nodes lost on waking.
+    @Test func `a pause of the leader does not count as missed heartbeats`() {
         var liveness = Liveness()
         liveness.heard(node, .init(), isLeaving: false, now: 1_000)
         liveness.forgive(3_600_000, now: 3_602_000)
@@ -28,7 +29,7 @@ import Testing
         #expect(liveness.silent(for: 600_000, now: 3_602_000).isEmpty)
     }
 
-    @Test func `a node that says goodbye is stopped at once, and until it is heard again`() {
+    @Test func `a shutdown notice marks a node stopped until its next heartbeat`() {
         var liveness = Liveness()
         liveness.heard(node, .init(), isLeaving: false, now: 900)
         let version = liveness.version
@@ -43,7 +44,7 @@ import Testing
         #expect(liveness.entries[node]?.state == .up)
     }
 
-    @Test func `the version grows with what others act on, not with every heartbeat`() {
+    @Test func `the version increases on relevant changes, not on every heartbeat`() {
         var liveness = Liveness()
         liveness.heard(node, .init(freeBytes: 1 << 30), isLeaving: false, now: 1)
         let version = liveness.version
@@ -58,7 +59,7 @@ import Testing
         #expect(liveness.version == version + 4)
     }
 
-    @Test func `what a node uses is told within an eighth, from its first chunk on`() {
+    @Test func `used space is published to within an eighth, from the first chunk on`() {
         var liveness = Liveness()
         var now: UInt64 = 0
         func told(_ usedBytes: UInt64) -> Bool {
@@ -136,7 +137,7 @@ import Testing
         }
     }
 
-    @Test func `a new leader gives every node its time`() {
+    @Test func `a new leader gives every node a full timeout`() {
         var liveness = Liveness()
         liveness.expect(node, now: 50_000)
         liveness.tick(now: 52_000)

@@ -59,9 +59,10 @@ import Testing
         return try #require(report)
     }
 
-    /// Segments go once it is durable that nobody needs them: the next try finds their room.
+    /// Segments are deleted only once the truncation is durable, so the space is free on the next
+    /// try.
     ///
-    /// - Returns: What both tries have done.
+    /// - Returns: The combined report of both tries.
     private func makeRoom(_ request: LogLane.Request) async throws -> LogLane.Report {
         let first = try await perform(request)
         guard first.isFull else { return first }
@@ -71,7 +72,7 @@ import Testing
         return both
     }
 
-    /// - Returns: The index of the entry that waits for room.
+    /// - Returns: The index of the entry that waits for free space.
     private func fill(with range: RangeID = testRange) async throws -> UInt64 {
         var (index, report): (UInt64, _) = (0, LogLane.Report())
         while !report.isFull {
@@ -82,8 +83,7 @@ import Testing
         return index
     }
 
-    @Test func `a write that finds the disk full waits until a truncation makes room`() async throws
-    {
+    @Test func `a write on a full disk waits until a truncation frees space`() async throws {
         let index = try await fill()
         let report = try await makeRoom(.truncate(testRange, mark(index - 1)))
         #expect(report.acknowledgements.map(\.write) == [index])
@@ -91,7 +91,7 @@ import Testing
     }
 
     /// A follower that catches up is sent much at once.
-    @Test func `more than the disk has room for is written part by part`() async throws {
+    @Test func `a batch larger than the free space is written in parts`() async throws {
         var report = try await perform((1...100).map { write($0) })
         var acknowledged = report.acknowledgements.map(\.write)
         for _ in 0..<100 where report.isFull {
@@ -106,8 +106,8 @@ import Testing
         await lane.end()
     }
 
-    /// A group that takes a snapshot in truncates nothing: its reset alone frees what it has.
-    @Test func `a snapshot makes room for the writes that wait in front of it`() async throws {
+    /// A group that installs a snapshot does not truncate, so only its reset frees its segments.
+    @Test func `a snapshot frees space for the writes that are queued before it`() async throws {
         let index = try await fill()
         _ = try await perform(write(index + 1, term: 2), write(1, of: otherRange))
         let report = try await makeRoom(.reset(testRange, mark(100, term: 2)))
@@ -120,7 +120,8 @@ import Testing
         await lane.end()
     }
 
-    @Test func `where even a mark finds no room all waits, and nothing is lost`() async throws {
+    @Test func `if not even a snapshot mark fits, all requests wait and none is lost`() async throws
+    {
         let index = try await fill()
         disk.setFreeBytes(0)
         var last: UInt64 = 1
@@ -139,11 +140,10 @@ import Testing
         await lane.end()
     }
 
-    @Test func `what a snapshot has replaced is not written again with the next try`() async throws
-    {
+    @Test func `entries that a snapshot replaced are not written again on a retry`() async throws {
         let last = try await fill(with: otherRange)
         _ = try await makeRoom(.truncate(otherRange, mark(last - 1)))
-        // Room for small records, and not for all that follow them.
+        // There is space for the small records, but not for all that follow them.
         disk.setFreeBytes(0)
         let report = try await perform(
             [write(1, bytes: 1), .reset(testRange, mark(100))]

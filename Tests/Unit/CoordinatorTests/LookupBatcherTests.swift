@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test(arguments: [(1, 1), (32, 1), (33, 2), (70, 3)])
-    func `look-ups of one turn share jobs and get their own answers`(
+    func `look-ups of one event loop turn share jobs and get their own results`(
         count: Int, jobs: Int
     ) async throws {
         let bench = Bench()

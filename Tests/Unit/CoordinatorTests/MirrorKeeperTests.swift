@@ -10,7 +10,7 @@ import Testing
     private let consensus = FakeConsensus()
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-    /// - Parameter revision: Of what the system range's leader has told the node.
+    /// - Parameter revision: The revision of the state received from the system range's leader.
     private func mirror(told revision: UInt64) -> SystemMirror {
         var told = ClusterState()
         _ = told.apply(ProtoChanges.with { $0.revision = revision })
@@ -30,7 +30,7 @@ import Testing
             logger: logger)
     }
 
-    @Test func `what could not be read is read again, though nothing more is applied`()
+    @Test func `a failed read is retried even if nothing more is applied`()
         async throws
     {
         consensus.content.withLock {
@@ -45,7 +45,9 @@ import Testing
         _ = await running.result
     }
 
-    @Test func `where the leader has told more than is applied here, that counts`() async throws {
+    @Test func `the mirror uses the leader's state if it is newer than the local replica`()
+        async throws
+    {
         consensus.content.withLock { $0.changes.revision = 7 }
         for (told, newest) in [(3, 7), (9, 9)] as [(UInt64, UInt64)] {
             let mirror = mirror(told: told)

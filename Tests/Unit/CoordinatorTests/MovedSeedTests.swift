@@ -5,7 +5,9 @@ import Testing
 import Wire
 
 @Suite(.timeLimit(.minutes(2))) struct MovedSeedTests {
-    @Test func `a seed's old connection does not hide the node that is there now`() async throws {
+    @Test func `an old connection to a seed address does not hide the node now at that address`()
+        async throws
+    {
         let former = try await StubCoordinator(1, .watch) { (_: ProtoWatchRequest) in
             ProtoWatchReply.with { $0.status = .notLeader }
         }

@@ -30,9 +30,9 @@ import Wire
         }
     }
 
-    /// Who is elected again leads before it has heard of it: by who was up back then it would undo
-    /// moves, and begin others.
-    @Test func `nothing is decided by the picture of an earlier leadership`() async {
+    /// A re-elected node is leader before it is notified. With the liveness data of its earlier
+    /// term, it would cancel moves and begin others.
+    @Test func `liveness data from an earlier term as leader is not used`() async {
         set(term: 3, isLeader: true)
         await keeper.leads(term: 3)
         #expect(await keeper.currentEntries != nil)
@@ -56,8 +56,11 @@ import Wire
         #expect(await keeper.currentEntries?[peer.node]?.report.freeBytes == 7)
     }
 
-    /// A leader that stops says it to its successor, in that one's first moment.
-    @Test func `no goodbye is taken that the new picture would forget`() async throws {
+    /// A leader that stops sends its shutdown notice to a successor that has only just been
+    /// elected.
+    @Test func `a starting leader refuses a shutdown notice that it would then forget`()
+        async throws
+    {
         let peer = PeerIdentity(node: NodeID(high: 1, low: 1), role: .coordinator)
         let goodbye = ProtoHeartbeatRequest.with {
             $0.node.id = peer.node.data

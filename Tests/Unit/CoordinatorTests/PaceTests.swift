@@ -11,7 +11,7 @@ private final class SetClocks: Clocks {
 }
 
 @Suite struct PaceTests {
-    @Test func `only an unchanged and calm cluster is idle`() {
+    @Test func `only an unchanged and quiescent cluster is idle`() {
         var pace = Pace(now: MonotonicTime(milliseconds: 0))
         func mode(
             at now: UInt64, changes: UInt64, isAlone: Bool = true, hasMap: Bool = true,

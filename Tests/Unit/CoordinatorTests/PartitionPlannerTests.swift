@@ -68,7 +68,7 @@ import Testing
         return next
     }
 
-    /// A storage node has come, or has become something else.
+    /// Adds a storage node, or changes its membership.
     private func heard(
         of number: UInt64, as membership: ProtoMembership, in state: ClusterState
     ) -> ClusterState {
@@ -106,7 +106,7 @@ import Testing
         #expect(PartitionPlanner(state: cluster, up: Set(nodes)).underReplicatedCount == 1)
     }
 
-    @Test func `nothing is assigned before enough nodes are there, and have settled`() {
+    @Test func `no partition is assigned until enough nodes are up and have settled`() {
         let few = PartitionPlanner(state: state(storage: [1, 2]), up: [node(1), node(2)])
         #expect(few.change(isSettled: true) == nil)
         let silent = PartitionPlanner(state: state(storage: [1, 2, 3]), up: [node(1), node(2)])
@@ -117,7 +117,7 @@ import Testing
         #expect(early.change(isSettled: true)?.command.assign.count == PartitionID.count)
     }
 
-    @Test func `every partition has three holders on three nodes`() throws {
+    @Test func `every partition gets three distinct replica nodes`() throws {
         let assigned = try settled(state(storage: [1, 2, 3, 4, 5]), up: [1, 2, 3, 4, 5])
         for partition in assigned.partitions {
             #expect(partition.nodes.count == 3)
@@ -128,7 +128,7 @@ import Testing
         #expect(planner.change(isSettled: true) == nil)
     }
 
-    @Test func `a lost node's partitions are copied first, switched then`() throws {
+    @Test func `a lost node's partitions are copied before the map is switched`() throws {
         var state = try settled(state(storage: [1, 2, 3, 4, 5]), up: [1, 2, 3, 4, 5])
         state = heard(of: 5, as: .lost, in: state)
         let up = Set((1...4).map { node($0) })
@@ -160,7 +160,7 @@ import Testing
         for partition in state.partitions { #expect(Set(partition.nodes).count == 3) }
     }
 
-    @Test func `nothing is committed before every taker has pulled`() throws {
+    @Test func `a move is not committed before every destination has pulled`() throws {
         var state = try settled(state(storage: [1, 2, 3]), up: [1, 2, 3])
         state = heard(of: 4, as: .member, in: state)
         let up = Set((1...4).map { node($0) })
@@ -190,7 +190,7 @@ import Testing
         #expect(again.commit(done: [one.arrival]) == nil)
     }
 
-    @Test func `what a full node can not take goes to others, and holds up nothing`() throws {
+    @Test func `moves to a full node are redirected and do not block others`() throws {
         // All in one zone, so that each may take the place of any other.
         var state = try settled(state(storage: [3, 6, 9, 12, 15]), up: [3, 6, 9, 12, 15])
         state = heard(of: 15, as: .lost, in: state)
@@ -213,7 +213,7 @@ import Testing
             PartitionPlanner(state: state, up: up).movingCount == CoordinatorLimits.movesMax)
     }
 
-    @Test func `a node that does not answer is given nothing`() throws {
+    @Test func `an unresponsive node is assigned no partitions`() throws {
         var state = try settled(state(storage: [1, 2, 3]), up: [1, 2, 3])
         state = heard(of: 4, as: .member, in: state)
         let up = Set((1...3).map { node($0) })
@@ -223,12 +223,12 @@ import Testing
 
     /// Five nodes in zones of two, two and one, as small clusters have them: the last one holds a
     /// copy of everything, and is full when the others are half empty.
-    @Test func `a node that fills up hands partitions to others before it refuses writes`() throws {
+    @Test func `a nearly full node sheds partitions before it refuses writes`() throws {
         let last = node(3)
         var state = try settled(state(storage: [1, 2, 3, 4, 5]), up: [1, 2, 3, 4, 5])
         #expect(state.partitions.allSatisfy { $0.nodes.contains(last) })
         let all = Set((1...5).map { node($0) })
-        /// Each partition takes as much; the disks have 100 GiB.
+        /// All partitions have the same size, and the disks have 100 GiB.
         func disks(_ state: ClusterState, percentOfLast percent: UInt64) -> [NodeID: DiskUse] {
             let capacity: UInt64 = 100 << 30
             let each = capacity / 100 * percent / UInt64(PartitionID.count)
@@ -260,17 +260,17 @@ import Testing
         #expect(rounds > 0 && rounds < 64)
         #expect(held < PartitionID.count * 96 / 100 && held > PartitionID.count * 85 / 100)
         #expect(state.partitions.allSatisfy { Set($0.nodes).count == 3 })
-        // A little room makes it take nothing back; neither does another leader, which knows no
-        // more than what is in the map and in the heartbeats.
+        // A little free space does not move partitions back. Neither does a new leader, which knows
+        // only the map and the heartbeats.
         #expect(step(disks(state, percentOfLast: 80)) == nil)
-        // Much room does.
+        // Plenty of free space does.
         #expect(step(disks(state, percentOfLast: 20)) != nil)
     }
 
-    @Test func `moves that fail give way to the copies of a lost node`() throws {
+    @Test func `failing moves are cancelled in favour of rebuilding a lost node's copies`() throws {
         // All in one zone, so that each may take the place of any other.
         var state = try settled(state(storage: [3, 6, 9, 12]), up: [3, 6, 9, 12])
-        // Two join whose ports are closed: they get all the moves there may be.
+        // Two unreachable nodes join, and their moves use up the move limit.
         for number in [15, 18] as [UInt64] { state = heard(of: number, as: .member, in: state) }
         var up = Set([3, 6, 9, 12, 15, 18].map { node($0) })
         let first = try #require(
@@ -293,7 +293,7 @@ import Testing
         }
     }
 
-    @Test func `last copies begin although a rebalance takes all places`() throws {
+    @Test func `moves of last copies begin even if a rebalance is at the move limit`() throws {
         var state = try settled(state(storage: [3, 6, 9, 12, 15]), up: [3, 6, 9, 12, 15])
         for number in [18, 21] as [UInt64] { state = heard(of: number, as: .member, in: state) }
         state = try settled(state, up: [3, 6, 9, 12, 15, 18, 21])
@@ -330,7 +330,7 @@ import Testing
                 == .with { ($0.inProgress, $0.notBegun) = (moving, all - moving) })
     }
 
-    @Test func `the limits agree with each other`() { CoordinatorLimits.check() }
+    @Test func `the limits are consistent with each other`() { CoordinatorLimits.check() }
 
     /// Three nodes hold everything, and the first partition moves to `next`.
     private func lowered(to factor: UInt32, next: [UInt64]) throws -> ClusterState {
@@ -345,7 +345,7 @@ import Testing
             .with { $0.begin = [.with { $0.next = next.map { node($0).data } }] }, to: cluster)
     }
 
-    @Test func `a copy is given up only after each remaining node has pulled from the others`()
+    @Test func `a copy is dropped only after each remaining node has pulled from the others`()
         throws
     {
         let all: Set<NodeID> = [node(1), node(2), node(3)]

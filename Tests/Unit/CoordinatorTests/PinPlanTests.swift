@@ -33,8 +33,9 @@ struct PinPlanTests {
             ([50, 50, 50], false), ([4, 50, 50], true), ([4, 50, 50, 50], false),
             ([0, 0, 0, 6, 6, 6], true), ([50], false), ([], false),
         ] as [([UInt64], Bool)])
-    func `nearly full means that the cluster is, not one node`(freePercent: [UInt64], isFull: Bool)
-    {
+    func `the cluster counts as nearly full by all its disks, not by a single one`(
+        freePercent: [UInt64], isFull: Bool
+    ) {
         let disks = freePercent.map {
             PinPlan.Disk(usedBytes: (100 - $0) << 30, freeBytes: $0 << 30)
         }
@@ -42,7 +43,7 @@ struct PinPlanTests {
         #expect(PinPlan.isNearlyFull(disks + [unreported], replicationFactor: 3) == isFull)
     }
 
-    @Test func `the oldest pins give way first, with a pause, and only if that frees space`() {
+    @Test func `the oldest pins are released first, with a pause, and only if that frees space`() {
         var plan = PinPlan()
         let records = [record("a"), record("b"), record("c"), record("d", .running)]
         let steps: [(UInt64, [String: UInt64])] = [

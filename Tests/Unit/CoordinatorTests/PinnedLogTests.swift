@@ -8,8 +8,8 @@ import Testing
 
 @testable import Coordinator
 
-/// A coordinator whose place in one group was taken while it was away: it hears no leader there, so
-/// its last entries are neither committed nor cut off. In another group it leads.
+/// A coordinator that was replaced in one group while it was down. It has no contact with that
+/// group's leader, so its last entries are neither committed nor truncated. It leads another group.
 @Suite(.timeLimit(.minutes(5))) struct PinnedLogTests {
     private static let segmentBytes = 256 << 10
     private let me = NodeID(high: 0, low: 1)
@@ -22,7 +22,7 @@ import Testing
         try RaftLog(disk: disk, segmentBytes: Self.segmentBytes, seed: 1)
     }
 
-    /// What the coordinator has acknowledged before it went.
+    /// Writes the entry that the coordinator acknowledged before it went down.
     private func leaveEntry(_ members: Membership) throws {
         let log = try openLog()
         try log.reset(left, to: SnapshotMark(position: .zero, membership: members))
@@ -54,7 +54,9 @@ import Testing
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 
-    @Test func `a group without a leader does not keep the log of the others`() async throws {
+    @Test func `a group without a leader does not pin the log segments of other groups`()
+        async throws
+    {
         let directory = FileManager.default.temporaryDirectory
             .appendingPathComponent("pinned-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(

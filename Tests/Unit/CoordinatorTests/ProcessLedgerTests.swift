@@ -4,7 +4,7 @@ import Testing
 @testable import Coordinator
 
 struct ProcessLedgerTests {
-    /// One node's processes at a leader that has been hearing heartbeats since time 0.
+    /// One node's processes at a leader that has been receiving heartbeats since time 0.
     struct Leader {
         struct Process {
             var id: UInt64

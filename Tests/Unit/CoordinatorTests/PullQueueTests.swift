@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-/// Whose copies are made first, and what counts as done.
+/// The order in which pulls start, and how their outcomes are recorded.
 @Suite struct PullQueueTests {
     private func pull(
         _ partition: UInt16, copies: UInt64, epoch: UInt64 = 1
@@ -32,7 +32,7 @@ import Testing
         .failed(PullFailures.Reason(silent: silent, text: "no answer"))
     }
 
-    @Test func `copies of a lost node do not wait for what moves already`() {
+    @Test func `rebuilding a lost node's copies takes priority over queued moves`() {
         var queue = PullQueue()
         let moves = (0..<100 as Range<UInt16>).map { pull($0, copies: 3) }
         plan(moves, &queue)
@@ -126,7 +126,7 @@ import Testing
         #expect(queue.incomplete.isEmpty)
     }
 
-    @Test func `what fails again and again holds up nobody`() {
+    @Test func `pulls that keep failing do not block others`() {
         var queue = PullQueue()
         let failing = (0..<40 as Range<UInt16>).map { pull($0, copies: 2) }
         let other = pull(200, copies: 3)
@@ -140,7 +140,7 @@ import Testing
         #expect(begun.contains(other))
     }
 
-    @Test func `a node that could take no more is tried again later`() {
+    @Test func `a full destination is tried again later`() {
         var queue = PullQueue()
         let pull = pull(1, copies: 2)
         plan([pull], &queue)
@@ -151,7 +151,7 @@ import Testing
         #expect(queue.unable(now: 5 + CoordinatorLimits.fullMilliseconds).isEmpty)
     }
 
-    @Test func `what has come counts although its node is away`() {
+    @Test func `a completed pull counts even if its destination is down`() {
         var queue = PullQueue()
         let pull = pull(1, copies: 3)
         plan([pull], &queue)
@@ -160,7 +160,7 @@ import Testing
         #expect(queue.done == [pull.arrival])
     }
 
-    @Test func `a pull counts for its own move alone`() {
+    @Test func `a completed pull counts only for its own move`() {
         var queue = PullQueue()
         plan([pull(1, copies: 3, epoch: 5)], &queue)
         for pull in begin(&queue) { queue.ended(pull, .done, now: 0) }
@@ -173,7 +173,7 @@ import Testing
     }
 
     @Test
-    func `a move that fails for a minute gives way, and its partition comes last for a while`() {
+    func `a move that fails for a minute is cancelled, and its partition is deferred`() {
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
         for now in [0, minute / 2, minute] {
@@ -184,7 +184,7 @@ import Testing
         }
         #expect(queue.trials(now: minute).failing == [pull.partition])
         #expect(queue.reason(of: pull.partition) == "no answer")
-        // While it is tried nobody knows how that ends.
+        // A move does not count as failing while a retry is in flight.
         plan([pull], &queue, now: minute)
         _ = begin(&queue, now: minute)
         #expect(queue.trials(now: minute).failing.isEmpty)
@@ -197,8 +197,8 @@ import Testing
         #expect(queue.trials(now: later).putOff.isEmpty)
     }
 
-    /// It has had all but the silent holder's word that there is no more.
-    @Test func `what waited for a holder is as good as any other move once that one is given up`() {
+    /// The pull only lacked the unresponsive source's confirmation that it has no more chunks.
+    @Test func `marking a source lost clears the failures and deferrals of moves`() {
         var queue = PullQueue()
         let (minute, waiting) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 3))
         let putOff = PartitionID(rawValue: 2)!
@@ -213,13 +213,13 @@ import Testing
         #expect(queue.trials(now: minute).putOff == [putOff])
         queue.gaveUp([waiting.sources[0]])
         #expect(queue.trials(now: minute) == MoveTrials())
-        // Once: what fails from now on does so for another reason.
+        // The reset happens only once, because later failures have another cause.
         queue.putOff([putOff], now: minute)
         queue.gaveUp([waiting.sources[0]])
         #expect(queue.trials(now: minute).putOff == [putOff])
     }
 
-    @Test func `what took long before it failed is tried again in peace`() {
+    @Test func `a pull that ran for long before it failed is retried without a penalty`() {
         var queue = PullQueue()
         let (long, pull) = (CoordinatorLimits.progressMilliseconds, pull(1, copies: 2))
         for now in [0, long] {
@@ -231,7 +231,7 @@ import Testing
         #expect(queue.unreachable(now: 2 * long).isEmpty && queue.unable(now: 2 * long).isEmpty)
     }
 
-    @Test func `a node that nobody reaches gets nothing, until it answers`() {
+    @Test func `an unreachable destination is excluded for a while, and cleared by a success`() {
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
         for now in [0, minute] {
@@ -251,7 +251,7 @@ import Testing
         #expect(queue.unreachable(now: later).isEmpty)
     }
 
-    @Test func `a holder that takers don't reach is named, and they go on getting partitions`() {
+    @Test func `an unreachable source is reported, and its destinations are not excluded`() {
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
         for now in [0, minute] {
@@ -263,12 +263,13 @@ import Testing
         #expect(queue.unable(now: minute).isEmpty)
     }
 
-    /// The leader reaches it, and it reaches nobody: else it would be given the copies of a lost
-    /// node again and again.
-    @Test func `a taker that reaches none of the holders gets nothing, and is the one named`() {
+    /// The leader reaches the destination, but the destination reaches no source. Unless excluded,
+    /// it would be assigned a lost node's copies again and again.
+    @Test func `a destination that reaches none of its sources is reported and excluded`() {
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
-        // With one copy left it can't be told who is cut off: that speaks for nobody.
+        // With a single source it is unclear which side is isolated, so that failure is no
+        // evidence.
         let last = self.pull(3, copies: 1)
         for now in [0, minute] {
             #expect(queue.unable(now: now).isEmpty)
@@ -281,7 +282,7 @@ import Testing
         #expect(queue.unable(now: minute) == [pull.taker])
     }
 
-    @Test func `a taker is not blamed for holders that are away`() {
+    @Test func `a destination is not excluded because of sources that are down`() {
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
         for now in [0, minute] {
@@ -292,7 +293,7 @@ import Testing
         #expect(queue.unable(now: minute).isEmpty)
     }
 
-    @Test func `a move to a node that is away gives way too`() {
+    @Test func `a move to a node that is down also counts as failing`() {
         var queue = PullQueue()
         let pull = pull(1, copies: 3)
         for now in [0, CoordinatorLimits.failingMilliseconds] {

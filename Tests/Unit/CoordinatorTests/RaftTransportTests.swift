@@ -18,8 +18,10 @@ import Wire
             secrets: [[UInt8](repeating: 7, count: 32)])
     }
 
-    /// A coordinator whose disk had failed stayed there for as long as it sent snapshots.
-    @Test func `a snapshot that is called off ends at once, though nobody reads it`() async throws {
+    /// Otherwise a coordinator whose disk has failed could not exit while it sends snapshots.
+    @Test func `a cancelled snapshot transfer ends at once, even if the receiver reads nothing`()
+        async throws
+    {
         let group = MultiThreadedEventLoopGroup.singleton
         let held = Mutex<[ServerCall]>([])
         let server = WireServer(

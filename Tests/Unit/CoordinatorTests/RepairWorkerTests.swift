@@ -13,10 +13,10 @@ import Wire
 /// A range with a repair queue and nothing else, led by this node.
 private final class RepairQueue: Consensus {
     private let rows: Mutex<[ProtoRepairRow]>
-    /// Behind which row each page began.
+    /// The row after which each page began.
     let pages = Mutex<[UInt64]>([])
 
-    /// Whether it also answers for the system range, that the map has not changed.
+    /// Whether it also responds to system range queries, with an unchanged map.
     let tellsMap = Atomic(false)
 
     init(_ rows: [ProtoRepairRow]) { self.rows = Mutex(rows) }
@@ -65,7 +65,7 @@ private final class RepairQueue: Consensus {
 
 private let cluster = ClusterID(high: 0, low: 9)
 
-/// A storage node that has, or fetches, a good copy of every chunk, or has no room for any.
+/// A stub storage node that has or fetches a valid copy of every chunk, or that is full.
 private final class Holder: Sendable {
     let node: NodeID
     let listener: PortListener
@@ -203,7 +203,7 @@ private final class Holder: Sendable {
 
     /// One of them may have copied the partition from that node.
     @Test(arguments: [false, true])
-    func `once the node that lacked a copy has one, the other holders are asked`(stillLacks: Bool)
+    func `once the missing copy is repaired, the other replica nodes are checked`(stillLacks: Bool)
         async throws
     {
         let holders = [
@@ -217,13 +217,13 @@ private final class Holder: Sendable {
             }
         ])
         var place = RepairPlace()
-        // Nobody tells the newest map here, so the row stays.
+        // The newest map is unavailable here, so the row stays.
         _ = try? await worker(queue, map(holders)).round(RangeID(rawValue: 1), &place)
         #expect(holders.allSatisfy { $0.askCount.withLock { $0 } > 0 })
         for holder in holders { await holder.stop() }
     }
 
-    @Test func `a full node is asked once in a round, and not for each chunk that it lacks`()
+    @Test func `a full node gets one request per round, not one per missing chunk`()
         async throws
     {
         let holders = [try await Holder(2, isFull: true), try await Holder(3)]
@@ -244,7 +244,9 @@ private final class Holder: Sendable {
         for holder in holders { await holder.stop() }
     }
 
-    @Test func `a good copy is not read again while another holder is away`() async throws {
+    @Test func `a repaired copy is not read again while another replica node is unavailable`()
+        async throws
+    {
         let holders = [try await Holder(2), try await Holder(3, isFull: true)]
         let queue = RepairQueue(
             (1...UInt64(5)).map { row in
@@ -259,14 +261,14 @@ private final class Holder: Sendable {
         for round in 1...3 {
             #expect(try await worker.round(RangeID(rawValue: 1), &place) == 0)
             #expect(place.after == 0)
-            // Whether the other one is back is asked in each round, once.
+            // The other node gets one request per round, to check whether it has recovered.
             #expect(holders[1].askCount.withLock { $0 } == round)
         }
         #expect(holders[0].askCount.withLock { $0 } == 1)
         for holder in holders { await holder.stop() }
     }
 
-    @Test func `rows that can't be made good keep none behind them waiting`() async throws {
+    @Test func `rows that cannot be repaired do not block later rows`() async throws {
         let perPass = CoordinatorLimits.repairRowsPerPass
         // No node holds their partitions; the last one needs no copy any more.
         let queue = RepairQueue(

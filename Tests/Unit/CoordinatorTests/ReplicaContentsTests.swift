@@ -22,13 +22,13 @@ struct ReplicaContentsTests {
         #expect(!one.contains(other) && !other.contains(one))
     }
 
-    @Test func `equal terms show no common past across a rollback`() {
+    @Test func `equal terms do not prove a common history across a rollback`() {
         var (rolledBack, original) = (log(after: (3, 2), (2, 9)), log(after: (3, 2)))
         (rolledBack.timeline, original.timeline) = (7, 0)
         #expect(!rolledBack.contains(original))
     }
 
-    @Test func `a truncated log is compared where the logs meet, and only then`() {
+    @Test func `a truncated log is compared only where the two logs overlap`() {
         let long = log(after: (2, 1), (1, 9), (1, 10))
         #expect(long.contains(log((1, 7), (1, 8), (1, 9))))
         #expect(!long.contains(log((1, 7), (3, 8))))

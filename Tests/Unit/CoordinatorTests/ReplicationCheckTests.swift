@@ -15,7 +15,7 @@ import Testing
         return check.isComplete(range, status, alarm: alarm)
     }
 
-    @Test func `only a new census without findings completes a raise`() {
+    @Test func `only a new census without findings completes a replication increase`() {
         #expect(isComplete { _ in })
         #expect(!isComplete(alarm: 11) { _ in })
         #expect(!isComplete { $0.last.request = 9 })
@@ -25,7 +25,7 @@ import Testing
         #expect(!isComplete { $0.repairsLeft = 1 })
     }
 
-    @Test func `repairs queued until the census must be done, and later ones need not`() {
+    @Test func `only repairs queued before the census must be done to complete an increase`() {
         var check = ReplicationCheck(factor: 3, request: 10)
         var status = ProtoCensusStatus.with { $0.last.request = 10 }
         var results: [Bool] = []

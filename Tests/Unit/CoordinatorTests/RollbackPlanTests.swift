@@ -38,11 +38,11 @@ import Testing
             earlier: earlier)
     }
 
-    @Test func `a lagging follower is no rollback`() {
+    @Test func `a lagging follower is not a rollback`() {
         #expect(finding(mark(position(1, 9)), [1: reply([]), 2: reply([1])]) == nil)
     }
 
-    @Test func `a leader without the entry is one, and absent voters may have it`() {
+    @Test func `a leader without the entry is a rollback, and other voters may have the entry`() {
         let seen = mark(position(0, 5), position(1, 9))
         var replies: [UInt64: ProtoCompareReply] = [
             1: reply([0], leadsWithout: [1]), 2: reply([0]),
@@ -54,7 +54,7 @@ import Testing
         #expect(finding(seen, replies) == .init(ranges: [1], holders: [Self.node(3)]))
     }
 
-    @Test func `a holder still counts after it stopped, and during an election`() {
+    @Test func `a node with newer entries still counts after it stops, and during an election`() {
         let seen = mark(position(1, 9))
         let earlier = RollbackPlan.Finding(ranges: [1], holders: [Self.node(3)])
         #expect(finding(seen, [1: reply([]), 2: reply([])], after: earlier) == earlier)

@@ -11,7 +11,7 @@ import Testing
 
     private func at(_ milliseconds: UInt64) -> MonotonicTime { .init(milliseconds: milliseconds) }
 
-    @Test func `tries that write nothing do not prolong the wait`() {
+    @Test func `retries that write nothing do not extend the wait`() {
         var wait = RoomWait()
         wait.hear(standing, now: at(0))
         wait.hear(standing, now: at(limit - 1))
@@ -19,7 +19,7 @@ import Testing
         #expect(wait.isInVain(now: at(limit)))
     }
 
-    @Test func `a full log that gets on is not given up`() {
+    @Test func `progress on a full disk restarts the timeout`() {
         var wait = RoomWait()
         wait.hear(standing, now: at(0))
         wait.hear(gettingOn, now: at(limit - 1))
@@ -27,7 +27,7 @@ import Testing
         #expect(wait.isInVain(now: at(2 * limit)))
     }
 
-    @Test func `room ends the wait`() {
+    @Test func `free space ends the wait`() {
         var wait = RoomWait()
         wait.hear(standing, now: at(0))
         wait.hear(LogLane.Report(), now: at(1))

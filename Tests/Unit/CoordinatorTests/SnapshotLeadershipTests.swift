@@ -21,7 +21,9 @@ import Testing
     }
 
     @Test(arguments: Cause.allCases)
-    func `a leader stays until its snapshot is installed`(cause: Cause) async throws {
+    func `a leader does not transfer leadership until its snapshot is installed`(cause: Cause)
+        async throws
+    {
         let cluster = try TestCluster(count: 4) {
             TestCluster.smallLog(&$0)
             $0.raft.electionTimeoutMilliseconds = 5_000

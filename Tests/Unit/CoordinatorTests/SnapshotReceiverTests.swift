@@ -10,7 +10,7 @@ import Wire
 @Suite struct SnapshotReceiverTests {
     /// Term 0 marks a replacement that was not requested, and term 1 is over.
     @Test(arguments: [0, 1] as [UInt64])
-    func `snapshots that break off, or are not wanted, leave nothing behind`(
+    func `interrupted or unwanted snapshots leave no files behind`(
         term: UInt64
     ) async throws {
         try await withCluster(TestCluster(count: 1, founderCount: 1)) { cluster in
@@ -34,7 +34,7 @@ import Wire
             }
             await #expect(throws: SnapshotRefusal.damaged) { try await send(1) }
             try await send(bytes.count)
-            // The second answer comes after the end of the turn that has looked at it.
+            // The second response comes after the end of the loop turn that handled the snapshot.
             for _ in 0..<2 { _ = await host.state(of: testRange) }
             let folder = cluster.node(host.me).directory + "/snapshots"
             #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == [])

@@ -6,7 +6,7 @@ import Testing
 @testable import Coordinator
 
 @Suite(.serialized, .timeLimit(.minutes(5))) struct SnapshotRoomTests {
-    /// What a disk says that it has left.
+    /// A disk whose free space the test sets, and that counts how often it is sampled.
     private final class Disk: Sendable {
         private struct State {
             var freeBytes = 0
@@ -25,7 +25,7 @@ import Testing
         func grow() { state.withLock { $0.freeBytes = .max } }
     }
 
-    @Test func `a snapshot leaves the log some segments`() throws {
+    @Test func `a snapshot must leave free space for the reserved log segments`() throws {
         let room = HostRoom(
             freeBytes: { 10 * (RaftHostLimits.segmentsReserved + 6) }, segmentBytes: 10)
         try room.check(forSnapshotOf: 60)
@@ -33,7 +33,7 @@ import Testing
         try HostRoom(freeBytes: { nil }, segmentBytes: 10).check(forSnapshotOf: 61)
     }
 
-    @Test func `what is kept for a snapshot takes no more than the next one would`() {
+    @Test func `the log retained for a snapshot is bounded by the snapshot's size`() {
         let room = HostRoom(freeBytes: { nil }, segmentBytes: 10)
         let usual = RaftHostLimits.segmentsKeptForSnapshots
         #expect(room.segmentsKept(forSnapshotsOf: 0) == usual)
@@ -43,9 +43,9 @@ import Testing
         #expect(HostRoom(freeBytes: { little }, segmentBytes: 10).isShort)
     }
 
-    /// Were it by the disks alone, deleting would never end the lack of room: SQLite's files don't
-    /// shrink.
-    @Test func `what removed rows have left is room for new ones of their range, not for others`()
+    /// SQLite files do not shrink, so if only free disk space counted, deleting objects would never
+    /// end the shortage.
+    @Test func `space freed by deleted rows is reusable only within their range`()
         async throws
     {
         try await withCluster(TestCluster(rangeCount: 2)) { cluster in
@@ -64,7 +64,7 @@ import Testing
             #expect(!leader.hasRoomWithin(testRange))
             set(RaftHostLimits.reusableBytesMin, in: testRange)
             #expect(leader.hasRoomWithin(testRange))
-            // The log needs some besides.
+            // The log also needs some free disk space.
             leader.setCramped([voters[0]: half, voters[1]: half - 1])
             #expect(leader.hasRoomWithin(testRange))
             leader.setCramped([voters[0]: half - 1, voters[1]: half - 1])
@@ -72,14 +72,14 @@ import Testing
         }
     }
 
-    @Test func `a disk is short of room when less than the reserve is free`() {
+    @Test func `a disk is low on space when less than the reserve is free`() {
         let reserved = RaftHostLimits.segmentsForDeletions * 10
         #expect(HostRoom(freeBytes: { reserved }, segmentBytes: 10).left?.isShort == false)
         #expect(HostRoom(freeBytes: { reserved - 1 }, segmentBytes: 10).left?.isShort == true)
         #expect(HostRoom(freeBytes: { nil }, segmentBytes: 10).left == nil)
     }
 
-    @Test func `clients add nothing while most voters lack room, and remove what they like`()
+    @Test func `while most voters are low on space, additions are refused and deletions allowed`()
         async throws
     {
         try await withCluster(TestCluster()) { cluster in
@@ -110,15 +110,15 @@ import Testing
         }
     }
 
-    /// What was written meanwhile goes where there is less room than another snapshot takes, and a
-    /// newcomer needs that one, and another.
+    /// The log must retain the entries written during the transfer, as long as they take less space
+    /// than another snapshot. Otherwise the newcomer would need one snapshot after another.
     @Test func `a large snapshot is sent once, however much is written meanwhile`() async throws {
         let cluster = try TestCluster(count: 4) {
             TestCluster.smallLog(&$0)
             $0.segmentBytes = 16 << 10
             $0.raft.tailBytesMax = 64 << 10
             $0.raft.appendBytesMax = 64 << 10
-            // Another leader has not kept them.
+            // Avoid a leader change: a new leader would not have retained the entries.
             $0.raft.electionTimeoutMilliseconds = 5_000
         }
         try await withCluster(cluster) { cluster in
@@ -156,7 +156,7 @@ import Testing
         }
     }
 
-    @Test func `a newcomer waits until its leader has room for a snapshot`() async throws {
+    @Test func `a newcomer waits until its leader has free space for a snapshot`() async throws {
         let disk = Disk()
         let cluster = try TestCluster(count: 4) {
             TestCluster.smallLog(&$0)
@@ -168,7 +168,8 @@ import Testing
             let newcomer = cluster.nodes[3].id
             try await cluster.start(newcomer)
             try await cluster.change(.addLearner(newcomer))
-            // Refused, and tried again: all four look 20 times a second besides.
+            // The snapshot is refused and retried. All four nodes also sample the disk 20 times a
+            // second.
             let before = disk.questionCount
             let isTriedAgain = await TestCluster.wait { disk.questionCount > before + 300 }
             #expect(isTriedAgain)

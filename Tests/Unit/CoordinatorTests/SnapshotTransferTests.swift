@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func `kept files go when they expire or are superseded`() throws {
+    @Test func `retained snapshot files are deleted when they expire or are superseded`() throws {
         let folder = NSTemporaryDirectory() + "kept-" + UUID().uuidString
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }

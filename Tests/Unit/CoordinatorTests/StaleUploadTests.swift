@@ -79,7 +79,7 @@ private final class LoneRange: Consensus {
         try apply(at: time) { $0.raiseSweepFence.beforeS = UInt32(milliseconds / 1000) }
     }
 
-    /// Keys of the uploads under way.
+    /// The keys of the uploads in progress.
     func uploads() throws -> [String] {
         let query = ProtoRangeQuery.with {
             $0.listUploads.bucket = 1
@@ -118,7 +118,7 @@ private final class LoneRange: Consensus {
     func transferLeadership(_ range: RangeID, to node: NodeID) async {}
 }
 
-/// What becomes of uploads whose clients are gone: after seven days here, with a sweep age of one.
+/// Abandoned multipart uploads, with an expiry of seven days and a sweep age of one day.
 @Suite struct StaleUploadTests {
     private static let day: Int64 = 86_400_000
     private static let start: Int64 = 20_000 * day
@@ -148,19 +148,19 @@ private final class LoneRange: Consensus {
         return group
     }
 
-    @Test func `an upload to which nothing was added for long is aborted, no other`() async throws {
+    @Test func `only an upload without recent parts is aborted`() async throws {
         let group = try threeUploads()
         let clock = WallClock(Self.start + 8 * Self.day)
         let worker = worker(group, clock)
         var place = StaleUploadPlace()
-        // A new leader has yet to hear of the fence.
+        // A new leader has not read the sweep fence yet.
         #expect(try await worker.round(range, &place) == 0)
         #expect(try await worker.round(range, &place) == 1)
         #expect(try group.uploads() == ["alive", "young"])
         #expect(try await worker.round(range, &place) == 0)
     }
 
-    @Test func `an upload that only one replica finds stale stays`() async throws {
+    @Test func `an upload that only one replica finds stale is kept`() async throws {
         let group = try threeUploads()
         let worker = worker(
             group, WallClock(Self.start + 8 * Self.day), witness: .init(isEmpty: true))
@@ -170,20 +170,20 @@ private final class LoneRange: Consensus {
         #expect(try group.uploads().count == 3)
     }
 
-    @Test func `a clock that is ahead alone makes no upload old`() async throws {
+    @Test func `a single clock that is ahead does not make an upload stale`() async throws {
         let group = try threeUploads()
         let clock = WallClock(Self.start + 100 * Self.day)
         let worker = worker(group, clock)
         var place = StaleUploadPlace()
         for _ in 0..<3 { _ = try await worker.round(range, &place) }
         #expect(try group.uploads() == ["alive", "young"])
-        // The others agree: it is that late.
+        // The sweep fence confirms that the time is right.
         try group.raiseFence(to: Self.start + 99 * Self.day, at: Self.start + 100 * Self.day)
         for _ in 0..<2 { _ = try await worker.round(range, &place) }
         #expect(try group.uploads() == [])
     }
 
-    @Test func `where they never expire, all stay`() async throws {
+    @Test func `without an expiry, all uploads are kept`() async throws {
         let group = try threeUploads()
         let worker = worker(group, WallClock(Self.start + 100 * Self.day), expiry: nil)
         var place = StaleUploadPlace()
@@ -191,7 +191,7 @@ private final class LoneRange: Consensus {
         #expect(try group.uploads() == ["abandoned", "alive", "young"])
     }
 
-    @Test func `rounds go on where the last one ended, and begin again`() async throws {
+    @Test func `each round resumes where the last one ended, and wraps around`() async throws {
         let group = try LoneRange()
         let count = CoordinatorLimits.uploadsPerRound + 1
         for number in 0..<count { _ = try group.begin("\(number)", at: Self.start) }

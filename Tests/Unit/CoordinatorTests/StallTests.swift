@@ -17,7 +17,7 @@ struct StallTests {
         #expect(stalled == [10, 11])
     }
 
-    @Test func `a ping behind a moving backlog is no stall, and is sent once`() {
+    @Test func `a ping behind a moving backlog is not a stall, and is sent once`() {
         let completed = Mutex<UInt64>(0)
         let pings = Mutex<[StallProbe.Done]>([])
         var probe = StallProbe.ping(

@@ -7,7 +7,7 @@ import NIOPosix
 import SwiftProtobuf
 import Wire
 
-/// A coordinator that says who it is, and answers one method.
+/// A coordinator that responds to probes and to one other method.
 struct StubCoordinator {
     static let client = NodeID(high: 0, low: 3)
     static let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
@@ -37,7 +37,7 @@ struct StubCoordinator {
         port = try await PortListener.bind(settings)
     }
 
-    /// Those of a storage node whose only seed is this coordinator's address.
+    /// The pool and follower of a storage node whose only seed is this coordinator's address.
     func follower() throws -> (WirePool, ClusterFollower) {
         let addresses = AddressBook()
         let pool = WirePool(

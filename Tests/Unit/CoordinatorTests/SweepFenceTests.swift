@@ -24,14 +24,14 @@ import Testing
         #expect(SweepFence.time(leader: Self.now, storageNode: ahead) == Self.now)
     }
 
-    @Test func `no clock makes it trap or wrap around`() {
+    @Test func `no clock value makes the fence trap or wrap around`() {
         for now in [Int64.min + Self.day, -1, 0, Self.day, Int64.max] {
             let fence = SweepFence.due(now: now, ageMilliseconds: Self.day, fence: 0)
             #expect(fence == nil || now > Self.day)
         }
     }
 
-    @Test func `with an age of seconds it moves every second`() {
+    @Test func `with a SWEEP_AGE of seconds the fence moves every second`() {
         #expect(SweepFence.due(now: 10_000, ageMilliseconds: 2_000, fence: 7) == 8)
         #expect(SweepFence.due(now: 9_500, ageMilliseconds: 2_000, fence: 7) == nil)
     }

@@ -3,7 +3,7 @@ import Testing
 @testable import Coordinator
 
 @Suite struct SyncTimeTests {
-    @Test func `it measures one sync, without the wait for the one before`() {
+    @Test func `the sync time excludes the wait for the previous sync`() {
         var time: SyncTime = SyncTime()
         time.wait(since: 1_000)
         time.complete(total: 1, now: 3_000)

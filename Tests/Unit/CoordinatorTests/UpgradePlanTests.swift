@@ -55,7 +55,8 @@ import Wire
     }
 
     @Test(arguments: [ProtoMembership.lost, .left])
-    func `a coordinator that is gone counts while it is in a group`(membership: ProtoMembership) {
+    func `a lost or removed coordinator counts while it is in a group`(membership: ProtoMembership)
+    {
         let all = [Self.message(1, rules: 3), Self.message(2, rules: 2, membership)]
         #expect(plan(all, members: [1, 2]).supported == 2)
         #expect(plan(all, members: [1]).supported == 3)
@@ -102,7 +103,7 @@ import Wire
         }
     }
 
-    @Test func `a process that meets unknown rules says so when it ends`() {
+    @Test func `an unknown feature version is reported as the reason for exiting`() {
         let unknown = CatalogueError.unknownRules(path: "a", found: 2, known: 1)
         #expect(RaftHostError.whileRunning(.system, unknown) == .catalogue(.system, unknown))
         let full = RaftHostError.whileRunning(.system, .full(path: "a"))

@@ -28,7 +28,7 @@ import Testing
         ).next
     }
 
-    @Test func `the only voter gains two voters at once, and none that does not respond`() {
+    @Test func `a sole voter promotes two learners at once, and only if both are healthy`() {
         func step(third: VoterPlan.Health) -> VoterPlan.Step {
             let healthy = VoterPlan.Coordinator(.healthy, zone: "", joinedMilliseconds: 0)
             var other = healthy
@@ -83,19 +83,19 @@ import Testing
         #expect(preferred(["a", "a", "a", "b", ""]) == Set([1, 4, 5].map(node)))
     }
 
-    @Test func `a silent voter is waited for`() {
+    @Test func `an unresponsive voter is not replaced yet`() {
         #expect(
             plan(voters: [1, 2, 3], learners: [4: true], healthy: [1, 2, 4], silent: [3]) == .none)
     }
 
-    @Test func `a group has no more members than it may`() {
+    @Test func `a group does not grow beyond the member limit`() {
         let last = UInt64(RaftLimits.membersMax)
         let learners = Dictionary(uniqueKeysWithValues: (6...last).map { ($0, true) })
         let all = Array(1...last + 1)
         #expect(plan(voters: [1, 2, 3, 4, 5], learners: learners, healthy: all) == .none)
     }
 
-    @Test func `a lost voter goes when its replacement has caught up, which votes after that`() {
+    @Test func `a lost voter is removed once its replacement has caught up, which then votes`() {
         #expect(
             plan(voters: [1, 2, 3], healthy: [1, 2, 4], lost: [3]) == .addLearner(node(4)))
         #expect(
@@ -108,8 +108,8 @@ import Testing
                 == .promote(node(4)))
     }
 
-    /// Its disk may be too small, or answer nothing.
-    @Test func `a newcomer that does not catch up keeps out no other`() {
+    /// The learner's disk may be too small, or unresponsive.
+    @Test func `a learner that does not catch up does not block another replacement`() {
         let voters: [UInt64] = [1, 2, 3]
         #expect(
             plan(voters: voters, learners: [4: false], healthy: [1, 2, 4, 5], lost: [3])
@@ -120,8 +120,8 @@ import Testing
     }
 
     /// Found by `simulate cluster --scenario lost-coordinator --seed 7`: four voters, two of them
-    /// lost with their disks, elect nobody ever again.
-    @Test func `a replacement that is lost as well leaves a group that goes on`() {
+    /// lost with their disks, can never elect a leader again.
+    @Test func `the group keeps its quorum if the replacement is lost as well`() {
         // At each step of a replacement the newcomer is lost: two voters of at most three remain.
         #expect(
             plan(voters: [1, 2, 3], learners: [4: true], healthy: [1, 2, 5], lost: [3, 4])
@@ -139,7 +139,7 @@ import Testing
         #expect(plan(voters: [1, 2, 3], healthy: [1, 2], lost: [3]) == .none)
     }
 
-    @Test func `a voter that an operator has removed goes at once`() {
+    @Test func `a voter that an operator has removed leaves the group at once`() {
         #expect(plan(voters: [1, 2, 3], healthy: [1, 2], left: [3]) == .remove(node(3)))
         #expect(plan(voters: [1, 2, 3], healthy: [1], silent: [2], left: [3]) == .none)
     }

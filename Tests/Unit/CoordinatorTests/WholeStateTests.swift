@@ -6,7 +6,7 @@ import Messages
 import Testing
 import Wire
 
-/// Who starts, or is far behind, gets the whole state of the system range in one message.
+/// A node that starts, or is far behind, gets the whole state of the system range in one message.
 struct WholeStateTests {
     private let now: Int64 = 1 << 41
     private let user = String(repeating: "u", count: UserName.bytesMax)

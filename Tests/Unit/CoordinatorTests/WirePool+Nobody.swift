@@ -4,7 +4,7 @@ import NIOPosix
 import Wire
 
 extension WirePool {
-    /// Of a coordinator that knows no address.
+    /// A coordinator's pool that knows no addresses, so that every call fails.
     static func reachingNobody(_ logger: Logger) throws -> WirePool {
         let certificates = try NodeCertificates(
             identity: PeerIdentity(node: NodeID(high: 0, low: 9), role: .coordinator),

@@ -4,14 +4,14 @@ import Testing
 @Suite struct ChecksumTests {
     private let check = Array("123456789".utf8)
 
-    @Test func `check values of the CRC catalogue`() {
+    @Test func `the CRCs match the check values of the CRC catalogue`() {
         #expect(CRC32C.of(check) == 0xE306_9283)
         #expect(CRC32.of(check) == 0xCBF4_3926)
         #expect(CRC64NVME.of(check) == 0xAE8B_1486_0A79_9888)
     }
 
     @Test(arguments: 0..<50 as Range<UInt64>)
-    func `pieces give the same as the whole`(seed: UInt64) {
+    func `incremental updates give the same CRC as one call`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let bytes = (0..<Int.random(in: 0...5000, using: &random)).map { _ in
             UInt8.random(in: 0...255, using: &random)

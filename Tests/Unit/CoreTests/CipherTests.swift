@@ -5,7 +5,7 @@ import Testing
     private let key = [UInt8](0..<32)
     private let nonce = [UInt8](repeating: 7, count: 12)
 
-    @Test func `the GCM specification's test case 16`() throws {
+    @Test func `encryption matches test case 16 of the GCM specification`() throws {
         let key = try #require(
             Hex.decode("feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308"))
         let nonce = try #require(Hex.decode("cafebabefacedbaddecaf888"))
@@ -36,7 +36,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 15, 16, 17, 65536])
-    func `opens what it sealed, and nothing else`(count: Int) {
+    func `only unmodified ciphertext with the same nonce and data decrypts`(count: Int) {
         let plain = [UInt8](repeating: 3, count: count)
         var cipher = BlockCipher(key: key)
         var sealed = cipher.seal(plain, nonce: nonce)
@@ -53,7 +53,7 @@ import Testing
         #expect(short == nil)
     }
 
-    @Test func `works in place`() {
+    @Test func `encryption and decryption work in place`() {
         var cipher = BlockCipher(key: key)
         var bytes = Array("in place".utf8) + [UInt8](repeating: 0, count: 16)
         let expected = cipher.seal(Array("in place".utf8), nonce: nonce)
@@ -70,7 +70,7 @@ import Testing
         #expect(Array(bytes[..<8]) == Array("in place".utf8))
     }
 
-    @Test func `digests of the standards' examples`() {
+    @Test func `digests match the examples of their standards`() {
         let abc = Array("abc".utf8)
         #expect(Hex.encode(Digest.of(abc, .md5)) == "900150983cd24fb0d6963f7d28e17f72")
         #expect(Hex.encode(Digest.of(abc, .sha1)) == "a9993e364706816aba3e25717850c26c9cd0d89d")

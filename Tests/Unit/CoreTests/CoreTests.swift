@@ -2,7 +2,7 @@
 import Testing
 
 @Suite struct CoreTests {
-    @Test func `the limits agree with each other`() {
+    @Test func `the limits are consistent with each other`() {
         Limits.check()
         #expect(Limits.sealedBytes(ofPlain: 0) == 0)
         #expect(Limits.sealedBytes(ofPlain: 1) == 17)
@@ -24,7 +24,7 @@ import Testing
         #expect(NodeID(hex: "xyz") == nil)
     }
 
-    @Test func `a chunk knows its partition and its birth`() {
+    @Test func `a chunk id encodes its partition and creation time`() {
         var random = SeededRandom(seed: 2)
         for partition in PartitionID.all {
             let time = Int64.random(in: 0..<4_294_967_296_000, using: &random)
@@ -51,15 +51,15 @@ import Testing
             ("100Gi", 100 << 30), (".5GiB", 1 << 29), ("1.1KiB", 1126), ("\t2 k\r", 2000),
             ("1 000 MB", 1_000_000_000), ("7B", 7),
         ] as [(String, Int)])
-    func `sizes`(text: String, bytes: Int) { #expect(ByteSize.parse(text) == bytes) }
+    func `sizes are parsed`(text: String, bytes: Int) { #expect(ByteSize.parse(text) == bytes) }
 
     @Test(arguments: [
         "", "KiB", "-1", "1,5GB", "1.5", "1.GB", "1.2.3GB", ".", "1e3", "1iB", "1GBB", "8 parsecs",
         "99999999999999999999", "9999999TiB",
     ])
-    func `what is no size`(text: String) { #expect(ByteSize.parse(text) == nil) }
+    func `invalid sizes are refused`(text: String) { #expect(ByteSize.parse(text) == nil) }
 
-    @Test func `sizes for people`() {
+    @Test func `sizes are formatted in readable units`() {
         #expect(ByteSize.format(0) == "0 B")
         #expect(ByteSize.format(1536) == "1.5 KiB")
         #expect(ByteSize.format(64 << 10) == "64 KiB")
@@ -72,7 +72,7 @@ import Testing
         ("1H30M", .seconds(5400)), (" 90 minutes\r", .seconds(5400)), ("2w", .seconds(1_209_600)),
         ("1d1s1ms", .milliseconds(86_401_001)), ("0", .zero),
     ])
-    func `durations`(text: String, duration: Duration) {
+    func `durations are parsed`(text: String, duration: Duration) {
         #expect(DurationText.parse(text) == duration)
     }
 
@@ -80,7 +80,7 @@ import Testing
         "", "10", "m", "-1s", "1,5h", "5 years", "1h30", "30m1h", "1h1h", "1 0m", "3M",
         "1000000001d", "1000000000d1ms",
     ])
-    func `what is no duration`(text: String) { #expect(DurationText.parse(text) == nil) }
+    func `invalid durations are refused`(text: String) { #expect(DurationText.parse(text) == nil) }
 
     @Test func `control and invisible characters are escaped, other text is not`() {
         #expect("a\r\n\tb\u{1B}[2J".printable == #"a\r\n\tb\u001b[2J"#)

@@ -25,7 +25,7 @@ import Testing
         #expect(other.node != first.node)
     }
 
-    @Test func `the cluster is kept once known and never exchanged`() throws {
+    @Test func `the cluster id is stored once known, and never replaced`() throws {
         defer { try? FileManager.default.removeItem(atPath: scratch) }
         let cluster = ClusterID(high: 1, low: 2)
         try open(scratch).join(cluster)
@@ -57,7 +57,7 @@ import Testing
         ) { try open(scratch, .gateway) }
     }
 
-    @Test func `a raised format is not taken for damage`() throws {
+    @Test func `a raised format version is not mistaken for damage`() throws {
         defer { try? FileManager.default.removeItem(atPath: scratch) }
         try open(scratch).join(ClusterID(high: 1, low: 2))
         var expected = try open(scratch).identity
@@ -100,7 +100,7 @@ import Testing
         #expect(try String(contentsOfFile: scratch + "/node.json", encoding: .utf8) == text)
     }
 
-    @Test func `a directory with other files is not taken for a new node`() throws {
+    @Test func `a directory with other files is not mistaken for a new node`() throws {
         defer { try? FileManager.default.removeItem(atPath: scratch) }
         try FileManager.default.createDirectory(
             atPath: scratch, withIntermediateDirectories: true)
@@ -133,7 +133,7 @@ import Testing
         }
     }
 
-    @Test func `identities are kept in a fixed form`() throws {
+    @Test func `the JSON format of an identity does not change`() throws {
         let text = #"""
             {"cluster": "000000000000000100000000000000ff", "format": 1,
              "node": "0123456789abcdef0123456789abcdef", "role": "gateway"}

@@ -20,17 +20,17 @@ import Testing
         "[::1]9000",
         "256.1.1.1:1", "1.2.3:1", "01.2.3.4:1", "-a:1", "a..b:1", "http://a:1", "a:+1", "é:1",
     ])
-    func `anything else is refused`(text: String) {
+    func `malformed addresses are refused`(text: String) {
         #expect(HostPort(text, defaultPort: 7) == nil)
     }
 
-    @Test func `any port is for those who listen`() {
+    @Test func `port 0 is allowed only for listening addresses`() {
         #expect(HostPort("127.0.0.1:0") == nil)
         #expect(HostPort("127.0.0.1:0", mayBeAny: true)?.port == 0)
         #expect(HostPort("127.0.0.1:65536", mayBeAny: true) == nil)
     }
 
-    @Test func `the port must be there unless there is another to take`() {
+    @Test func `the port is required unless there is a default`() {
         #expect(HostPort("a") == nil)
     }
 }

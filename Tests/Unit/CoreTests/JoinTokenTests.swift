@@ -9,7 +9,7 @@ struct JoinTokenTests {
             role: role, fingerprint: String(repeating: "0a", count: 32), using: &random)
     }
 
-    @Test func `a token is read as it was written`() {
+    @Test func `a token round-trips through its text`() {
         for role in [NodeRole.storage, .gateway] {
             let token = token(role)
             #expect(JoinToken(token.text) == token)
@@ -17,7 +17,7 @@ struct JoinTokenTests {
         #expect(token().text != token().text)
     }
 
-    @Test func `what is no token is none`() {
+    @Test func `malformed tokens are refused`() {
         let text = token().text
         for bad in [
             "", "dst1", text.dropLast() + "", text + "0", "dst2" + text.dropFirst(4),

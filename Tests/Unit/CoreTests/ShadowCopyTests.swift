@@ -8,7 +8,9 @@ struct ShadowCopyTests {
         ("\0\0\0\0\0\0\0\0\0\0", "0123456789"), ("abcdefghij", "abcdefghij"),
         ("0123456789,ab", "0123456789,ab"),
     ])
-    func `damage is undone, and a rewrite stands`(found: String, expected: String) throws {
+    func `a damaged file is restored from its shadow copy, and a rewritten one is kept`(
+        found: String, expected: String
+    ) throws {
         let path = FileManager.default.temporaryDirectory.path + "/shadow-\(UUID())"
         defer { for suffix in ["", ShadowCopy.suffix] { unlink(path + suffix) } }
         for (name, text) in [

@@ -9,13 +9,13 @@ import Testing
         }
     }
 
-    @Test func `it follows the recent speed`() {
+    @Test func `the estimate follows the recent speed`() {
         #expect(
             texts([(0, 9_000), (1, 8_900), (10, 8_000), (60, 3_000), (120, 2_940)])
                 == ["", "", ", about 80 s left", ", about 30 s left", ", about 49 min left"])
     }
 
-    @Test func `it says nothing without progress, after more work has come, or at the end`() {
+    @Test func `there is no estimate without progress, after more work arrives, or at the end`() {
         #expect(texts([(0, 50), (9, 50), (10, 70), (20, 0)]) == ["", "", "", ""])
     }
 }

@@ -45,7 +45,7 @@ private final class LineCounter: LogHandler {
         #expect(found == ["a:1", "b:1"])
     }
 
-    @Test func `a silent source means the last answer`() async {
+    @Test func `a failing or empty source falls back to its last result`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let plugin = ScriptedPlugin([.peers("a:1"), .down, .peers(), .peers("c:1")])
         let candidates = candidates(plugin)
@@ -57,7 +57,7 @@ private final class LineCounter: LogHandler {
         #expect(answers == [["a:1"], ["a:1"], ["a:1"], ["c:1"]])
     }
 
-    @Test func `a source that finds nobody says so once, and why`() async {
+    @Test func `a source that finds no peers logs that once`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let counter = LineCounter()
         let plugin = ScriptedPlugin([.peers(), .peers(), .peers("a:1"), .peers()])
@@ -73,13 +73,13 @@ private final class LineCounter: LogHandler {
                 ])
     }
 
-    @Test func `the last answer outlives the process`() async {
+    @Test func `the last result survives a restart`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         _ = await candidates(StaticDiscovery(seeds: seeds("a:1"))).find()
         #expect(await candidates(ScriptedPlugin([.down])).find() == ["a:1"])
     }
 
-    @Test func `a damaged file is an empty one`() async throws {
+    @Test func `a damaged file is treated as empty`() async throws {
         defer { try? FileManager.default.removeItem(atPath: path) }
         try "[\"a".write(toFile: path, atomically: true, encoding: .utf8)
         #expect(await candidates(ScriptedPlugin([.down])).find().isEmpty)
@@ -92,7 +92,7 @@ private final class LineCounter: LogHandler {
         #expect(found.count == Candidates.countMax)
     }
 
-    @Test func `one that fails hides nobody of the others`() async {
+    @Test func `a failing source does not hide the peers of other sources`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let candidates = candidates(
             ScriptedPlugin([.down], name: "bad"), StaticDiscovery(seeds: seeds("a:1")))
@@ -104,7 +104,7 @@ private final class LineCounter: LogHandler {
         #expect(report.problems == ["discovery bad: down"])
     }
 
-    @Test func `until all have answered the list on disk stands in`() async {
+    @Test func `the list on disk is used until all sources have responded`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         _ = await candidates(StaticDiscovery(seeds: seeds("old:1"))).find()
         let bad = ScriptedPlugin([.down, .peers("b:1")], name: "bad")
@@ -114,7 +114,7 @@ private final class LineCounter: LogHandler {
         #expect(await candidates.find() == ["a:1", "b:1"])
     }
 
-    @Test func `only coordinators and who may be one are candidates`() async {
+    @Test func `only coordinators and peers of unknown role are candidates`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         var found = Discovered()
         found.peers = [("a", NodeRole.coordinator), ("b", .storage), ("c", .gateway), ("d", nil)]
@@ -123,7 +123,7 @@ private final class LineCounter: LogHandler {
         #expect(found.notCandidates.map(\.reason) == ["role is storage", "role is gateway"])
     }
 
-    @Test func `a part of a list removes nobody`() async {
+    @Test func `a partial list removes no candidates`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let candidates = candidates(
             ScriptedPlugin([.peers("a:1", "b:1"), .peers("c:1", isPartial: true), .peers("c:1")]))
@@ -152,7 +152,7 @@ private final class LineCounter: LogHandler {
             ])
     }
 
-    @Test func `callers that ask all the time cost no more calls`() async {
+    @Test func `frequent callers cause no additional API calls`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let plugin = ScriptedPlugin([.peers("a:1")], price: .calls)
         let candidates = candidates(plugin)

@@ -14,7 +14,7 @@ import Testing
             tags: role.map { ["dst-role": $0] } ?? [:])
     }
 
-    @Test func `who can't be asked is left out with the reason`() {
+    @Test func `an unusable instance is left out, with the reason`() {
         var list = CloudInstanceList()
         list.instances = [
             instance("a", ["10.0.0.1"], role: "coordinator"), instance("b", ["fd00::1", "x"]),

@@ -14,7 +14,7 @@ import Testing
 
     private var asked: [UInt8] { DNSZone.encoded("a.example") + [0, 1, 0, 1] }
 
-    @Test func `a question is what RFC 1035 draws`() {
+    @Test func `a query is encoded as in RFC 1035`() {
         #expect(
             DNSMessage.query(id: 0x1234, question)
                 == [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1]
@@ -38,14 +38,14 @@ import Testing
         arguments: [
             // To itself, forward, to each other, beyond the end.
             [0xC0, 26], [0xC0, 40], [0xC0, 27], [0xFF, 0xFF], [0x40, 0], [0x80, 0], [63], [],
-        ] as [[UInt8]]) func `pointers that lead nowhere are refused`(name: [UInt8])
+        ] as [[UInt8]]) func `invalid compression pointers are refused`(name: [UInt8])
     {
         let bytes = header(answers: 1) + asked + name
         #expect(DNSMessage.parse(bytes) == nil)
         #expect(DNSMessage.parse(bytes + [0, 1, 0, 1, 0, 0, 0, 1, 0, 4, 1, 2, 3, 4]) == nil)
     }
 
-    @Test func `pointers in a row are counted`() {
+    @Test func `chains and loops of compression pointers are bounded`() {
         // A ladder of pointers, each to the one before it.
         var bytes = header(answers: 1) + [0] + [0, 1, 0, 1]
         var last = UInt8(12)
@@ -63,14 +63,14 @@ import Testing
     @Test(
         arguments: [
             0x0180, 0x8980, 0x9180,
-        ] as [UInt16]) func `what is no reply is dropped`(flags: UInt16)
+        ] as [UInt16]) func `a message that is not a standard response is dropped`(flags: UInt16)
     {
-        // Other opcodes and questions are none of ours.
+        // Queries and other opcodes are ignored.
         #expect(DNSMessage.parse(header(flags: flags) + asked) == nil)
     }
 
     @Test(arguments: 0..<40 as Range<UInt64>)
-    func `no bytes stop the process`(seed: UInt64) {
+    func `corrupted responses cause no crash`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         for _ in 0..<100 { mangle(using: &random) }
     }

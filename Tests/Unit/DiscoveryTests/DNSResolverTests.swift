@@ -28,17 +28,17 @@ import Testing
         return try await plugin.find().peers.map { "\($0.address)" }
     }
 
-    @Test func `addresses come with the port of the name`() async throws {
+    @Test func `A records use the port given with the name`() async throws {
         let found = try await find(resolver(ScriptedDNS(zone)), "c.example:9000")
         #expect(found == ["10.0.0.1:9000", "10.0.0.2:9000"])
     }
 
-    @Test func `services come with their own`() async throws {
+    @Test func `SRV records use their own ports`() async throws {
         let found = try await find(resolver(ScriptedDNS(zone)), "_dst._tcp.example")
         #expect(Set(found) == ["10.0.0.1:9100", "10.0.0.2:9100", "10.0.0.4:9200"])
     }
 
-    @Test func `aliases are followed, and loops end`() async throws {
+    @Test func `aliases are followed, and a loop is an error`() async throws {
         let found = try await find(resolver(ScriptedDNS(zone)), "alias.example:1")
         #expect(found == ["10.0.0.1:1", "10.0.0.2:1"])
         await #expect(throws: DiscoveryError.dns(.aliasLoop("loop.example"))) {
@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test func `one name that fails hides no other`() async throws {
+    @Test func `a name that fails does not hide the other names`() async throws {
         let plugin = DNSDiscovery(
             names: [.host(HostPort("loop.example:1")!), .host(HostPort("d.example:1")!)],
             resolver: resolver(ScriptedDNS(zone)))
@@ -55,14 +55,14 @@ import Testing
         #expect(found.isPartial && found.leftOut.map(\.what) == ["loop.example:1"])
     }
 
-    @Test func `an unknown name is no error`() async throws {
+    @Test func `an unknown name is not an error`() async throws {
         let plugin = DNSDiscovery(
             names: [.host(HostPort("nobody.example:1")!)], resolver: resolver(ScriptedDNS(zone)))
         let found = try await plugin.find()
         #expect(found.peers.isEmpty && found.leftOut.count == 1)
     }
 
-    @Test func `answers are kept for their time, within bounds`() async throws {
+    @Test func `responses are cached for their TTL, within bounds`() async throws {
         let transport = ScriptedDNS(zone)
         let resolver = resolver(transport)
         for _ in 0..<3 { _ = try await resolver.find("c.example", .a) }
@@ -71,7 +71,7 @@ import Testing
         clocks.advance(DiscoveryLimits.dnsTTLMax)
         _ = try await resolver.find("c.example", .a)
         #expect(transport.questions.count == 2)
-        // A no is kept, too.
+        // A negative response is cached too.
         for _ in 0..<3 { _ = try await resolver.find("nobody.example", .a) }
         #expect(transport.questions.count == 3)
         clocks.advance(DiscoveryLimits.dnsTTLMax)
@@ -89,7 +89,7 @@ import Testing
         #expect(transport.questions.last == "udp d.example 1")
     }
 
-    @Test func `the next server is asked where one is silent or fails`() async throws {
+    @Test func `the next server is queried if one is unresponsive or fails`() async throws {
         let zone = zone
         let (silent, failing) = (HostPort("10.0.0.1:53")!, HostPort("10.0.0.2:53")!)
         let transport = ScriptedDNS([
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test func `a reply to another question does not count`() async {
+    @Test func `a response with another query id is ignored`() async {
         let zone = zone
         let transport = ScriptedDNS([
             ScriptedDNS.server: { query, _ in
@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    @Test func `a reply that is cut is asked for by TCP`() async throws {
+    @Test func `a truncated response is retried over TCP`() async throws {
         let zone = zone
         let transport = ScriptedDNS([
             ScriptedDNS.server: { query, isStream in
@@ -169,7 +169,7 @@ import Testing
 
 /// The transport over real sockets.
 @Suite struct DNSTransportTests {
-    /// Answers datagrams twice: first with another id, as a stranger would.
+    /// Responds to a datagram with a wrong id, then with no bytes, then correctly.
     private final class Server: ChannelInboundHandler, Sendable {
         typealias InboundIn = AddressedEnvelope<ByteBuffer>
         typealias OutboundOut = AddressedEnvelope<ByteBuffer>
@@ -190,7 +190,7 @@ import Testing
         }
     }
 
-    @Test func `a datagram that answers is taken, others are dropped`() async throws {
+    @Test func `the matching datagram is accepted, and others are dropped`() async throws {
         let group = MultiThreadedEventLoopGroup.singleton
         let server = try await DatagramBootstrap(group: group)
             .channelInitializer { $0.pipeline.addHandler(Server()) }
@@ -204,7 +204,7 @@ import Testing
         await #expect(throws: DNSError.self) { try await resolver.find("b.example", .a) }
     }
 
-    @Test func `TCP carries what a datagram can't`() async throws {
+    @Test func `a response over TCP is reassembled from its pieces`() async throws {
         let group = MultiThreadedEventLoopGroup.singleton
         let server = try await ServerBootstrap(group: group)
             .childChannelInitializer { channel in

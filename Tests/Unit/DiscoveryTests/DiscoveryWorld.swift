@@ -5,7 +5,7 @@ import Synchronization
 
 @testable import Discovery
 
-/// Answers from a script; the last answer stays.
+/// Returns scripted results in order, and repeats the last one.
 final class ScriptedPlugin: DiscoveryPlugin {
     typealias Answer = Result<Discovered, DiscoveryError>
 
@@ -41,7 +41,7 @@ extension ScriptedPlugin.Answer {
     static var down: Self { .failure(.unavailable("down")) }
 }
 
-/// Time that tests move.
+/// Clocks that the test advances.
 final class ManualClocks: Clocks {
     private let milliseconds = Mutex<Int64>(1_700_000_000_000)
 
@@ -65,7 +65,7 @@ struct DNSZone: Sendable {
 
     var records: [String: [Data]] = [:]
     var ttl: UInt32 = 60
-    /// No such name, or a name without the type, is said with a SOA.
+    /// The TTL of the SOA record in a negative response.
     var negativeTTL: UInt32 = 60
 
     func reply(to query: [UInt8], isTruncated: Bool = false) -> [UInt8] {

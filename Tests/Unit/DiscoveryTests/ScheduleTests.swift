@@ -9,7 +9,7 @@ import Testing
         MonotonicTime(milliseconds: UInt64(1_000_000 + seconds * 1000))
     }
 
-    @Test func `limits fit each other`() { DiscoveryLimits.check() }
+    @Test func `the limits are consistent with each other`() { DiscoveryLimits.check() }
 
     /// Simulates 250 ms polling; returns when rounds were started.
     private func run(
@@ -60,7 +60,7 @@ import Testing
         #expect(starts.count > 40)
     }
 
-    @Test func `where nobody waits two calls take two minutes`() {
+    @Test func `a background refresh waits a minute for each call of the last round`() {
         var schedule = DiscoverySchedule(price: .calls)
         #expect(schedule.isStale(time(0)))
         schedule.began(time(0))
@@ -69,20 +69,20 @@ import Testing
         #expect(!schedule.isDue(time(12)) && schedule.isDue(time(13)))
     }
 
-    @Test func `a start is answered soon`() {
+    @Test func `the first rounds after startup are frequent`() {
         #expect(run(.calls, seconds: 15).count >= 2)
         #expect(run(.packets, seconds: 15).count >= 14)
         #expect(run(.nothing, seconds: 15).count == 60)
     }
 
-    @Test func `what the source asks for is kept`() {
+    @Test func `a source's retry-after delay is respected`() {
         var schedule = DiscoverySchedule(price: .calls)
         schedule.began(time(0))
         schedule.failed(time(0), retryAfter: .seconds(90), chance: 0)
         #expect(!schedule.isDue(time(89)) && schedule.isDue(time(90)))
     }
 
-    @Test func `one asks at a time`() {
+    @Test func `only one round runs at a time`() {
         var schedule = DiscoverySchedule(price: .nothing)
         schedule.began(time(0))
         #expect(!schedule.isDue(time(100)))
@@ -90,7 +90,7 @@ import Testing
         #expect(schedule.isDue(time(100)))
     }
 
-    @Test func `what a failed round has cost is counted`() {
+    @Test func `the calls of a failed round count against the limit`() {
         var schedule = DiscoverySchedule(price: .calls)
         var at = 0.0
         // Two calls each: after five rounds the minute is used up.

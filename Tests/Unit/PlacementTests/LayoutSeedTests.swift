@@ -3,10 +3,10 @@ import Testing
 
 @testable import Placement
 
-/// Whatever comes and goes, the rules hold.
+/// The layout invariants under random additions and removals of nodes.
 struct LayoutSeedTests {
     @Test(arguments: 0..<30 as Range<UInt64>)
-    func `the rules hold through random changes`(seed: UInt64) {
+    func `the layout invariants hold through random changes`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let zoneCount = Int.random(in: 1...5, using: &random)
         let replicas = Int.random(in: 1...5, using: &random)
@@ -55,7 +55,7 @@ struct LayoutSeedTests {
     }
 
     @Test(arguments: 0..<100 as Range<UInt64>)
-    func `shares sum up, stay in bounds and near the exact share`(seed: UInt64) {
+    func `shares add up to the total, stay in bounds, and are near the exact share`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let count = Int.random(in: 1...20, using: &random)
         let weights = (0..<count).map { _ in Int.random(in: 1...1000, using: &random) }
@@ -67,7 +67,7 @@ struct LayoutSeedTests {
             of: total, weights: weights, lower: lower, upper: upper,
             held: [Int](repeating: 0, count: count))
         #expect(shares.reduce(0, +) == total)
-        // Fair: nobody with room has less, by weight, than somebody above his lower bound.
+        // Fairness: by weight, no share below its upper bound trails one above its lower bound.
         for left in 0..<count where shares[left] < upper[left] {
             for right in 0..<count where shares[right] > lower[right] {
                 #expect(

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Placement
 
-/// The promises of ``Layout``, one by one.
+/// The guarantees of ``Layout``, one by one.
 struct LayoutTests {
     @Test(arguments: [3, 5, 10, 47, 100])
     func `copies are on distinct nodes and nodes are loaded alike`(count: Int) {
@@ -51,7 +51,7 @@ struct LayoutTests {
         for node in large { #expect(abs(loads[node.id, default: 0] - 3 * unit) <= unit / 10) }
     }
 
-    @Test func `the only node of a zone is not handed a copy of everything`() {
+    @Test func `the only node of a zone does not get a copy of every partition`() {
         var nodes = LayoutFixture.nodes(0..<10, zoneCount: 2)
         nodes.append(LayoutNode(id: LayoutFixture.id(99), zone: "new", capacityBytes: 100 << 30))
         let lists = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
@@ -98,13 +98,13 @@ struct LayoutTests {
     }
 
     @Test(arguments: [(5, 1), (7, 3), (20, 1)])
-    func `a full node keeps what it has, and others take what it can not`(
+    func `a full node keeps its partitions, and new ones go to other nodes`(
         count: Int, zoneCount: Int
     ) {
         let nodes = LayoutFixture.nodes(0..<count, zoneCount: zoneCount)
         let before = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
         let full = LayoutFixture.id(1)
-        // The first is gone.
+        // The first node is removed.
         let left = nodes.dropFirst().map {
             LayoutNode(
                 id: $0.id, zone: $0.zone, capacityBytes: $0.capacityBytes, isFull: $0.id == full)
@@ -115,7 +115,7 @@ struct LayoutTests {
         #expect(LayoutFixture.loads(after)[full] == LayoutFixture.loads(before)[full])
     }
 
-    @Test func `where all nodes are full, each has its place all the same`() {
+    @Test func `if all nodes are full, every partition still gets all its replica nodes`() {
         let nodes = LayoutFixture.nodes(0..<4).map {
             LayoutNode(id: $0.id, zone: $0.zone, capacityBytes: $0.capacityBytes, isFull: true)
         }
@@ -123,7 +123,7 @@ struct LayoutTests {
         #expect(lists.allSatisfy { Set($0).count == 3 })
     }
 
-    @Test func `nothing changes where nothing changed`() {
+    @Test func `the layout is stable if the nodes do not change`() {
         let nodes = LayoutFixture.nodes(0..<17, zoneCount: 3)
         let lists = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
         #expect(Layout.target(current: lists, nodes: nodes, replicas: 3) == lists)
@@ -137,7 +137,7 @@ struct LayoutTests {
         #expect(LayoutFixture.moved(from: lists, to: again) == 0)
     }
 
-    @Test func `the order in which nodes are named does not matter`() {
+    @Test func `the order of the input nodes does not matter`() {
         let nodes = LayoutFixture.nodes(0..<23, zoneCount: 3)
         var random = SeededRandom(seed: 1)
         let lists = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
@@ -165,7 +165,7 @@ struct LayoutTests {
         }
     }
 
-    @Test func `a lost node's partners are many`() {
+    @Test func `a node shares partitions with all other nodes`() {
         let lists = Layout.target(
             current: LayoutFixture.nothing, nodes: LayoutFixture.nodes(0..<30), replicas: 3)
         let lost = LayoutFixture.id(4)
@@ -173,5 +173,5 @@ struct LayoutTests {
         #expect(partners.count == 29)
     }
 
-    @Test func `the limits agree with each other`() { PlacementLimits.check() }
+    @Test func `the limits are consistent with each other`() { PlacementLimits.check() }
 }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Placement
 
-/// ``MovePlan``: what begins now, and what must not.
+/// Which moves ``MovePlan`` begins, defers and cancels.
 struct MovePlanTests {
     private let a = LayoutFixture.id(1)
     private let b = LayoutFixture.id(2)
@@ -32,7 +32,7 @@ struct MovePlanTests {
         #expect(plan.assign == [step(0, [a, b, c])])
     }
 
-    @Test func `the fewest living copies go first`() {
+    @Test func `partitions with the fewest live copies move first`() {
         let places = [[a, b, c], [a, d, e], [b, d, e]].map { PartitionPlace(nodes: $0) }
         let target = [[a, b, e], [a, b, c], [b, a, c]]
         #expect(
@@ -43,7 +43,7 @@ struct MovePlanTests {
         #expect(plan(places, target, movesMax: 1).begin == [step(0, [a, b, e])])
     }
 
-    @Test func `moves under way count against the limits`() {
+    @Test func `moves in progress count against the limits`() {
         let places = [
             PartitionPlace(nodes: [a, b, c], next: [a, b, d]), PartitionPlace(nodes: [a, b, c]),
             PartitionPlace(nodes: [a, b, c]),
@@ -61,7 +61,7 @@ struct MovePlanTests {
         #expect(plan.begin.isEmpty)
     }
 
-    @Test func `a move to a full node does not hold up one that has somewhere to go`() {
+    @Test func `a move to a full node does not block a move that can proceed`() {
         let places = [
             PartitionPlace(nodes: [a, b], next: [a, b, d]), PartitionPlace(nodes: [a, b]),
         ]
@@ -70,11 +70,11 @@ struct MovePlanTests {
         #expect(plan.begin == [step(1, [a, b, e])])
     }
 
-    @Test func `the last copy gets a second though there is no room for a third`() {
+    @Test func `a last copy gets a second even if there is no space for a third`() {
         let (places, target) = ([PartitionPlace(nodes: [b, a, c])], [[a, d, e]])
         #expect(plan(places, target, lost: [b, c], full: [d]).begin == [step(0, [a, e, b])])
         #expect(plan(places, target, removed: [b, c], full: [d]).begin == [step(0, [a, e])])
-        // Who drains stays until there is room for its copy as well.
+        // A draining node stays until there is space for its copy as well.
         #expect(plan(places, target, lost: [c], full: [d]).begin == [step(0, [b, a, e])])
         #expect(plan(places, target, full: [d]).isEmpty)
 
@@ -83,7 +83,7 @@ struct MovePlanTests {
         #expect(plan(then, target, lost: [b, c]).begin == [step(0, [a, d, e])])
     }
 
-    @Test func `a full node keeps what it has and gets nothing`() {
+    @Test func `a full node keeps its partitions and gets no new ones`() {
         let places = [
             PartitionPlace(nodes: [a, b, d], next: [a, d, e]), PartitionPlace(nodes: [a, b, c]),
         ]
@@ -92,7 +92,7 @@ struct MovePlanTests {
         #expect(plan.waitingCount == 1)
     }
 
-    @Test func `a move that fails gives its place to one that waits, and to no other`() {
+    @Test func `a failing move is deferred only to let a waiting move begin`() {
         let (first, second) = (PartitionID(rawValue: 0)!, PartitionID(rawValue: 1)!)
         let places = [
             PartitionPlace(nodes: [a, b, c], next: [a, b, d]),
@@ -100,21 +100,21 @@ struct MovePlanTests {
         ]
         let target = [[a, b, d], [a, b, e], [a, b, e]]
         let failing = MoveTrials(failing: [first, second])
-        // There is room for all.
+        // The limits allow all three moves.
         #expect(plan(places, target, trials: failing).putOff.isEmpty)
         let crowded = plan(places, target, trials: failing, movesMax: 2)
         #expect(crowded.putOff == [first] && crowded.cancel.isEmpty)
         #expect(crowded.begin == [step(2, [a, b, e])])
-        // The place that is missing is one at e.
+        // The limit that is reached is that of destination e.
         let receiving = plan(places, target, trials: failing, receivesMax: 1)
         #expect(receiving.putOff == [second])
         #expect(receiving.begin == [step(2, [a, b, e])])
-        // Who gave way displaces nobody.
+        // A deferred partition does not displace another move.
         let again = MoveTrials(failing: [first, second], putOff: [PartitionID(rawValue: 2)!])
         #expect(plan(places, target, trials: again, movesMax: 2).isEmpty)
     }
 
-    @Test func `a partition that was put off comes after all others`() {
+    @Test func `a deferred partition moves after all others`() {
         let places = [[a, d], [a, b, c]].map { PartitionPlace(nodes: $0) }
         let target = [[a, b], [a, b, e]]
         let trials = MoveTrials(putOff: [PartitionID(rawValue: 0)!])
@@ -124,61 +124,62 @@ struct MovePlanTests {
         #expect(plan(places, target, lost: [d], trials: trials).begin.count == 2)
     }
 
-    @Test func `moves to nodes that don't answer take no place`() {
+    @Test func `moves to unresponsive nodes do not count against the limits`() {
         let places = [[a, b, c], [a, b, c]].map { PartitionPlace(nodes: $0) }
         let plan = plan(places, [[a, b, d], [a, b, e]], silent: [d], movesMax: 1)
         #expect(plan.begin == [step(1, [a, b, e])])
         #expect(plan.waitingCount == 1)
     }
 
-    /// An empty copy would be committed, and the map forget who may come back with the only ones.
-    @Test func `a move from holders that are all lost is cancelled`() {
+    /// Otherwise an empty copy would be committed, and the map would forget the lost nodes, which
+    /// may return with the only copies.
+    @Test func `a move whose sources are all lost is cancelled`() {
         let places = [PartitionPlace(nodes: [a, b], next: [b, d])]
         let plan = plan(places, [[d, e]], lost: [a, b])
         #expect(plan.cancel == [PartitionID(rawValue: 0)!])
         #expect(plan.begin.isEmpty)
     }
 
-    @Test func `a partition without a living copy stays as it is`() {
+    @Test func `a partition without a live copy stays as it is`() {
         let plan = plan([PartitionPlace(nodes: [c, d, e])], [[a, b]], lost: [c, d, e])
         #expect(plan.stranded == [PartitionID(rawValue: 0)!])
         #expect(plan.isEmpty)
     }
 
-    @Test func `a partition whose holders were all removed begins anew`() {
+    @Test func `a partition whose replica nodes were all removed is reassigned empty`() {
         let places = [PartitionPlace(nodes: [c, d]), PartitionPlace(nodes: [c, e])]
         let plan = plan(places, [[a, b], [a, b]], lost: [e], removed: [c, d])
         #expect(plan.renew == [step(0, [a, b])])
-        // The other one's last holder may come back.
+        // The other partition's last replica node may come back.
         #expect(plan.stranded == [PartitionID(rawValue: 1)!])
         #expect(plan.begin.isEmpty && plan.reorder.isEmpty)
     }
 
-    @Test func `a living copy is not given up for want of nodes`() {
-        // c drains, and there is nobody to take its copy.
+    @Test func `a live copy is not dropped when there are too few nodes`() {
+        // c is draining, and no node can take its copy.
         let draining = plan([PartitionPlace(nodes: [a, b, c])], [[a, b]])
         #expect(draining.begin.isEmpty)
         #expect(draining.waitingCount == 1)
-        // A lost holder, which stays in the list, is no copy in the place of a's.
+        // A lost replica node stays in the list, but does not count as a replacement for a's copy.
         let last = plan([PartitionPlace(nodes: [a, b, d])], [[b]], lost: [c, d])
         #expect(last.isEmpty)
         #expect(last.waitingCount == 1)
     }
 
-    /// Found by `simulate cluster --scenario lost-disk --seed 1`: the map shrank to one holder
-    /// while others were cut off, and forgot them; that one's disk was lost, and with it the way to
-    /// copies that were there all the time.
-    @Test func `a lost holder is not forgotten for want of nodes`() {
+    /// Found by `simulate cluster --scenario lost-disk --seed 1`: the map shrank to one replica
+    /// node while the others were isolated, and forgot them. When that node's disk was lost, their
+    /// intact copies could no longer be found.
+    @Test func `a lost replica node stays in the map when there are too few nodes`() {
         #expect(plan([PartitionPlace(nodes: [a, b, c])], [[a, b]], lost: [c]).isEmpty)
         #expect(plan([PartitionPlace(nodes: [a, b, c])], [[a]], lost: [b, c]).isEmpty)
-        // Whoever is there takes a copy all the same.
+        // The nodes that are available still get a copy.
         let one = plan([PartitionPlace(nodes: [a, b, c])], [[a, d]], lost: [b, c])
         #expect(one.begin == [step(0, [a, d, b])])
         let all = plan([PartitionPlace(nodes: [a, b, c])], [[a, d, e]], lost: [b, c])
         #expect(all.begin == [step(0, [a, d, e])])
     }
 
-    @Test func `a holder that is lost while the partition moves does not stop the move`() {
+    @Test func `a move continues if a replica node is lost meanwhile`() {
         let places = [PartitionPlace(nodes: [a, b, c], next: [a, b, d])]
         #expect(plan(places, [[b, d]], lost: [a]).isEmpty)
     }
@@ -190,7 +191,7 @@ struct MovePlanTests {
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>)
-    func `step by step the map arrives at the target`(seed: UInt64) {
+    func `repeated plans bring the map to the target layout`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var nodes = LayoutFixture.nodes(0..<8, zoneCount: 3)
         var places = [PartitionPlace](repeating: PartitionPlace(nodes: []), count: 256)

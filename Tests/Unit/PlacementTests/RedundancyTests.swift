@@ -16,7 +16,7 @@ struct RedundancyTests {
         #expect(Redundancy(available: -3).lossesTolerated == -1)
     }
 
-    @Test func `a last copy is readable and can take no loss`() {
+    @Test func `a last copy is readable and tolerates no loss`() {
         #expect(chunks.map { $0.isShort(of: 3) } == [true, true, true, false])
         #expect(chunks.map { $0.isExhausted(of: 3) } == [true, true, false, false])
         #expect(chunks.map { $0.isLastCopy(of: 3) } == [false, true, false, false])

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Placement
 
-/// Disks that fill up: who hands partitions to others, and that this comes to rest.
+/// Disks that fill up: which nodes shed partitions, and that the layout settles.
 struct ReplicaLimitsTests {
     private static let gigabyte: UInt64 = 1 << 30
 
@@ -15,18 +15,18 @@ struct ReplicaLimitsTests {
     }
     private let single = LayoutFixture.id(5)
 
-    /// How many replicas each node has, and how full the fullest is, in percent.
+    /// How full the fullest node is, in percent.
     private func fullest(_ lists: [[NodeID]], partitionBytes: UInt64) -> Int {
         let most = LayoutFixture.loads(lists).values.max() ?? 0
         return Int(UInt64(most) * partitionBytes / Self.gigabyte)
     }
 
-    @Test func `a cluster that fills up and empties moves little, and nobody is full alone`() {
+    @Test func `a cluster that fills and empties moves little, and no node fills up alone`() {
         var lists = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
         #expect(LayoutFixture.loads(lists)[single] == LayoutFixture.count)
         var movedCount = 0
         // Gigabytes of one copy of everything. At 150 the five disks are 90 % full, and the single
-        // one a little more: what is near its fair share stays.
+        // one a little more, because a node near its fair share keeps its partitions.
         let levels = Array(stride(from: 50, through: 150, by: 5))
         for level in levels + levels.reversed() {
             let bytes = UInt64(level) * Self.gigabyte / UInt64(LayoutFixture.count)
@@ -37,12 +37,12 @@ struct ReplicaLimitsTests {
             #expect(lists.allSatisfy { Set($0).count == 3 })
             #expect(fullest(lists, partitionBytes: bytes) <= 95)
         }
-        // Back where it began: what had to go has gone once, and come back once.
+        // Back at the start: each shed partition has moved away once, and back once.
         #expect(LayoutFixture.loads(lists)[single] == LayoutFixture.count)
         #expect(movedCount < LayoutFixture.count)
     }
 
-    @Test func `who has got some room back takes nothing back at once`() {
+    @Test func `a node that regains some free space does not take partitions back at once`() {
         let bytes = 100 * Self.gigabyte / UInt64(LayoutFixture.count)
         let even = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
         let relieved = Layout.target(
@@ -55,7 +55,7 @@ struct ReplicaLimitsTests {
 
     /// After others have joined, most nodes have yet to drop what has moved there, and partitions
     /// look larger than they are.
-    @Test func `who has room sheds nothing, whatever partitions seem to take`() {
+    @Test func `a node with free space sheds nothing, whatever the estimated partition size`() {
         let seeming = 100 * Self.gigabyte / UInt64(LayoutFixture.count)
         let even = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
         func moved(whereSingleHas gigabytes: UInt64) -> Int {
@@ -72,7 +72,7 @@ struct ReplicaLimitsTests {
         #expect(moved(whereSingleHas: 95) > 0)
     }
 
-    @Test func `where all disks are full nothing moves`() {
+    @Test func `nothing moves if all disks are full`() {
         let nodes = LayoutFixture.nodes(0..<6, zoneCount: 3)
         let lists = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
         let bytes = UInt64(6 * 99) * Self.gigabyte / UInt64(3 * LayoutFixture.count)
@@ -80,7 +80,7 @@ struct ReplicaLimitsTests {
         #expect(LayoutFixture.moved(from: lists, to: full) == 0)
     }
 
-    @Test func `a disk that is smaller than was promised counts by what it holds`() {
+    @Test func `a disk smaller than its configured capacity counts by its usable size`() {
         let small = nodes.map {
             LayoutNode(
                 id: $0.id, zone: "a", capacityBytes: $0.capacityBytes,
@@ -94,7 +94,7 @@ struct ReplicaLimitsTests {
     }
 
     @Test(arguments: 0..<30 as Range<UInt64>)
-    func `whatever the disks are like, all copies have a place and moves end`(seed: UInt64) {
+    func `with any disk sizes, all copies are placed and the layout settles`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let zoneCount = Int.random(in: 1...4, using: &random)
         let replicas = Int.random(in: 1...4, using: &random)
@@ -128,7 +128,7 @@ struct ReplicaLimitsTests {
         }
     }
 
-    @Test func `what a partition takes is told by most nodes, not by one with more`() {
+    @Test func `the partition size is estimated from most nodes, not from an outlier`() {
         let ids = (1...4).map(LayoutFixture.id)
         let places = (0..<10).map { _ in PartitionPlace(nodes: Array(ids.prefix(3))) }
         func use(_ bytes: UInt64) -> DiskUse { DiskUse(usedBytes: bytes, freeBytes: 0) }

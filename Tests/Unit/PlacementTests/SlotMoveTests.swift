@@ -43,7 +43,7 @@ struct SlotMoveTests {
         #expect(begun(plan(to: [3, 4, 5, 6, 7], lost: [2], full: [6])) == [1, 7, 3, 4, 5])
     }
 
-    @Test func `a move ends only for want of a destination or of sources`() {
+    @Test func `a move is cancelled only if it lacks a destination or enough sources`() {
         let next: [UInt64] = [6, 2, 3, 4, 5]
         #expect(plan(to: next, next: next, removed: [1, 2]).isEmpty)
         #expect(plan(to: next, next: next, lost: [2, 3, 4]).isEmpty)

@@ -49,7 +49,7 @@ struct SpreadTests {
         }
     }
 
-    @Test func `refusals have the numbers, and only crowding can be overridden`() throws {
+    @Test func `refusals include the counts, and only crowding can be overridden`() throws {
         let profile = try #require(ErasureProfile("3+2"))
         func refusal(_ zones: [[Int]], copies: Int = 3) -> Topology.Refusal? {
             Topology(nodes: equalDisks(zones), replicationFactor: copies).refusal(of: profile)

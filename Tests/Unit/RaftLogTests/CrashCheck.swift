@@ -4,19 +4,19 @@ import Simulation
 
 @testable import RaftLog
 
-/// Cuts the power at every point of a workload, in every way or in some, and looks at what is
-/// found; then does the same to the recovery itself.
+/// Simulates a power cut at every point of a workload, with all or a sample of the possible disk
+/// states, and checks the recovered log. Then does the same during the recovery itself.
 struct CrashCheck {
     private let workload: String
     private let crashed: CrashedLog
     private let exhaustiveMax: Int
-    /// Variants of a point that has too many for all.
+    /// How many variants to sample at a point that has too many to try them all.
     var sampleCount = 64
-    /// One of so many images is recovered with further cuts.
+    /// One in this many images also gets power cuts during its recovery.
     var recoveryShare = 64
-    /// At one of so many points the process dies alone first.
+    /// At one in this many points, the process is killed before the power cut.
     var killShare = 1
-    /// Images looked at, without those that are equal and promise the same.
+    /// The number of images checked, not counting duplicates with the same expected states.
     private(set) var imageCount = 0
     private(set) var recoveryCount = 0
     private(set) var wrong: [String] = []
@@ -46,7 +46,7 @@ struct CrashCheck {
         }
     }
 
-    /// The last write up to any byte, with all before it.
+    /// Tears the last write at various lengths, keeping all earlier writes.
     private mutating func checkTear(_ number: Int, _ point: JournalDisk.Point) throws {
         guard let write = point.write else { return }
         let step = exhaustiveMax > 16 ? 8 : 256
@@ -93,7 +93,7 @@ struct CrashCheck {
         }
     }
 
-    /// The power goes again at any point of the recovery, or after it: the same is found.
+    /// A second power cut during or after the recovery must lead to the same log.
     private mutating func checkRecovery(
         _ recovered: JournalDisk, _ found: LogModel, _ point: JournalDisk.Point,
         _ place: CrashPlace
@@ -112,8 +112,8 @@ struct CrashCheck {
         }
     }
 
-    /// The process dies and the power stays; it goes while the next process opens the log, or when
-    /// that has told others what it found.
+    /// Kills the process without a power cut. The power then fails while the next process opens the
+    /// log, or after it has opened it and may have reported the contents to peers.
     private mutating func checkKill(_ point: JournalDisk.Point, _ place: CrashPlace) {
         guard place.isWanted else { return }
         let disk = JournalDisk(point.image)
@@ -140,7 +140,7 @@ struct CrashCheck {
         }
     }
 
-    /// What is written after the recovery is there after the next cut.
+    /// Writes that are synced after the recovery must survive the next power cut.
     private mutating func checkLife(
         _ disk: JournalDisk, _ found: LogModel, _ point: JournalDisk.Point, _ place: CrashPlace
     ) throws {

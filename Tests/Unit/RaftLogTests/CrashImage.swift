@@ -3,7 +3,7 @@ import Simulation
 
 @testable import RaftLog
 
-/// A directory as a disk has it: all states that a power cut may leave of what no sync covers.
+/// A directory on disk, with every state in which a power cut can leave its unsynced changes.
 ///
 /// Each sector of each file, each file's size and each name is independent of the others, and may
 /// be in any of the states that it went through since its sync.
@@ -28,7 +28,7 @@ struct CrashImage {
     private(set) var names: [String: Int] = [:]
     /// By name: which file it named before each change since the directory's last sync.
     private var formerNames: [String: [Int?]] = [:]
-    /// What may be lost, in the order in which it was first changed.
+    /// The unsynced sectors, sizes and names, in the order in which they were first changed.
     private(set) var things: [Thing] = []
     private var lastFile = 0
 
@@ -108,7 +108,7 @@ struct CrashImage {
         }
     }
 
-    /// What a reboot finds; durable as it is.
+    /// The image after a reboot, with each unsynced item in the state that `variant` selects.
     func after(_ variant: [Int]) -> CrashImage {
         precondition(variant.count == things.count)
         var image = self
@@ -132,7 +132,7 @@ struct CrashImage {
         return image.settled()
     }
 
-    /// With nothing left to lose, and without files that have no name.
+    /// This image with all changes durable, and without unlinked files.
     private func settled() -> CrashImage {
         var image = self
         image.things = []
@@ -146,7 +146,7 @@ struct CrashImage {
         return image
     }
 
-    /// Equal for images that a program cannot tell apart, whatever it was that was lost.
+    /// Equal for images with the same names and contents, whichever changes were lost.
     var fingerprint: Int {
         var hasher = Hasher()
         for (name, number) in names.sorted(by: { $0.key < $1.key }) {

@@ -3,11 +3,11 @@ import Simulation
 import Testing
 
 #if DST_MUTATIONS
-    /// Bugs that are built in must be noticed where the power may go at any point. One bug is on in
-    /// the whole process, so no other test may run beside these.
+    /// The crash point tests must detect each mutation. A mutation is active in the whole process,
+    /// so no other test may run concurrently.
     @Suite(.serialized) struct CrashMutationTests {
         @Test(arguments: KnownMutation.Crashes.raftLog)
-        func `a bug that is built in is noticed`(mutation: Mutation) throws {
+        func `the crash tests detect each mutation`(mutation: Mutation) throws {
             Mutation.activate(mutation)
             defer { Mutation.activate(nil) }
             for workload in CrashPointTests.workloads.keys.sorted() {

@@ -58,7 +58,7 @@ private func write(
             { try $0.sync() },
             { try $0.append(write(b, vote: 1, term: 4)) },
         ],
-        // Three segments, of which the first goes, then the second.
+        // Three segments, of which the first is deleted, then the second.
         "segments": begin + [
             { try $0.append(write(b, vote: 1, 1..<2, term: 1)) },
             { for index in 1..<8 { try $0.append(short(index)) } },
@@ -79,7 +79,7 @@ private func write(
             { try $0.append(write(a, vote: 1, 41..<43, term: 4)) },
             { try $0.sync() },
         ],
-        // Groups that come, begin anew and go.
+        // Groups that are created, reset and removed.
         "groups": begin + [
             { try $0.append(write(a, vote: 1, 1..<4, term: 1), write(b, 1..<3, term: 1)) },
             { try $0.perform(.reset(c, mark(7, term: 3))) },
@@ -95,7 +95,7 @@ private func write(
             { try $0.perform(.truncate(c, mark(8, term: 4))) },
             { try $0.append(write(a, 10..<11, term: 2)) },
         ],
-        // Entries that nobody commits move behind those of a busy group, and the first segments go.
+        // Uncommitted entries are relocated past a busy group's, so the first segments are deleted.
         "renewal": begin + [
             { try $0.append(write(b, vote: 1, 1..<4, term: 1, bytes: 300)) },
             { for index in 1..<8 { try $0.append(long(index, 1)) } },
@@ -139,7 +139,9 @@ private func write(
     }
 
     @Test(arguments: workloads.keys.sorted())
-    func `the power may go at any point and leave anything`(workload: String) throws {
+    func `the log recovers from every disk state that a power cut can leave`(workload: String)
+        throws
+    {
         guard CrashPlace.isWanted(workload: workload) else { return }
         let check = try Self.check(workload)
         #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
@@ -155,7 +157,7 @@ private func write(
     }
 
     @Test(arguments: 0..<3 as Range<UInt64>)
-    func `the power may go in long workloads`(seed: UInt64) throws {
+    func `the log recovers from sampled power cuts in long workloads`(seed: UInt64) throws {
         let workload = "seed \(seed)"
         guard CrashPlace.isWanted(workload: workload) else { return }
         var work = LogWorkload(random: SeededRandom(seed: seed))

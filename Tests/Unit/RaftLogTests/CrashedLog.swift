@@ -4,21 +4,21 @@ import Simulation
 
 @testable import RaftLog
 
-/// A log that is worked with while its disk keeps every point at which the power may go, and what
-/// the log may hold after each.
+/// A log on a disk that records every crash point, with the states that the log may validly recover
+/// to from each.
 final class CrashedLog {
     static let segmentBytes = 16 << 10
 
     let disk = JournalDisk()
     let log: RaftLog
     private(set) var model = LogModel()
-    /// All states of the log in the order in which they were asked for.
+    /// All states of the log, in the order in which they were requested.
     private var states = [LogModel()]
     private var promises: [Promise] = []
 
-    /// What a power cut must and may leave.
+    /// The states that are valid after a power cut.
     private struct Promise {
-        /// States from the last that was acknowledged to the last that was asked for.
+        /// From the last acknowledged state to the last requested one.
         var states: ClosedRange<Int>
         /// A call that may be done in part, between any of its items, or `false`: the last alone.
         var isCut: Bool
@@ -48,7 +48,7 @@ final class CrashedLog {
             model = next
         } catch {
             guard error == .full else { throw error }
-            // As it was; what a record of the call may have brought is still possible.
+            // The log is unchanged, but a crash may still reveal records that the call wrote.
             precondition(before > 0)
             states.append(model)
             note()
@@ -78,7 +78,7 @@ final class CrashedLog {
         states[promises[point.note].states].contains(found)
     }
 
-    /// What is promised at `point`: for failures.
+    /// Describes the valid states at `point`, for failure messages.
     func promise(at point: JournalDisk.Point) -> String {
         let range = promises[point.note].states
         return "states \(range.lowerBound) to \(range.upperBound)"

@@ -20,7 +20,7 @@ struct FormatTests {
             RaftEntry(term: Term(rawValue: 5), index: LogIndex(rawValue: 258), payload: payload))
     }
 
-    @Test func `the bytes of items do not change`() {
+    @Test func `the encoding of items does not change`() {
         let membership = Membership(voters: [node], learners: [NodeID(high: 1, low: 2)])
         let mark = SnapshotMark(
             position: LogPosition(index: LogIndex(rawValue: 9), term: Term(rawValue: 4)),
@@ -57,7 +57,7 @@ struct FormatTests {
         #expect(hex(.removal(range)) == "050000000300000000000000c4b69204")
     }
 
-    @Test func `the bytes of a record do not change`() {
+    @Test func `the encoding of a record does not change`() {
         var builder = RecordBuilder()
         _ = builder.append(.removal(range))
         let record = builder.record(
@@ -68,7 +68,7 @@ struct FormatTests {
     }
 
     @Test(arguments: 0..<50 as Range<UInt64>)
-    func `items come back as they went`(seed: UInt64) {
+    func `items round-trip through their encoding`(seed: UInt64) {
         var work = LogWorkload(random: SeededRandom(seed: seed))
         var writer = ByteWriter()
         var items: [LogItem] = []
@@ -89,7 +89,7 @@ struct FormatTests {
         #expect(offset == writer.count)
     }
 
-    @Test func `a damaged item is none`() {
+    @Test func `a corrupt or truncated item does not decode`() {
         var writer = ByteWriter()
         entry(.command([1, 2, 3])).encode(to: &writer)
         for byte in 0..<writer.count {
@@ -108,7 +108,7 @@ struct FormatTests {
         }
     }
 
-    @Test func `numbers that no log reaches are no item's`() {
+    @Test func `an item with an out-of-range term or index does not decode`() {
         let mark = SnapshotMark(
             position: LogPosition(index: LogIndex(rawValue: .max), term: Term(rawValue: 1)),
             membership: .none)
@@ -127,7 +127,7 @@ struct FormatTests {
         }
     }
 
-    @Test func `segments are told by their names`() {
+    @Test func `segment numbers and file names convert both ways`() {
         #expect(Segment.name(258) == "raft-00000102.log")
         #expect(Segment.number(ofName: "raft-00000102.log") == 258)
         for name in ["raft-102.log", "raft-0000010G.log", "raft-0000010A.log", "other", ".log"] {
@@ -135,5 +135,5 @@ struct FormatTests {
         }
     }
 
-    @Test func `limits agree with each other`() { RaftLogLimits.check() }
+    @Test func `the limits are consistent with each other`() { RaftLogLimits.check() }
 }

@@ -4,7 +4,7 @@ import Synchronization
 
 @testable import RaftLog
 
-/// A disk that keeps how it was in front of every change.
+/// A disk that records its state before every change.
 final class JournalDisk: LogDisk {
     struct Point {
         let image: CrashImage
@@ -20,7 +20,7 @@ final class JournalDisk: LogDisk {
         var image: CrashImage
         var points: [Point] = []
         var note = 0
-        /// The next write stops half-way for lack of room.
+        /// The next write stops half-way because the disk is full.
         var failsWrite = false
         var isFull = false
     }
@@ -31,7 +31,7 @@ final class JournalDisk: LogDisk {
 
     var image: CrashImage { state.withLock { $0.image } }
 
-    /// How it was in front of each change, and how it is now.
+    /// The state before each change, followed by the current state.
     var points: [Point] {
         state.withLock { state in
             state.points + [

@@ -3,7 +3,7 @@ import Raft
 
 @testable import RaftLog
 
-/// The obvious log: arrays in memory.
+/// A reference model of the log: arrays in memory.
 struct LogModel: Equatable {
     struct Group: Equatable {
         var hardState = HardState.empty
@@ -104,7 +104,7 @@ struct LogWorkload {
         try operation.perform(on: log)
     }
 
-    /// Something that may be done next.
+    /// A random operation that is valid in the state of `model`.
     mutating func operation(_ model: LogModel) -> LogOperation {
         let range = ranges.randomElement(using: &random)!
         guard let group = model.groups[range] else {
@@ -171,8 +171,8 @@ extension LogModel {
         }
     }
 
-    /// The operation as a row of the smallest ones: a call that needs several records may be cut
-    /// between any two of them.
+    /// Splits the operation into its smallest steps, because a crash can interrupt a call that
+    /// needs several records between any two of them.
     static func steps(of operation: LogOperation) -> [LogOperation] {
         guard case .append(let writes) = operation else { return [operation] }
         return writes.flatMap { write in

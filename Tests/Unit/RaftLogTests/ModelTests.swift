@@ -12,7 +12,7 @@ struct ModelTests {
     }
 
     @Test(arguments: 0..<60 as Range<UInt64>)
-    func `agrees with the obvious model through power cuts`(seed: UInt64) throws {
+    func `the log matches an in-memory model across power cuts`(seed: UInt64) throws {
         let disk = SimulatedDisk()
         var work = LogWorkload(random: SeededRandom(seed: seed))
         var log = try open(disk, &work.random)
@@ -33,7 +33,7 @@ struct ModelTests {
                 let found = try LogModel.read(log)
                 #expect(found == model)
             case 97:
-                // The process ends, the machine goes on.
+                // The process restarts without a power cut.
                 log = try open(disk, &work.random)
                 #expect(try LogModel.read(log) == model)
                 possible = [model]
@@ -51,7 +51,7 @@ struct ModelTests {
     }
 
     @Test(arguments: 0..<200 as Range<UInt64>)
-    func `a flipped bit is found, never served`(seed: UInt64) throws {
+    func `a flipped bit is detected and never served`(seed: UInt64) throws {
         let disk = SimulatedDisk()
         var work = LogWorkload(random: SeededRandom(seed: seed))
         var log: RaftLog? = try open(disk, &work.random)
@@ -84,7 +84,7 @@ struct ModelTests {
     }
 
     @Test(arguments: 0..<40 as Range<UInt64>)
-    func `a full disk harms nothing, and truncating helps`(seed: UInt64) throws {
+    func `a full disk corrupts nothing, and truncation frees space`(seed: UInt64) throws {
         let disk = SimulatedDisk()
         disk.setFreeBytes(Self.segmentBytes * 4)
         var work = LogWorkload(random: SeededRandom(seed: seed))
@@ -100,7 +100,7 @@ struct ModelTests {
             while try !isAppended(write, log) {
                 fullCount += 1
                 try #require(fullCount < 600, "truncating does not help")
-                // Everything that is applied goes.
+                // Truncate the whole log, as if all of it were applied.
                 let group = model.groups[range]!
                 if write.entries.first.map({ $0.index <= group.last.index }) ?? false { return }
                 let mark = SnapshotMark(position: group.last, membership: group.membership)

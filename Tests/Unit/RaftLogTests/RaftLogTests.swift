@@ -39,7 +39,7 @@ struct RaftLogTests {
         return log
     }
 
-    @Test func `what found no room is given back, and nothing is written twice`() throws {
+    @Test func `writes that do not fit are returned, and no entry is written twice`() throws {
         let log = try open()
         disk.setFreeBytes(0)
         let state = HardState(term: Term(rawValue: 1), votedFor: nil)
@@ -96,7 +96,9 @@ struct RaftLogTests {
         }
     }
 
-    @Test func `segments go once no group needs them, and an idle group is named`() throws {
+    @Test func `unneeded segments are deleted, and the group that pins the others is reported`()
+        throws
+    {
         let log = try open()
         try log.append([GroupWrite(range: b, entries: entries(1...1))])
         for index in 1...400 as ClosedRange<UInt64> {
@@ -122,7 +124,7 @@ struct RaftLogTests {
                 == entries(391...400))
     }
 
-    @Test func `what can't be truncated keeps no segment once it is renewed`() throws {
+    @Test func `relocating a group's entries frees the segments that they pinned`() throws {
         var log = try open()
         try log.append([GroupWrite(range: b, entries: entries(1...3))])
         for index in 1...400 as ClosedRange<UInt64> {
@@ -140,7 +142,7 @@ struct RaftLogTests {
             try log.entries(b, from: LogIndex(rawValue: 1), bytesMax: .max) == entries(1...3))
     }
 
-    @Test func `it takes as many groups as there may be, and has them when it is opened again`()
+    @Test func `the log holds the maximum number of groups, also after reopening`()
         throws
     {
         let crowd = Membership(
@@ -154,13 +156,13 @@ struct RaftLogTests {
             try log.reset(range, to: SnapshotMark(position: .zero, membership: crowd))
         }
         try log.sync()
-        // Each opening begins a segment: its head names them all.
+        // Each opening creates a segment, whose head record lists all groups.
         for _ in 0..<2 { log = try openLarge() }
         #expect(log.groups.keys.sorted() == ranges)
         #expect(log.groups.values.allSatisfy { $0.mark.membership == crowd })
     }
 
-    @Test func `a failed sync ends all writing`() throws {
+    @Test func `after a failed sync the log refuses all writes`() throws {
         let log = try open()
         try log.append([GroupWrite(range: a, entries: entries(1...1))])
         disk.failSync(after: 1)
@@ -172,7 +174,7 @@ struct RaftLogTests {
     }
 
     @Test(arguments: 0..<8 as Range<UInt64>)
-    func `what a failed sync left in memory is on the disk once the log is opened again`(
+    func `reopening the log makes the entries of a failed sync durable`(
         seed: UInt64
     ) throws {
         let log = try open()
@@ -182,7 +184,7 @@ struct RaftLogTests {
         disk.failSync(after: 1)
         #expect(throws: RaftLogError.self) { try log.sync() }
         disk.heal()
-        // The machine stayed up: the next process reads it all, and tells others that it has it.
+        // Without a reboot the next process reads all entries, and may acknowledge them to peers.
         #expect(try open().group(a)?.last.index == LogIndex(rawValue: 6))
         var random = SeededRandom(seed: seed)
         disk.crash(using: &random)
@@ -190,7 +192,7 @@ struct RaftLogTests {
         #expect(try last.entries(a, from: .init(rawValue: 1), bytesMax: .max) == entries(1...6))
     }
 
-    @Test func `a write cut short for lack of room can be repeated`() throws {
+    @Test func `a partial write on a full disk can be retried`() throws {
         let log = try open()
         try log.append([GroupWrite(range: a, entries: entries(1...1))])
         disk.failWrite(after: 1)
@@ -202,7 +204,7 @@ struct RaftLogTests {
         #expect(try open().group(a)?.last.index == LogIndex(rawValue: 4))
     }
 
-    @Test func `a bad record in front of good ones is named with file and place`() throws {
+    @Test func `a corrupt record before valid ones is reported with its file and offset`() throws {
         let log = try open()
         for index in 1...3 as ClosedRange<UInt64> {
             try log.append([GroupWrite(range: a, entries: entries(index...index))])
@@ -225,7 +227,7 @@ struct RaftLogTests {
     }
 
     @Test(arguments: Array(stride(from: 256, to: 512, by: RecordHeader.alignment)))
-    func `a good record is found behind any run of zeros`(zeros: Int) throws {
+    func `a valid record after a corrupt one is found past any run of zeros`(zeros: Int) throws {
         let log = try open()
         var zeroed = entries(1...1)
         zeroed[0].payload = .command([9, 9, 9, 9, 9] + [UInt8](repeating: 0, count: zeros))
@@ -240,7 +242,7 @@ struct RaftLogTests {
         #expect(throws: RaftLogError.self) { try RaftLog.groups(on: disk) }
     }
 
-    @Test func `what a log holds can be read without beginning a segment`() throws {
+    @Test func `the groups of a log can be read without creating a segment`() throws {
         let log = try open()
         try log.append([GroupWrite(range: a, entries: entries(1...3))])
         try log.sync()
@@ -249,7 +251,7 @@ struct RaftLogTests {
         #expect(try disk.list() == names)
     }
 
-    @Test func `a corrupt entry is not read`() throws {
+    @Test func `reading a corrupt entry fails`() throws {
         let log = try open()
         try log.append([GroupWrite(range: a, entries: entries(1...3))])
         try log.sync()
@@ -264,7 +266,7 @@ struct RaftLogTests {
         #expect(try log.entries(a, from: LogIndex(rawValue: 3), bytesMax: 1) == entries(3...3))
     }
 
-    @Test func `a missing segment is named`() throws {
+    @Test func `a missing segment is reported by name`() throws {
         let log = try open()
         for index in 1...400 as ClosedRange<UInt64> {
             try log.append([GroupWrite(range: a, entries: entries(index...index))])
@@ -317,7 +319,7 @@ struct FileDiskTests {
     }
 
     @Test(arguments: 0..<4 as Range<UInt64>)
-    func `real files hold what the model holds`(seed: UInt64) throws {
+    func `a log on real files matches the model`(seed: UInt64) throws {
         try withDirectory { directory in
             var work = LogWorkload(random: SeededRandom(seed: seed))
             var model = LogModel()
@@ -333,7 +335,7 @@ struct FileDiskTests {
         }
     }
 
-    @Test func `a truncated file is no torn tail if it was closed`() throws {
+    @Test func `a truncated closed segment is an error, not a torn tail`() throws {
         try withDirectory { directory in
             func open() throws -> RaftLog {
                 try RaftLog(disk: FileDisk(directory: directory), segmentBytes: 16 << 10, seed: 1)
@@ -352,7 +354,7 @@ struct FileDiskTests {
         }
     }
 
-    @Test func `errors carry the system's code`() {
+    @Test func `opening a log in a missing directory fails`() {
         let disk = FileDisk(directory: "/nonexistent-\(UUID().uuidString)")
         #expect(throws: RaftLogError.self) {
             try RaftLog(disk: disk, segmentBytes: 16 << 10, seed: 1)
@@ -361,7 +363,7 @@ struct FileDiskTests {
 }
 
 struct RaftLogMisuseTests {
-    @Test func `a gap in front of an entry is a bug`() async {
+    @Test func `appending after a gap traps`() async {
         await #expect(processExitsWith: .failure) {
             let range = RangeID(rawValue: 1)
             let log = try RaftLog(disk: SimulatedDisk(), segmentBytes: 16 << 10, seed: 1)
@@ -372,14 +374,14 @@ struct RaftLogMisuseTests {
         }
     }
 
-    @Test func `writing for an unknown group is a bug`() async {
+    @Test func `writing to an unknown group traps`() async {
         await #expect(processExitsWith: .failure) {
             let log = try RaftLog(disk: SimulatedDisk(), segmentBytes: 16 << 10, seed: 1)
             try log.append([GroupWrite(range: RangeID(rawValue: 1), hardState: .empty)])
         }
     }
 
-    @Test func `truncating to an entry that is not there is a bug`() async {
+    @Test func `truncating to a missing entry traps`() async {
         await #expect(processExitsWith: .failure) {
             let range = RangeID(rawValue: 1)
             let log = try RaftLog(disk: SimulatedDisk(), segmentBytes: 16 << 10, seed: 1)

@@ -55,7 +55,7 @@ extension RaftMessage {
             ])
     }
 
-    @Test func `3.4: a candidate that hears its term's leader follows it`() {
+    @Test func `3.4: a candidate follows the leader of its term on first contact`() {
         var group = Group(voters: 3)
         group.timeOut(1)
         group.timeOut(2)
@@ -65,7 +65,7 @@ extension RaftMessage {
         #expect(Set((1...3).map { group[$0].leader }).count == 1)
     }
 
-    @Test func `3.6.1: who lacks a committed entry is not elected`() throws {
+    @Test func `3.6.1: a node that lacks a committed entry is not elected`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.isolated = [3]
@@ -91,7 +91,7 @@ extension RaftMessage {
         #expect(group[3].isLeader)
     }
 
-    @Test func `3.8: a vote leaves after it is durable, and is remembered`() {
+    @Test func `3.8: a vote is sent only once it is durable, and survives a restart`() {
         var group = Group(voters: 3)
         group.members[1].isHeld = true
         group.elect(1)
@@ -127,7 +127,7 @@ extension RaftMessage {
         #expect(!group[1].isLeader)
     }
 
-    @Test func `4.2.3: who hears a leader does not vote for another`() {
+    @Test func `4.2.3: a follower in contact with a leader does not vote for another node`() {
         var group = Group(voters: 3)
         group.elect(1)
         let vote = RaftMessage.Kind.vote(
@@ -141,7 +141,7 @@ extension RaftMessage {
         #expect(group[2].term == Term(rawValue: 9))
     }
 
-    @Test func `6.4.1: a node that restarts does not forget that it may have heard a leader`() {
+    @Test func `6.4.1: a node that has just restarted does not vote, as a lease may be active`() {
         var group = Group(voters: 3)
         group.elect(1)
         group.restart(2)
@@ -165,7 +165,7 @@ extension RaftMessage {
         #expect((1...3).allSatisfy { group[$0].term == Term(rawValue: 1) })
     }
 
-    @Test func `3.3: a leader that hears of a newer term follows`() {
+    @Test func `3.3: a leader that sees a newer term becomes a follower`() {
         var group = Group(voters: 3)
         group.elect(1)
         group.step(
@@ -177,7 +177,7 @@ extension RaftMessage {
     }
 
     @Test(arguments: [(1, true), (2, false)] as [(UInt64, Bool)])
-    func `no snapshot is taken that is of a later term than its sender`(
+    func `a snapshot from a later term than its sender's is refused`(
         term: UInt64, isTaken: Bool
     ) {
         let now = MonotonicTime(milliseconds: 10_000)
@@ -194,7 +194,8 @@ extension RaftMessage {
         #expect((ready.snapshotToInstall != nil) == isTaken)
     }
 
-    @Test func `3.10: leadership goes where it is sent, and the lease is not used after`() throws {
+    @Test func `3.10: a transfer makes the target leader, and ends the old leader's lease`() throws
+    {
         var group = Group(voters: 3)
         group.elect(1)
         try group.transfer(1, to: 2)
@@ -205,7 +206,7 @@ extension RaftMessage {
         #expect(group[1].leader == Group.id(2))
     }
 
-    @Test func `3.10: a transfer that fails is given up after an election time-out`() throws {
+    @Test func `3.10: a failed transfer is abandoned after an election timeout`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.isolated = [2]
@@ -218,7 +219,7 @@ extension RaftMessage {
         #expect(throws: RaftError.notAnotherVoter) { try group.transfer(1, to: 1) }
     }
 
-    @Test func `a leader whose disk stands still lets others lead`() throws {
+    @Test func `a leader with a stalled disk steps down`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.members[0].isHeld = true
@@ -237,7 +238,7 @@ extension RaftMessage {
         #expect(group.commands(1) == ["a", "b"])
     }
 
-    @Test func `new writes do not keep a leader whose disk hangs in office`() throws {
+    @Test func `a leader with a stalled disk steps down despite new writes`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.members[0].isHeld = true
@@ -248,9 +249,9 @@ extension RaftMessage {
         #expect(!group[1].isLeader)
     }
 
-    /// Nothing is committed then, for the second follower can't catch up.
+    /// Nothing can be committed meanwhile, because the second follower cannot catch up.
     @Test(arguments: [false, true])
-    func `a leader whose stuck disk has what a follower needs lets others lead`(
+    func `a leader steps down when its stalled disk blocks a follower's catch-up`(
         needsSnapshot: Bool
     ) throws {
         var group = Group(voters: 3) { ($0.appendBytesMax, $0.tailBytesMax) = (64, 64) }
@@ -270,8 +271,8 @@ extension RaftMessage {
         #expect(group.commands(3) == missed + ["a"])
     }
 
-    /// The other could not be elected without a vote from this disk.
-    @Test func `a leader whose disk stands still stays where the others are too few`() throws {
+    /// The remaining follower could not be elected without a vote, which needs the stalled disk.
+    @Test func `a leader with a stalled disk stays if the others are no majority`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.crash(3)
@@ -283,7 +284,7 @@ extension RaftMessage {
         #expect(group.commands(1) == ["a"])
     }
 
-    @Test func `who waits long for its disk does not campaign`() throws {
+    @Test func `a follower with a stalled disk does not campaign`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.members[1].isHeld = true
@@ -300,8 +301,8 @@ extension RaftMessage {
         #expect(group[2].role == .preCandidate)
     }
 
-    /// Nobody else could do better, and what is read needs no disk.
-    @Test func `a leader stays where the others' disks stand still as well`() throws {
+    /// No other node would do better, and reads need no disk.
+    @Test func `a leader with a stalled disk stays if the others' disks are stalled too`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         for slot in group.members.indices { group.members[slot].isHeld = true }

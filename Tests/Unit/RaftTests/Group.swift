@@ -1,12 +1,12 @@
 import Core
 import Raft
 
-/// A few members and a wire that is moved by hand.
+/// A Raft group in memory. The test drives its clock, its disks and the delivery of messages.
 struct Group {
     struct Member {
-        /// Nil: down.
+        /// `nil` while the member is down.
         var node: RaftNode?
-        /// What a restart finds.
+        /// The durable state, which a restart recovers.
         var disk: RaftRecovery
         /// The disk does not finish writes until it is released, and reads nothing meanwhile.
         var isHeld = false
@@ -20,9 +20,9 @@ struct Group {
     var members: [Member] = []
     var now: UInt64 = 1_000_000
     var wire: [RaftMessage] = []
-    /// Nothing goes to or from these.
+    /// Messages to and from these members are dropped.
     var isolated: Set<Int> = []
-    /// What happened, for scripts.
+    /// The events so far, for `ScriptTests`.
     var transcript: [String] = []
     var configure: (inout RaftConfiguration) -> Void = { _ in }
 
@@ -60,7 +60,7 @@ struct Group {
 
     mutating func start(_ number: Int) {
         var configuration = RaftConfiguration(id: Self.id(number))
-        // The conversations are written for this pace.
+        // The scripts were recorded with this interval.
         configuration.heartbeatMilliseconds = 100
         configure(&configuration)
         members[number - 1].node = RaftNode(
@@ -82,7 +82,7 @@ struct Group {
 
     // MARK: Events
 
-    /// Nobody has heard a leader for long, and `number` is the first to notice.
+    /// Advances the clock past the election timeout, and ticks only member `number`.
     mutating func timeOut(_ number: Int) {
         now += 2 * self[number].configuration.electionTimeoutMilliseconds
         tick(number)
@@ -145,7 +145,7 @@ struct Group {
         isolated.contains(Int(message.from.low)) || isolated.contains(Int(message.to.low))
     }
 
-    /// Everything, also what comes of it.
+    /// Delivers the matching messages, including those that are sent in response.
     mutating func deliver(where isWanted: (RaftMessage) -> Bool = { _ in true }) {
         var budget = 10_000
         while let slot = wire.firstIndex(where: isWanted), budget > 0 {
@@ -162,7 +162,7 @@ struct Group {
         wire.removeAll(where: isUnwanted)
     }
 
-    // MARK: The shell
+    // MARK: Handling RaftReady
 
     mutating func pump(_ number: Int) {
         let time = time
@@ -204,7 +204,7 @@ struct Group {
         }
     }
 
-    /// The disk answers again.
+    /// Ends a disk stall.
     mutating func release(_ number: Int) {
         members[number - 1].isHeld = false
         sync(number)
@@ -212,7 +212,7 @@ struct Group {
         pump(number)
     }
 
-    /// What followers need from the disk is read.
+    /// Performs the disk reads of entries and snapshots that followers need.
     private mutating func read(_ number: Int) {
         let reads = members[number - 1].heldReads
         members[number - 1].heldReads = []
@@ -247,7 +247,7 @@ struct Group {
         self[number].snapshotInstalled(now: time)
     }
 
-    /// A durable checkpoint at what is applied, and the log before it gone.
+    /// Takes a durable checkpoint at the applied index, and discards the log up to it.
     mutating func compact(_ number: Int) {
         let core = self[number]
         guard let mark = core.mark(at: core.appliedIndex) else { return }

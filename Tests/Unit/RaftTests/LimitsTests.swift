@@ -3,7 +3,7 @@ import Raft
 import Testing
 
 @Suite struct LimitsTests {
-    @Test func `limits fit each other`() {
+    @Test func `the limits are consistent with each other`() {
         RaftLimits.check()
         RaftConfiguration(id: NodeID(high: 0, low: 1)).check()
     }

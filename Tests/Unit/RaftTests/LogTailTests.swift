@@ -4,9 +4,9 @@ import Testing
 @testable import Raft
 
 @Suite struct LogTailTests {
-    /// A plain array of terms, index 1 first, beside the real thing.
+    /// Applies random operations to the tail and to an array of terms that starts at index 1.
     @Test(arguments: 0..<200 as Range<UInt64>)
-    func `the tail knows what a plain list knows`(seed: UInt64) {
+    func `the log tail matches a plain array of terms`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var tail = LogTail(start: .zero, firstOnDisk: LogIndex(rawValue: 1))
         var terms: [UInt64] = []

@@ -15,7 +15,7 @@ import Testing
         try group.change(1, .addLearner(Group.id(5)))
     }
 
-    @Test func `the only voter gains two, although the first of them has stopped`() throws {
+    @Test func `a sole voter promotes two learners even if one of them has stopped`() throws {
         var group = Group(voters: 1, learners: 2)
         group.elect(1)
         group.isolated = [2]
@@ -25,7 +25,7 @@ import Testing
         #expect(group[1].membership.voters.count == 3 && group.commands(3) == ["x"])
     }
 
-    @Test func `two learners are promoted at once only by the only voter`() {
+    @Test func `only a sole voter may promote two learners at once`() {
         var group = Group(voters: 3, learners: 2)
         group.elect(1)
         #expect(throws: RaftError.membershipPointless) {
@@ -41,7 +41,7 @@ import Testing
         #expect(throws: RaftError.membershipBusy) { try group.change(1, .remove(Group.id(3))) }
     }
 
-    @Test func `4.1: a change is in effect when it is in the log, and out when it is cut off`()
+    @Test func `4.1: a change takes effect when appended, and is undone when truncated`()
         throws
     {
         var group = Group(voters: 3)
@@ -55,7 +55,9 @@ import Testing
         #expect(group[1].membership.voters.count == 3)
     }
 
-    @Test func `4.2.1: a learner gets everything and counts for nothing`() throws {
+    @Test func `4.2.1: a learner replicates the log, but is in no quorum and does not campaign`()
+        throws
+    {
         var group = Group(voters: 2, learners: 1)
         group.elect(1)
         try group.propose(1, "x")
@@ -81,7 +83,7 @@ import Testing
         #expect(group[2].isLeader)
     }
 
-    @Test func `4.2.2: a leader that is removed steps down when that is committed`() throws {
+    @Test func `4.2.2: a removed leader steps down once its removal is committed`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         try group.change(1, .remove(Group.id(1)))
@@ -95,7 +97,7 @@ import Testing
         #expect(group[2].isLeader || group[3].isLeader)
     }
 
-    @Test func `4.2.2: who alone has the entry that removes it may still be elected`() throws {
+    @Test func `4.2.2: the only node with the entry that removes it can still be elected`() throws {
         var group = Group(voters: 2)
         group.elect(1)
         group.isolated = [2]

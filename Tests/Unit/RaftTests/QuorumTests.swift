@@ -5,21 +5,21 @@ import Testing
 
 @Suite struct QuorumTests {
     @Test(arguments: 0..<500 as Range<UInt64>)
-    func `a majority reaches what a sorted list says`(seed: UInt64) {
+    func `the majority value equals the lower median of the sorted values`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let values = (0..<Int.random(in: 1...9, using: &random)).map { _ in
             Int.random(in: 0...5, using: &random)
         }
-        // Of an odd count the middle, of an even one the lower of the two in the middle.
+        // The middle value, or the lower of the two middle values if the count is even.
         let sorted = values.sorted()
         #expect(Quorum.reached(values) == sorted[(values.count - 1) / 2])
     }
 
-    @Test func `nobody reaches nothing`() {
+    @Test func `an empty set of voters has no majority value`() {
         #expect(Quorum.reached([Int]()) == nil)
     }
 
-    @Test func `an election is won by a majority and lost when none is left`() {
+    @Test func `an election is won by a majority, and lost once a majority is impossible`() {
         for voters in 1...9 {
             for granted in 0...voters {
                 for refused in 0...(voters - granted) {
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: 1...7)
-    func `majorities of neighbouring memberships meet`(count: Int) {
+    func `majorities of memberships that differ by one voter overlap`(count: Int) {
         // 4.1: all pairs of majorities of count and count + 1 voters.
         let smaller = Quorum.majority(of: count)
         let larger = Quorum.majority(of: count + 1)

@@ -20,7 +20,7 @@ import Testing
         #expect(group.reads(1)[8] == nil)
     }
 
-    @Test func `6.4: an answer to an earlier round confirms no later read`() throws {
+    @Test func `6.4: a response to an earlier round does not confirm a later read`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         try group.read(1, 1)
@@ -31,7 +31,7 @@ import Testing
         #expect(group.reads(1) == [1: LogIndex(rawValue: 1)])
     }
 
-    @Test func `6.4: a new leader answers nothing before it has committed in its term`() throws {
+    @Test func `6.4: a new leader serves no read before it has committed in its term`() throws {
         var group = Group(voters: 3)
         group.timeOut(1)
         group.deliver(where: { !$0.isAppend })
@@ -44,7 +44,7 @@ import Testing
         #expect(group.reads(1) == [1: LogIndex(rawValue: 1)])
     }
 
-    @Test func `6.4.1: the lease lasts the election time-out less the clocks' drift`() {
+    @Test func `6.4.1: the lease lasts the election timeout minus the clock drift`() {
         var group = Group(voters: 3) { $0.clockDriftPercentMax = 20 }
         group.elect(1)
         group.now += 799
@@ -53,7 +53,7 @@ import Testing
         #expect(group[1].leaseReadIndex(now: group.time) == nil)
     }
 
-    @Test func `6.4.1: the lease counts from when the leader sent, not from the answer`() {
+    @Test func `6.4.1: the lease counts from sending the heartbeat, not from the response`() {
         var group = Group(voters: 3)
         group.elect(1)
         group.now += 500
@@ -65,19 +65,19 @@ import Testing
         #expect(group[1].leaseReadIndex(now: group.time) == nil)
     }
 
-    @Test func `6.4.1: a process that was paused does not believe an old lease`() throws {
+    @Test func `6.4.1: a paused leader does not use an expired lease`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.isolated = [1]
         group.elect(2)
         try group.propose(2, "x")
         group.deliver()
-        // It has not ticked, and nothing has arrived: all it has is the time.
+        // The old leader has had no tick and no message, so only the clock can end its lease.
         #expect(group[1].isLeader)
         #expect(group[1].leaseReadIndex(now: group.time) == nil)
     }
 
-    @Test func `a leader that steps down says so to those who wait`() throws {
+    @Test func `a leader that steps down fails its pending reads`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.isolated = [1]
@@ -95,7 +95,7 @@ import Testing
         #expect(throws: RaftError.overloaded) { try group.read(1, 3) }
     }
 
-    @Test func `a group of one reads without asking`() throws {
+    @Test func `a sole voter serves reads without a heartbeat round`() throws {
         var group = Group(voters: 1)
         group.tick(1)
         try group.read(1, 1)

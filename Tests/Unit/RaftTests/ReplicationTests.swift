@@ -4,7 +4,8 @@ import Testing
 
 /// Log replication and its bounds: thesis chapters 3.5, 3.6.2, 5 and 10.2.
 @Suite struct ReplicationTests {
-    @Test func `3.5: what a majority stores is committed and applied in order`() throws {
+    @Test func `3.5: entries that a majority has stored are committed and applied in order`() throws
+    {
         var group = Group(voters: 5)
         group.elect(1)
         group.isolated = [4, 5]
@@ -17,7 +18,7 @@ import Testing
         #expect(group.commands(1) == ["a", "b", "c"])
     }
 
-    @Test func `3.6.2: what nobody can have does not commit`() {
+    @Test func `3.6.2: an acknowledgement beyond the leader's last entry commits nothing`() {
         var group = Group(voters: 3)
         group.elect(1)
         let last = group[1].lastPosition.index
@@ -31,7 +32,7 @@ import Testing
         #expect(group[1].commitIndex <= last)
     }
 
-    @Test func `3.5: an old append does not cut off newer entries`() throws {
+    @Test func `3.5: a delayed append does not truncate newer entries`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         try group.propose(1, "a")
@@ -43,7 +44,7 @@ import Testing
         #expect(group[2].lastPosition == last)
     }
 
-    @Test func `a log without what it acknowledged is found out by a heartbeat`() throws {
+    @Test func `a heartbeat reveals that a follower has lost acknowledged entries`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         try group.propose(1, "a")
@@ -74,7 +75,7 @@ import Testing
         group.run(milliseconds: 500)
         let last = group[1].lastPosition
         for number in 1...3 { group.crash(number) }
-        // A power cut: nothing is applied any more, and only this says what was committed.
+        // After a power cut the applied state is gone, and only this records what was committed.
         group.members[0].disk.committed = last
         (group.members[1].disk, group.members[2].disk) = (older[0], older[1])
         for number in 2...3 { group.restart(number) }
@@ -86,7 +87,7 @@ import Testing
         #expect(group[2].diverged == nil && group[3].diverged == nil)
     }
 
-    @Test func `3.5: two logs that differ for long agree after a few messages`() throws {
+    @Test func `3.5: logs with a long divergent suffix converge after a few messages`() throws {
         var group = Group(voters: 3) { $0.appendBytesMax = 200 }
         group.elect(1)
         group.isolated = [2, 3]
@@ -140,7 +141,7 @@ import Testing
         group.drop()
         group.crash(1)
         group.restart(5)
-        // The first time it learns the term that it slept through.
+        // The first election only teaches it the term that it missed.
         group.elect(5)
         group.elect(5)
         #expect(group[5].isLeader)
@@ -161,7 +162,7 @@ import Testing
         #expect(group.commands(1) == ["x"])
     }
 
-    @Test func `a write that was overtaken by a truncation does not count`() {
+    @Test func `the sync of a write that was later truncated does not make an entry durable`() {
         // Entry 1 is written in term 1, cut off by term 2, and back in term 3: only the third
         // write makes it durable.
         var node = RaftNode(
@@ -210,7 +211,7 @@ import Testing
         #expect(group.commands(3) == ["after"])
     }
 
-    @Test func `5: a snapshot brings the members of its time`() throws {
+    @Test func `5: a snapshot carries the membership at its index`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         group.isolated = [3]
@@ -224,7 +225,7 @@ import Testing
         #expect(group[3].membership.learners == [newcomer])
     }
 
-    @Test func `5: a snapshot of what the log already has only tells what is committed`() throws {
+    @Test func `5: a snapshot of entries that are already in the log is not installed`() throws {
         var group = Group(voters: 3)
         group.elect(1)
         try group.propose(1, "a")
@@ -238,9 +239,9 @@ import Testing
         #expect(group[2].lastPosition.index == LogIndex(rawValue: 3))
     }
 
-    /// Also where its window was full before it was away.
+    /// This also holds if the follower's window of appends filled up while it was isolated.
     @Test(arguments: [64, 4])
-    func `entries that left memory are read from disk for a slow follower`(window: Int) throws {
+    func `entries evicted from memory are read from disk for a slow follower`(window: Int) throws {
         var group = Group(voters: 3) {
             $0.appendBytesMax = 200
             $0.tailBytesMax = 200
@@ -260,7 +261,7 @@ import Testing
         #expect(!group.transcript.contains { $0.contains("snapshot") })
     }
 
-    @Test func `proposals are refused when too much waits`() throws {
+    @Test func `proposals are refused when the backlog or the command is too large`() throws {
         var group = Group(voters: 3) {
             $0.appendBytesMax = 100
             $0.inflightBytesMax = 100
@@ -275,7 +276,7 @@ import Testing
         #expect(throws: RaftError.commandTooLarge) { try group.propose(1, huge) }
     }
 
-    @Test func `unanswered appends are bounded`() throws {
+    @Test func `the number of appends in flight is bounded`() throws {
         var group = Group(voters: 3) { $0.inflightAppendsMax = 4 }
         group.elect(1)
         for number in 0..<20 { try group.propose(1, "\(number)") }

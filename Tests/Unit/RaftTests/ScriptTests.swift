@@ -3,9 +3,10 @@ import Foundation
 import Raft
 import Testing
 
-/// Conversations as they were once read and found right. `REWRITE=1` writes what happens now.
+/// Replays scripts and compares them with their recorded transcripts. `REWRITE=1` records them
+/// again.
 ///
-/// A line `> command` is followed by what came of it, up to an empty line; `#` begins a comment.
+/// A line `> command` is followed by its output, up to an empty line; `#` begins a comment.
 @Suite struct ScriptTests {
     static let folder = URL.currentDirectory().appending(path: "Tests/Unit/RaftTests/Scripts")
 
@@ -15,7 +16,7 @@ import Testing
     ]
 
     @Test(arguments: names)
-    func `the conversation goes as written`(name: String) throws {
+    func `a script produces its recorded transcript`(name: String) throws {
         let file = Self.folder.appending(path: name + ".txt")
         let text = try String(contentsOf: file, encoding: .utf8)
         let played = try Self.play(text)

@@ -40,12 +40,12 @@ import Testing
             [nil, 6_000, 6_000], [2_000, 2_000, 2_000], [nil, nil, 2_000, 2_000, 2_000],
             [nil, nil, 0, 2_000, 3_000],
         ] as [[UInt64?]])
-    func `slow disks elect a leader`(syncs: [UInt64?]) {
+    func `nodes with slow disks elect a leader`(syncs: [UInt64?]) {
         var group: Group = Group(voters: syncs.count)
         #expect(millisecondsToLeader(&group, syncs: syncs) < 30_000)
     }
 
-    @Test func `slow disks recover from a split vote`() {
+    @Test func `nodes with slow disks recover from a split vote`() {
         var group: Group = Group(voters: 3)
         group.timeOut(2)
         group.tick(3)
@@ -53,7 +53,7 @@ import Testing
         #expect(group[2].term.rawValue == 2)
     }
 
-    @Test func `disks that are known to be slow avoid a split vote`() {
+    @Test func `nodes that know their disks to be slow avoid a split vote`() {
         var group: Group = Group(voters: 2)
         _ = millisecondsToLeader(&group, syncs: [2_000, 2_000])
         group.run(milliseconds: 5_000, delivering: false)
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test(arguments: [50, 2_000] as [UInt64])
-    func `a disk lags only behind much faster ones`(others: UInt64) throws {
+    func `a disk counts as lagging only if the others are much faster`(others: UInt64) throws {
         var group: Group = Group(voters: 3)
         group.elect(1)
         for slot in group.members.indices { group.members[slot].isHeld = true }

@@ -22,7 +22,7 @@ import Testing
         #expect(advertised(200, second: 64) == 200)
     }
 
-    @Test func `chunks leave the catalogue's reserve, whatever the capacity`() {
+    @Test func `chunks leave the catalogue's reserve free, whatever the capacity`() {
         let capacities: [Int?] = [nil, 500 * gib]
         for capacity in capacities {
             let space = ChunkSpace(capacityBytes: capacity, keptFreeBytes: gib)

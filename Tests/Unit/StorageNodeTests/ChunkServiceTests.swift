@@ -77,7 +77,7 @@ import Wire
     }
 
     @Test(arguments: [NodeRole.coordinator, .gateway], [false, true])
-    func `on hold only gateways may delete`(role: NodeRole, isOnHold: Bool) async throws {
+    func `during a hold only gateways may delete`(role: NodeRole, isOnHold: Bool) async throws {
         try await withNode(calledBy: role) { node in
             let chunks = try await write(1, to: node.store)
             var state = ClusterState()
@@ -141,7 +141,7 @@ import Wire
         }
     }
 
-    @Test func `a probe tells copies, tombstones and absent chunks apart`() async throws {
+    @Test func `a probe distinguishes copies, tombstones and absent chunks`() async throws {
         try await withNode(calledBy: .storage) { node in
             func probe(_ ids: [Data]) async throws -> [ProtoChunkPresence] {
                 try await node.pool.call(

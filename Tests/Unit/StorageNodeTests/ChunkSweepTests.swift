@@ -128,7 +128,9 @@ import Testing
         try chunks.filter { try store.contains($0) }
     }
 
-    @Test func `only what no range names, and what all of them have fenced, goes`() async throws {
+    @Test func `only unreferenced chunks from before every range's sweep fence are deleted`()
+        async throws
+    {
         try await withStore { store, sweep in
             let old = try await write(40, born: 500, to: store)
             let middle = try await write(10, born: 800, to: store)
@@ -143,12 +145,12 @@ import Testing
             #expect(try stored(young, in: store) == young)
             #expect(counters.chunks == 20)
             #expect(cluster.probeCount.load(ordering: .relaxed) == 0)
-            // For good: nobody writes or copies them here any more.
+            // The deletion leaves a tombstone, so the chunk cannot be written or copied here again.
             #expect(try store.isDeleted(old[30]))
         }
     }
 
-    @Test func `a range that does not answer keeps everything`() async throws {
+    @Test func `nothing is deleted while a range does not respond`() async throws {
         try await withStore { store, sweep in
             let old = try await write(20, born: 500, to: store)
             ranges.ranges.withLock { $0[RangeID(rawValue: 2)] = .init(isAway: true) }
@@ -160,7 +162,8 @@ import Testing
         }
     }
 
-    @Test func `chunks stay until a check has passed, and the ranges are asked again`() async throws
+    @Test func `chunks stay until a check has passed, and the ranges are then queried again`()
+        async throws
     {
         try await withStore { store, sweep in
             let old = try await write(5, born: 500, to: store)
@@ -177,7 +180,7 @@ import Testing
         }
     }
 
-    @Test func `many chunks are asked about batch by batch`() async throws {
+    @Test func `many chunks are queried in batches`() async throws {
         try await withStore { store, sweep in
             let count = StorageNodeLimits.sweepBatch + 200
             let old = try await write(count, born: 500, to: store)
@@ -190,7 +193,9 @@ import Testing
         }
     }
 
-    @Test func `rounds begin anywhere, so that broken ones miss nothing for long`() async throws {
+    @Test func `rounds start at a random point, so interrupted ones miss nothing for long`()
+        async throws
+    {
         try await withStore { store, sweep in
             let old = try await write(40, born: 500, to: store)
             ranges.ranges.withLock { $0[RangeID(rawValue: 1)] = .init(named: Set(old)) }
@@ -225,7 +230,8 @@ import Testing
     }
 
     @Test(arguments: [ChunkSweep.Interruption.stale, .hold])
-    func `no round starts on hold or with a stale view`(cause: ChunkSweep.Interruption) async throws
+    func `no round starts during a hold or with a stale view`(cause: ChunkSweep.Interruption)
+        async throws
     {
         try await withStore { store, sweep in
             let old = try await write(3, born: 500, to: store)
@@ -237,7 +243,7 @@ import Testing
     }
 
     @Test(arguments: [ChunkSweep.Interruption.stale, .hold, .timeline])
-    func `a round whose answers may be obsolete deletes nothing`(
+    func `a round whose responses may be obsolete deletes nothing`(
         cause: ChunkSweep.Interruption
     ) async throws {
         try await withStore { store, sweep in
@@ -248,7 +254,7 @@ import Testing
         }
     }
 
-    @Test func `the brake keeps everything until the hold is released`() async throws {
+    @Test func `the sweep brake keeps all chunks until the hold is released`() async throws {
         try await withStore { store, sweep in
             let old = try await write(1_050, born: 500, to: store)
             cluster.tombstones.withLock { $0 = nil }
@@ -263,7 +269,9 @@ import Testing
         }
     }
 
-    @Test func `chunks that another replica node has deleted do not count`() async throws {
+    @Test func `chunks that another replica node has deleted do not count towards the brake`()
+        async throws
+    {
         try await withStore { store, sweep in
             let old = try await write(1_050, born: 500, to: store)
             cluster.tombstones.withLock { $0 = Set(old[..<50]) }

@@ -11,7 +11,7 @@ private func usage(chunks: Int = 0, used: Int = 0, free: Int, capacity: Int) -> 
 }
 
 @Suite struct DiskRoomTests {
-    @Test func `a new node without room is refused, one with chunks goes on`() {
+    @Test func `a new node without free space is refused, but a node with chunks starts`() {
         let tiny = usage(free: 60 << 20, capacity: 10 << 30)
         #expect(
             throws: TooLittleRoom(path: "/data", freeBytes: 60 << 20, capacityBytes: 10 << 30)

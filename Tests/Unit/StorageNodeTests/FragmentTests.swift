@@ -11,7 +11,7 @@ import Wire
 @Suite(.timeLimit(.minutes(2))) struct FragmentTests {
     private let complete = [0, 1, 2, 3, 4, nil]
 
-    @Test func `writes, reads and probes go by the slot`() async throws {
+    @Test func `writes, reads and probes check the fragment's slot`() async throws {
         try await CodedCluster.run { cluster in
             let gateway = try cluster.pool(NodeID(high: 1, low: 1), .gateway)
             let (chunk, node) = (try await cluster.put([], blocks: 20), cluster.ids[3])
@@ -111,7 +111,9 @@ import Wire
         }
     }
 
-    @Test func `leftovers block neither a rebuild nor a catch-up, and are no loss`() async throws {
+    @Test func `leftover fragments block neither a rebuild nor a catch-up, and are not lost data`()
+        async throws
+    {
         try await CodedCluster.run { cluster in
             let live = try await cluster.put(complete)
             _ = try await cluster.put([nil, nil, 2])
@@ -135,7 +137,9 @@ import Wire
         }
     }
 
-    @Test func `another slot is replaced only after its owner has read it back`() async throws {
+    @Test func `a misplaced fragment is replaced only after its slot's node has read it back`()
+        async throws
+    {
         try await CodedCluster.run { cluster in
             let chain = try await cluster.put([1, 2, nil, 3])
             cluster.setMap(down: [2])
@@ -157,7 +161,9 @@ import Wire
     }
 
     @Test(arguments: [false, true])
-    func `a cycle of slots stays, and loses none in a move`(isLost: Bool) async throws {
+    func `a cycle of misplaced fragments stays, and a move loses none of them`(isLost: Bool)
+        async throws
+    {
         try await CodedCluster.run { cluster in
             let cycle = try await cluster.put([1, 2, 0, 3, 4, 0])
             let pulls = cluster.nodes.prefix(3).map { node in
@@ -174,7 +180,7 @@ import Wire
         }
     }
 
-    @Test func `of two nodes that keep the same slot, one gives it up`() async throws {
+    @Test func `if two nodes have the same slot, one of them replaces its fragment`() async throws {
         try await CodedCluster.run { cluster in
             let twice = try await cluster.put([1, 0, 0, 3])
             #expect(await cluster.repair(twice, on: 1) == .present)

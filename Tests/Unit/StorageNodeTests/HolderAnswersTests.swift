@@ -11,7 +11,7 @@ import Wire
 
 @testable import StorageNode
 
-/// What a storage node makes of the answers of a partition's holders.
+/// How a storage node handles the responses of a partition's replica nodes.
 @Suite(.timeLimit(.minutes(2))) struct HolderAnswersTests {
     private let cluster = ClusterID(high: 0, low: 9)
     private let me = NodeID(high: 0, low: 1)
@@ -27,7 +27,7 @@ import Wire
             secrets: [[UInt8](repeating: 7, count: 32)])
     }
 
-    /// Gives `body` an empty store, and a pool that reaches a holder who answers by `routes`.
+    /// Gives `body` an empty store, and a pool that reaches a replica node serving `routes`.
     private func withHolder(
         _ routes: WireRoutes, _ body: (ChunkStore, WirePool) async throws -> Void
     ) async throws {
@@ -58,8 +58,9 @@ import Wire
         await server.shutdown(deadline: .now())
     }
 
-    /// Who is silent is to blame, who answers is not.
-    @Test func `a holder that has writes under way is not out of reach`() async throws {
+    /// Only the node that does not respond is reported as unreachable.
+    @Test func `a replica node with writes in flight is not reported as unreachable`() async throws
+    {
         let away = NodeID(high: 0, low: 3)
         var routes = WireRoutes()
         routes.on(.chunkList) { $0.reply(ProtoListChunksReply.with { $0.status = .staleEpoch }) }
@@ -73,7 +74,7 @@ import Wire
         }
     }
 
-    @Test func `the first replica node asks the others for a good copy`() async throws {
+    @Test func `the first replica node requests a valid copy from the others`() async throws {
         var map = ClusterState()
         let place = ProtoPartitionNodes.with { $0.nodes = [me.data, holder.data] }
         _ = map.apply(ProtoChanges.with { $0.partitions = [place] })
@@ -99,7 +100,7 @@ import Wire
 
     // MARK: Strays
 
-    /// Partition 0 is the holder's.
+    /// Assigns partition 0 to the other node.
     private func setMap(next: [NodeID] = []) {
         var map = ClusterState()
         let place = ProtoPartitionNodes.with {
@@ -109,7 +110,7 @@ import Wire
         gate.take(map)
     }
 
-    /// - Parameter fetches: Whether the holder gets what it is offered.
+    /// - Parameter fetches: Whether the replica node succeeds in pulling the offered chunks.
     private func expectStray(
         stays: Bool, fetches: @escaping @Sendable (ProtoPullChunksRequest) -> Bool
     ) async throws {
@@ -135,15 +136,16 @@ import Wire
         }
     }
 
-    @Test func `a stray that is the only copy is fetched from here, and goes`() async throws {
+    @Test func `a stray that is the only copy is pulled from this node, then dropped`() async throws
+    {
         try await expectStray(stays: false) { $0.sources.contains(me.data) }
     }
 
-    @Test func `a stray that its holder could not fetch stays`() async throws {
+    @Test func `a stray that its replica node could not pull is kept`() async throws {
         try await expectStray(stays: true) { _ in false }
     }
 
-    @Test func `a stray stays where its partition has begun to move back`() async throws {
+    @Test func `a stray is kept if its partition has begun to move back`() async throws {
         try await expectStray(stays: true) { _ in
             setMap(next: [me])
             return true

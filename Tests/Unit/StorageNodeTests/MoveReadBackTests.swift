@@ -10,7 +10,7 @@ import Wire
 
 @testable import StorageNode
 
-/// A move is committed when the taker says that it has everything: so it must have looked.
+/// A move is committed once the destination reports all chunks, so it must verify its copies.
 @Suite struct MoveReadBackTests {
     private final class TestClocks: Clocks {
         private let time = Mutex<UInt64>(1_000_000)
@@ -35,7 +35,7 @@ import Wire
             store: store, gate: WriteGate(me: me), pool: pool, clocks: clocks, logger: logger)
     }
 
-    /// Turns one bit of the payload around where it lies on the disk; the next time, back again.
+    /// Flips one bit of the payload on disk. A second call flips it back.
     private func spoil(_ payload: [UInt8], in folder: String) throws {
         let segments = folder + "/segments"
         for name in try FileManager.default.contentsOfDirectory(atPath: segments)
@@ -67,7 +67,7 @@ import Wire
         await store.close()
     }
 
-    @Test func `a copy that is here and bad does not count`() async throws {
+    @Test func `a corrupt local copy does not count as present`() async throws {
         try await withStore { store, folder in
             var random = SeededRandom(seed: 1)
             let good = ChunkID(
@@ -85,7 +85,7 @@ import Wire
         }
     }
 
-    @Test func `a copy that is read and good is corrupt no more`() async throws {
+    @Test func `a copy that reads back intact is no longer marked corrupt`() async throws {
         try await withStore { store, folder in
             var random = SeededRandom(seed: 4)
             let chunk = ChunkID(
@@ -104,7 +104,7 @@ import Wire
         }
     }
 
-    @Test func `what was read back lately is not read again`() async throws {
+    @Test func `a recently verified copy is not read again`() async throws {
         try await withStore { store, _ in
             var random = SeededRandom(seed: 2)
             let chunk = ChunkID(
@@ -116,13 +116,13 @@ import Wire
                 #expect(await puller.copyAll([chunk: []]) == [chunk: .settled])
                 #expect(store.counters.bytesRead == bytesRead)
             }
-            // One that is gone since is noticed nevertheless.
+            // A copy that was dropped since is still detected as missing.
             try await store.drop([chunk])
             #expect(await puller.copyAll([chunk: []]) == [chunk: .failed])
         }
     }
 
-    @Test func `a holder that can't be asked is not one without a copy`() async throws {
+    @Test func `an unreachable source is not treated as lacking the chunk`() async throws {
         try await withStore { store, _ in
             var random = SeededRandom(seed: 3)
             let chunk = ChunkID(
@@ -133,7 +133,7 @@ import Wire
         }
     }
 
-    @Test func `what nobody waits for any more is not read`() async throws {
+    @Test func `a cancelled copy or repair reads nothing`() async throws {
         try await withStore { store, _ in
             var random = SeededRandom(seed: 5)
             let chunk = ChunkID(
@@ -154,7 +154,7 @@ import Wire
         }
     }
 
-    @Test func `the last room is for copies that replace bad ones`() async throws {
+    @Test func `the last free space is reserved for replacing corrupt copies`() async throws {
         try await withStore { store, _ in
             var random = SeededRandom(seed: 6)
             let chunks = (0..<2).map { _ in
@@ -170,7 +170,7 @@ import Wire
         }
     }
 
-    @Test func `a full memory forgets the older half`() {
+    @Test func `a full read-back cache evicts its older half`() {
         let readBack = ReadBackChunks(clocks: clocks)
         let count = UInt64(StorageNodeLimits.readBackCountMax)
         for number in 0..<2 * count + 1 { readBack.insert(ChunkID(high: 0, low: number)) }

@@ -28,7 +28,7 @@ import Testing
         #expect(isNear(later.end, 1_001 - RepairPacer.burstSeconds))
     }
 
-    @Test func `last copies wait only for each other, and the rest pays for them`() {
+    @Test func `last copies wait only for each other, and delay the other transfers`() {
         var pacer = RepairPacer(bytesPerSecond: rate)
         let backlog = pacer.reserve(50 * rate, .other, now: start)
         let first = pacer.reserve(rate, .lastCopy, now: start)
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: 0...14)
-    func `a checksum is found wherever the stream is cut`(cut: Int) {
+    func `the checksum is verified wherever the stream is split`(cut: Int) {
         let payload = Array<UInt8>(1...10)
         var stream = ByteBuffer(bytes: payload)
         stream.writeInteger(CRC32C.of(payload))

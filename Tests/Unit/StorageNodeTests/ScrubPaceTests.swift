@@ -21,17 +21,17 @@ import Testing
     }
 
     @Test(arguments: [100, 8 << 20])
-    func `what is here is read in one interval, small chunks too`(bytes: Int) {
+    func `all chunks are read in one interval, small ones too`(bytes: Int) {
         let took = seconds(20_000, of: bytes, interval: .seconds(100_000))
         #expect(abs(took - 100_000) < 100)
     }
 
-    @Test func `a short interval does not take the disk from clients`() {
+    @Test func `a short interval does not exceed the rate limit`() {
         let least = Double(8_000 << 20) / Double(64 << 20)
         #expect(seconds(1_000, of: 8 << 20, interval: .seconds(1)) > least - 1)
     }
 
-    @Test func `a requested round runs at the rate`() {
+    @Test func `a requested round runs at the rate limit`() {
         #expect(abs(seconds(1_000, of: 8 << 20, interval: nil) - 125) < 1)
     }
 

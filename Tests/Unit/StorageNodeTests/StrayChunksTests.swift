@@ -11,16 +11,16 @@ import Wire
 
 @testable import StorageNode
 
-/// Chunks of partitions that have moved away, and who is asked to read them.
+/// Chunks of partitions that have moved away, and which nodes are contacted about them.
 @Suite struct StrayChunksTests {
     private let me = NodeID(high: 0, low: 1)
     private let holders = (2...4 as ClosedRange<UInt64>).map { NodeID(high: 0, low: $0) }
     private let partitions = [7, 8].map { PartitionID(rawValue: $0)! }
 
     /// - Parameters:
-    ///   - places: Holders of the partitions.
-    ///   - down: Holders that the leader does not hear.
-    /// - Returns: Whom this node tried to reach. Nobody can be.
+    ///   - places: The replica nodes of each partition.
+    ///   - down: The replica nodes that are down.
+    /// - Returns: The nodes that this node tried to contact. None is reachable.
     private func asked(
         _ places: [[NodeID]], down: [NodeID] = []
     ) async throws -> Set<NodeID> {
@@ -84,21 +84,21 @@ import Wire
         }
     }
 
-    @Test func `nobody reads what can't go yet, for one holder is down`() async throws {
+    @Test func `no replica node is contacted for a stray while one of them is down`() async throws {
         let places = [[holders[0], holders[1]], [holders[2], holders[1]]]
         #expect(try await asked(places, down: [holders[1]]) == [])
     }
 
-    @Test func `who does not answer is not waited for again in the same round`() async throws {
+    @Test func `an unresponsive node is not contacted again in the same round`() async throws {
         let places = [[holders[0], holders[1]], [holders[1], holders[0]]]
         #expect(try await asked(places).count == 1)
     }
 
-    /// A chunk that a holder could not fetch in time kept all strays behind it, round after round.
-    @Test func `a round begins at any partition`() async throws {
+    /// Otherwise a chunk that cannot be pulled in time would block all later strays in every round.
+    @Test func `a round starts at a random partition`() async throws {
         let places = [[holders[0], holders[1]], [holders[1], holders[0]]]
         var first: Set<NodeID> = []
-        // By chance the same one so often: never.
+        // The chance of starting at the same partition 64 times is negligible.
         for _ in 0..<64 where first.count < 2 { first.formUnion(try await asked(places)) }
         #expect(first == [holders[0], holders[1]])
     }

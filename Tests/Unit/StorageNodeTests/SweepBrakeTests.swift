@@ -18,14 +18,16 @@ import Testing
         (1_000, 100_000, true),
         (1_000, 100_001, false), (99_999, 10_000_000, false), (100_000, 10_000_000, true),
     ])
-    func `it takes both a count and a share`(unexplained: Int, stored: Int, isEngaged: Bool) {
+    func `the brake engages only if both the count and the share are high`(
+        unexplained: Int, stored: Int, isEngaged: Bool
+    ) {
         var brake = SweepBrake(storedCount: stored, cluster: cluster())
         brake.unexplainedCount = unexplained
         #expect(brake.isEngaged == isEngaged)
         #expect((brake.problem(in: cluster()) != nil) == isEngaged)
     }
 
-    @Test func `chunks written before the last release do not count`() throws {
+    @Test func `chunks written before the last release of a hold do not count`() throws {
         let brake = SweepBrake(storedCount: 0, cluster: cluster { $0.hold.releasedMs = 5_500 })
         var random = SeededRandom(seed: 1)
         let partition = try #require(PartitionID(rawValue: 0))

@@ -39,7 +39,7 @@ private final class HandClocks: Clocks {
         return state
     }
 
-    @Test func `a partition that is here and stays takes writes`() {
+    @Test func `a local partition that is not moving accepts writes`() {
         let gate = WriteGate(me: me)
         gate.take(map(epoch: 5, nodes: [other, me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
@@ -64,7 +64,7 @@ private final class HandClocks: Clocks {
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
     }
 
-    @Test func `one that moves, or is elsewhere, does not`() {
+    @Test func `a partition that is moving or not local refuses writes`() {
         let gate = WriteGate(me: me)
         gate.take(map(epoch: 5, nodes: [me], next: [other]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .refused)
@@ -72,7 +72,7 @@ private final class HandClocks: Clocks {
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 6)) == .refused)
     }
 
-    @Test func `a writer with a newer map is waited for`() {
+    @Test func `a write with a newer map waits until the node has that map`() {
         let gate = WriteGate(me: me)
         gate.take(map(epoch: 5, nodes: [other]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 6)) == .behind)
@@ -80,7 +80,7 @@ private final class HandClocks: Clocks {
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 6)) == .admitted)
     }
 
-    @Test func `a list for a move waits for its epoch and for the writes before it`() async {
+    @Test func `a listing for a move waits for its epoch and for earlier writes`() async {
         let gate = WriteGate(me: me)
         gate.take(map(epoch: 5, nodes: [me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
@@ -94,7 +94,7 @@ private final class HandClocks: Clocks {
         #expect(await isFenced)
     }
 
-    @Test func `after stop nothing new is admitted, and what began may end`() async {
+    @Test func `after a stop no write is admitted, and writes in flight may finish`() async {
         let gate = WriteGate(me: me)
         gate.take(map(epoch: 5, nodes: [me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
@@ -105,7 +105,7 @@ private final class HandClocks: Clocks {
         #expect(await isDrained)
     }
 
-    @Test func `who may have been given up takes nothing until the leader confirms the map`() {
+    @Test func `a node that may be marked lost refuses writes until the leader confirms the map`() {
         let clocks = HandClocks()
         let gate = WriteGate(me: me, clocks: clocks)
         let epoch = Epoch(rawValue: 5)
@@ -114,7 +114,7 @@ private final class HandClocks: Clocks {
         #expect(gate.begin(partition, writerEpoch: epoch) == .admitted)
         clocks.milliseconds.store(18_000, ordering: .relaxed)
         #expect(gate.begin(partition, writerEpoch: epoch) == .refused)
-        // The leader knows of the node again; what it has decided meanwhile has not come.
+        // The leader acknowledges a heartbeat, but the node has not received its current map yet.
         gate.heard(MonotonicTime(milliseconds: 18_000))
         #expect(gate.begin(partition, writerEpoch: epoch) == .refused)
         gate.confirmed(MonotonicTime(milliseconds: 17_900))
@@ -131,7 +131,7 @@ private final class HandClocks: Clocks {
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .refused)
     }
 
-    @Test func `where no node is ever given up, silence changes nothing`() {
+    @Test func `without a REPAIR_DELAY, lost contact with the leader does not stop writes`() {
         let clocks = HandClocks()
         let gate = WriteGate(me: me, clocks: clocks)
         gate.take(map(epoch: 5, nodes: [me]))
@@ -139,12 +139,12 @@ private final class HandClocks: Clocks {
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
     }
 
-    @Test func `ending a write twice is a bug`() async {
+    @Test func `ending a write twice traps`() async {
         await #expect(processExitsWith: .failure) {
             let gate = WriteGate(me: NodeID(high: 0, low: 1))
             gate.end(PartitionID(rawValue: 7)!)
         }
     }
 
-    @Test func `the limits agree with each other`() { StorageNodeLimits.check() }
+    @Test func `the limits are consistent with each other`() { StorageNodeLimits.check() }
 }

@@ -7,7 +7,7 @@ import Testing
 @testable import Wire
 
 @Suite(.timeLimit(.minutes(2))) struct CallTests {
-    /// Answers with the message it got.
+    /// Responds with the request's message.
     static func echo() -> WireRoutes {
         var routes = WireRoutes()
         routes.on(.query) { $0.reply($0.message) }
@@ -15,7 +15,7 @@ import Testing
         return routes
     }
 
-    @Test func `a call is answered`() async throws {
+    @Test func `a call gets its response`() async throws {
         try await withPair(routes: Self.echo()) { server, client in
             let reply = try await client.pool.call(
                 .query, to: server.id, ByteBuffer(string: "hello"), deadline: .seconds(10))
@@ -23,7 +23,7 @@ import Testing
         }
     }
 
-    @Test func `messages of protobuf are read and written`() async throws {
+    @Test func `protobuf messages round-trip through a call`() async throws {
         var routes = WireRoutes()
         routes.on(.query) { call in
             call.respond { call in
@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `a thousand calls at once are all answered with their own answer`() async throws {
+    @Test func `a thousand concurrent calls each get their own response`() async throws {
         try await withPair(routes: Self.echo()) { server, client in
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for number in 0..<1000 {
@@ -146,7 +146,7 @@ import Testing
             call.onCancel { journal.note("over") }
         }
         try await withPair(routes: routes) { server, client in
-            // The connection stands, so that the request is sent.
+            // Open the connection first, so that the request is sent before its deadline.
             routes.on(.status) { $0.reply(ByteBuffer()) }
             server.server.setRoutes(routes)
             _ = try await client.pool.call(
@@ -221,7 +221,7 @@ import Testing
         }
     }
 
-    @Test func `a node at a seed address is found and names itself`() async throws {
+    @Test func `a call to a seed address returns the identity of the node there`() async throws {
         var routes = WireRoutes()
         routes.on(.formationProbe) { $0.reply(ProtoProbeReply()) }
         try await withPair(routes: routes) { server, client in
@@ -232,8 +232,8 @@ import Testing
         }
     }
 
-    /// A gateway ended after ten days, at the last number that a call may have.
-    @Test func `a connection whose numbers run out is replaced`() async throws {
+    /// A busy gateway can reach the last stream id in ten days, and must not exit then.
+    @Test func `a connection that runs out of stream ids is replaced`() async throws {
         var settings = WireSettings()
         settings.callsPerConnectionMax = 3
         try await withPair(routes: Self.echo(), clientSettings: settings) { server, client in

@@ -55,7 +55,7 @@ final class CertificateReloaderTests {
         reloader.expiry.milliseconds / 1000 - 2_000_000_000
     }
 
-    @Test func `a mismatch between two writes is no failure`() throws {
+    @Test func `a mismatch while key and certificate are being replaced is not a failure`() throws {
         let reloader = try start()
         let next = P256.Signing.PrivateKey()
         // After 2049, dates have another encoding.
@@ -80,7 +80,7 @@ final class CertificateReloaderTests {
         #expect(reloader.failureCount == 2 && reloader.problems.isEmpty)
     }
 
-    @Test func `a future certificate is loaded when its time comes`() throws {
+    @Test func `a certificate that is not yet valid is loaded once it becomes valid`() throws {
         let reloader = try start()
         try writeCertificate(key, valid: 100...2000)
         reloader.check(isRequested: true)

@@ -9,9 +9,9 @@ import Testing
 
 @testable import Wire
 
-/// Frame by frame, without sockets: what a server answers to what a client says.
+/// A server's responses to a client's frames, one by one and without sockets.
 @Suite struct ConversationTests {
-    /// A server's end of a connection; the test speaks for the client.
+    /// A server's end of a connection; the test acts as the client.
     final class Conversation {
         let channel = EmbeddedChannel()
         let connection: WireConnection
@@ -67,7 +67,7 @@ import Testing
                 .request, stream: stream, isEnd: isEnd, [number, 0, 0, 0, 0, 100, 0, 0] + message)
         }
 
-        /// What the server has said since, a line per frame; runs of DATA as one.
+        /// What the server has sent since the last call, a line per frame; runs of DATA as one.
         func heard() throws -> [String] {
             decoder.lengthMax = 1 << 24
             var lines: [String] = []
@@ -104,7 +104,7 @@ import Testing
         #expect(talk.connection.streams.isEmpty)
     }
 
-    @Test func `answers to what was read at once leave in one write`() throws {
+    @Test func `responses to requests from one read are sent in one write`() throws {
         let talk = try Conversation(Self.echo)
         _ = try talk.heard()
         var bytes = ByteBuffer()
@@ -142,7 +142,7 @@ import Testing
         #expect(!talk.isOpen)
     }
 
-    @Test func `no more is sent than the windows let`() throws {
+    @Test func `no more is sent than the windows allow`() throws {
         var routes = WireRoutes()
         routes.on(.chunkRead) { call in
             call.startReply(ByteBuffer(string: "head"))
@@ -165,7 +165,7 @@ import Testing
         #expect(try talk.heard() == ["6000 bytes of data"])
     }
 
-    @Test func `bytes of a stream that is over are given back`() throws {
+    @Test func `data for a finished stream is credited back to the connection window`() throws {
         var settings = WireSettings()
         settings.streamWindowBytes = 4096
         settings.connectionWindowBytes = 8192
@@ -181,7 +181,7 @@ import Testing
         }
     }
 
-    @Test func `a peer that breaks the rules is disconnected`() throws {
+    @Test func `a peer that violates the protocol is disconnected`() throws {
         let breaks: [(String, (Conversation) throws -> Void)] = [
             (
                 "a stream twice",
@@ -211,7 +211,7 @@ import Testing
         }
     }
 
-    @Test func `nothing is answered before the hello`() throws {
+    @Test func `a request before the hello closes the connection without a response`() throws {
         let talk = try Conversation(Self.echo, greets: false)
         try talk.say(
             after: "4453545701000000", .request, stream: 1, isEnd: true, [11, 0, 0, 0, 0, 1, 0, 0])
@@ -219,7 +219,7 @@ import Testing
         #expect(try talk.heard() == [])
     }
 
-    @Test func `an unknown version is told why`() throws {
+    @Test func `a peer with an unknown version gets a hello and is disconnected`() throws {
         let talk = try Conversation(Self.echo) {
             $0.versionMin = 8
             $0.versionMax = 9
@@ -228,7 +228,7 @@ import Testing
         #expect(try talk.heard() == ["hello 0"])
     }
 
-    @Test func `a ping is answered with its bytes`() throws {
+    @Test func `a pong echoes the bytes of the ping`() throws {
         let talk = try Conversation(Self.echo)
         _ = try talk.heard()
         try talk.say(.ping, stream: 0, [1, 2, 3, 4, 5, 6, 7, 8])
@@ -236,7 +236,7 @@ import Testing
     }
 
     @Test(arguments: 0..<100 as Range<UInt64>)
-    func `random frames after a good hello are no crash`(seed: UInt64) throws {
+    func `random frames after a valid hello cause no crash`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let talk = try Conversation(Self.echo)
         for _ in 0..<50 where talk.isOpen {

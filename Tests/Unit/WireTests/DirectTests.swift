@@ -34,7 +34,9 @@ import Testing
     }
 
     @Test(arguments: [1, 5, 12, 100])
-    func `frames are cut anywhere, and unwanted ones are dropped`(step: Int) throws {
+    func `frames may be split anywhere, and those of unknown transfers are dropped`(step: Int)
+        throws
+    {
         let (channel, receiver) = try confirmed()
         let events = Events()
         let number = try #require(receiver.expect(events.take))
@@ -83,7 +85,7 @@ import Testing
         await storage.stop()
     }
 
-    @Test func `the preface is told from other protocols`() {
+    @Test func `the preface is distinguished from other protocols`() {
         let preface = DirectPreface(node: NodeID(high: 1, low: 2), token: Array(0..<32))
         #expect(FirstBytes.look(at: preface.bytes) == .direct(preface))
         for length in 1..<preface.bytes.readableBytes {

@@ -13,7 +13,7 @@ import Testing
     private static let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
     private static let joining = PeerIdentity(node: NodeID(high: 5, low: 6), role: .storage)
 
-    /// A coordinator whose door answers by `handler`.
+    /// A coordinator that serves enrolment requests with `handler`.
     private func coordinator(
         secrets: [[UInt8]] = [LoopbackNode.secret], role: NodeRole = .coordinator,
         _ handler:
@@ -72,7 +72,9 @@ import Testing
             .ask(node.address, request, trusted: trusted)
     }
 
-    @Test func `who has joined talks to the others, and renews with what it has`() async throws {
+    @Test func `an enrolled node can call others, and renews with its current certificate`()
+        async throws
+    {
         let (server, issuer) = try await coordinator(Self.issue)
         let key = try EnrolmentKey()
         let trusted: Set = [try #require(issuer.fingerprint)]
@@ -96,7 +98,7 @@ import Testing
         renewal.certificate = reply.certificate
         let renewed = try await ask(server, renewal, trusted: trusted)
         #expect(renewed.refusal.isEmpty && renewed.certificate != reply.certificate)
-        // Another key does not profit from somebody's certificate.
+        // The certificate cannot be renewed with another key.
         var stolen = Self.request(try EnrolmentKey())
         stolen.certificate = reply.certificate
         let refused = try await ask(server, stolen, trusted: trusted)
@@ -132,7 +134,8 @@ import Testing
         await server.stop()
     }
 
-    @Test func `nobody becomes a coordinator, or somebody else, by joining`() throws {
+    @Test func `enrolment grants neither the coordinator role nor another node's identity`() throws
+    {
         let key = try EnrolmentKey()
         let coordinator = PeerIdentity(node: NodeID(high: 1, low: 1), role: .coordinator)
         #expect(throws: EnrolmentRefusal.self) {
@@ -155,7 +158,7 @@ import Testing
         #expect(throws: TrustError.self) { try right.install(mixed) }
     }
 
-    @Test func `a certificate of another cluster renews nothing`() throws {
+    @Test func `a certificate of another cluster cannot be renewed`() throws {
         let key = try EnrolmentKey()
         func issuer(_ byte: UInt8) throws -> NodeCertificates {
             try NodeCertificates(
@@ -190,7 +193,7 @@ import Testing
         #expect(!certificates.isDue)
     }
 
-    @Test func `a certificate that nobody renews is a problem long before it ends`() throws {
+    @Test func `a certificate that is not renewed is reported long before it expires`() throws {
         let clocks = SetClocks()
         let issuer = try NodeCertificates(
             identity: PeerIdentity(node: NodeID(high: 0, low: 1), role: .coordinator),
@@ -200,7 +203,7 @@ import Testing
         try certificates.install(
             Self.credential(try Self.issue(issuer, Self.request(key)), key))
         certificates.waits("c1:9000: nobody is there")
-        // Certificates tell whole seconds.
+        // Certificate times have a resolution of one second.
         clocks.advance(by: ClusterAuthority.lifetime / 2 + 1_000)
         #expect(certificates.isDue && certificates.problem == nil)
         clocks.advance(by: WireLimits.renewalDelayMax)
@@ -222,7 +225,7 @@ import Testing
         #expect(certificates.isDue)
     }
 
-    @Test func `strangers who send no message are let go, and the door stays open`() async throws {
+    @Test func `an oversized request is refused, and enrolment keeps working`() async throws {
         let (server, issuer) = try await coordinator(Self.issue)
         let trusted: Set = [try #require(issuer.fingerprint)]
         var large = Self.request(try EnrolmentKey())
@@ -235,7 +238,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a credential is kept as it is, and a damaged file is none`() throws {
+    @Test func `a credential round-trips through its file, and a damaged file is ignored`() throws {
         let path = FileManager.default.temporaryDirectory.path + "/credential-\(UUID()).json"
         defer { try? FileManager.default.removeItem(atPath: path) }
         let file = CredentialFile(path: path)

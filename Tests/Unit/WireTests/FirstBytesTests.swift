@@ -12,7 +12,7 @@ import Testing
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.applicationProtocols = alpn
         configuration.certificateVerification = .none
-        // The system's are slow to read.
+        // The system's trust roots are slow to load.
         configuration.trustRoots = .certificates([])
         let context = try NIOSSLContext(configuration: configuration)
         let channel = EmbeddedChannel()
@@ -40,7 +40,7 @@ import Testing
         return bytes
     }
 
-    @Test func `the protocols that a client offers are seen`() throws {
+    @Test func `the ALPN protocols that a client offers are detected`() throws {
         #expect(
             FirstBytes.look(at: try Self.clientHello(alpn: ["dst/1"]))
                 == .tls(alpn: ["dst/1"], serverName: "example.org"))
@@ -62,12 +62,12 @@ import Testing
         #expect(FirstBytes.look(at: hello) == .tls(alpn: ["dst/1"], serverName: "example.org"))
     }
 
-    @Test func `a hello cut to crumbs is garbage`() throws {
+    @Test func `a hello split into one-byte records is garbage`() throws {
         let hello = Self.recut(try Self.clientHello(alpn: ["dst/1"]), into: 1)
         #expect(FirstBytes.look(at: hello) == .garbage)
     }
 
-    @Test func `HTTP is told by its method`() {
+    @Test func `HTTP is detected by its method`() {
         for text in ["GET / HTTP/1.1\r\n", "PUT /a", "DELETE /x", "OPTIONS * "] {
             #expect(FirstBytes.look(at: ByteBuffer(string: text)) == .http)
         }
@@ -75,7 +75,7 @@ import Testing
         #expect(FirstBytes.look(at: ByteBuffer()) == .needMore)
     }
 
-    @Test func `anything else is garbage, as early as it shows`() {
+    @Test func `any other input is classified as garbage as early as possible`() {
         for text in ["get / HTTP/1.1", "\u{0}", " GET", "SSH-2.0-OpenSSH", "AAAAAAAAAAAAAAAAAAAA"] {
             #expect(FirstBytes.look(at: ByteBuffer(string: text)) == .garbage, "\(text)")
         }
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test(arguments: 0..<300 as Range<UInt64>)
-    func `a hello with bytes changed is no crash`(seed: UInt64) throws {
+    func `a hello with random bytes changed causes no crash`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         var hello = try Self.sample.get()
         for _ in 0..<Int.random(in: 1...8, using: &random) {

@@ -46,12 +46,12 @@ import Testing
         return events
     }
 
-    @Test func `limits agree with each other`() {
+    @Test func `the limits are consistent with each other`() {
         Core.Limits.check()
         WireLimits.check()
     }
 
-    @Test func `strangers cannot fill the log`() {
+    @Test func `log lines caused by peers are rate limited`() {
         let gate = LogGate(linesPerSecondMax: 2)
         let now = NIODeadline.now()
         #expect([gate.pass(now: now), gate.pass(now: now), gate.pass(now: now)] == [0, 0, nil])
@@ -60,13 +60,13 @@ import Testing
         #expect(gate.pass(now: now + .seconds(1)) == 0)
     }
 
-    @Test func `the bytes of preface and header are as the page says`() {
+    @Test func `the bytes of the preface and the header match the specification`() {
         let frame = Self.frame(.reply, stream: 0x0102_0304, isEnd: true, [0xaa, 0xbb])
         #expect(Hex.encode(Self.preface().readableBytesView) == "4453545701000000")
         #expect(Hex.encode(frame.readableBytesView) == "020000000301000004030201aabb")
     }
 
-    @Test func `the bytes of every kind of frame are as the page says`() {
+    @Test func `the frame type numbers match the specification`() {
         let types: [(FrameType, UInt8)] = [
             (.hello, 1), (.request, 2), (.reply, 3), (.data, 4), (.failure, 5), (.cancel, 6),
             (.window, 7), (.ping, 8), (.pong, 9), (.message, 10), (.goAway, 11),
@@ -76,7 +76,7 @@ import Testing
     }
 
     @Test(arguments: 0..<60 as Range<UInt64>)
-    func `frames are the same wherever the bytes are cut`(seed: UInt64) throws {
+    func `frames decode the same wherever the input is split`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         var whole = Self.preface()
         var expected: [FrameDecoder.Event] = []
@@ -104,7 +104,7 @@ import Testing
     }
 
     /// Else the TLS handler, which fills one buffer over and over, would copy it at every read.
-    @Test func `nothing of what was fed is kept`() throws {
+    @Test func `the decoder retains no reference to its input buffer`() throws {
         var decoder = FrameDecoder()
         var bytes = Self.preface()
         bytes.writeImmutableBuffer(Self.frame(.message, stream: 0, [1, 2, 3]))
@@ -122,7 +122,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `data is a slice of the input only where it is lent`(isLent: Bool) throws {
+    func `data is a slice of the input only for streams that borrow it`(isLent: Bool) throws {
         var decoder = FrameDecoder()
         var bytes = Self.preface()
         bytes.writeImmutableBuffer(Self.frame(.data, stream: 7, [4, 5]))
@@ -145,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func `a frame that is too long, of no kind or with unknown flags is refused`() {
+    @Test func `a frame that is too long, or of an unknown type or flags, is refused`() {
         func decode(_ header: [UInt8]) throws(FrameError) {
             _ = try Self.decode([Self.preface(), ByteBuffer(bytes: header)], lengthMax: 100)
         }
@@ -161,7 +161,7 @@ import Testing
     }
 
     @Test(arguments: 0..<200 as Range<UInt64>)
-    func `random bytes end in an error or in nothing, never in a crash`(seed: UInt64) {
+    func `random bytes never crash the decoder`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let garbage = (0..<2000).map { _ in UInt8.random(in: 0...255, using: &random) }
         for bytes in [garbage, Array(Self.preface().readableBytesView) + garbage] {

@@ -70,7 +70,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `two secrets may be valid while they are changed`() async throws {
+    @Test func `two cluster secrets are valid during a rotation`() async throws {
         let old = LoopbackNode.secret
         let new = [UInt8](repeating: 9, count: 32)
         let addresses = AddressTable()
@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test func `before formation only formation is answered; after it, all`() async throws {
+    @Test func `only formation calls are served until the cluster has formed`() async throws {
         var routes = CallTests.echo()
         routes.on(.formationProbe) { $0.reply(ProtoProbeReply()) }
         let cluster: Mutex<ClusterID?> = Mutex(nil)
@@ -157,7 +157,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a node that joins later is asked again on the same connection`() async throws {
+    @Test func `a node that joins later serves calls on the existing connection`() async throws {
         let joined: Mutex<ClusterID?> = Mutex(nil)
         let addresses = AddressTable()
         let server = try await LoopbackNode(
@@ -170,7 +170,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `without a certificate nobody gets in`() async throws {
+    @Test func `a client without a certificate is refused`() async throws {
         let addresses = AddressTable()
         let server = try await LoopbackNode(1, addresses: addresses, routes: CallTests.echo())
         var tls = TLSConfiguration.makeClientConfiguration()
@@ -215,7 +215,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `the rules of the hello`() throws {
+    @Test func `a hello is checked for version, identity, cluster and windows`() throws {
         let peer = PeerIdentity(node: NodeID(high: 1, low: 1), role: .storage)
         let cluster = LoopbackNode.cluster
         func check(_ change: (inout ProtoHello) -> Void) -> String? {
@@ -231,7 +231,8 @@ import Testing
             }
         }
         #expect(check { _ in } == nil)
-        // A newer program that still speaks our version is welcome; fields we do not know, too.
+        // A newer binary that still supports this protocol version is accepted, as are unknown
+        // fields.
         #expect(check { $0.versionMax = 7 } == nil)
         #expect(
             check {

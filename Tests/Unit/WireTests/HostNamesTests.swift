@@ -5,7 +5,7 @@ import Testing
 
 @testable import Wire
 
-/// The loop's clock stands still unless it is told to go on.
+/// Host name lookups, on an event loop whose clock the test advances.
 @Suite(.timeLimit(.minutes(2))) struct HostNamesTests {
     private let loop = NIOAsyncTestingEventLoop()
     private let mayEnd = DispatchSemaphore(value: 0)
@@ -14,7 +14,7 @@ import Testing
         try SocketAddress(ipAddress: "10.0.0.1", port: port)
     }
 
-    @Test func `a name that takes long keeps no other waiting`() async throws {
+    @Test func `a slow lookup does not block other host names`() async throws {
         let names = HostNames { [mayEnd] host in
             if host == "slow" { mayEnd.wait() }
             return [try Self.address()]
@@ -26,7 +26,7 @@ import Testing
         await loop.shutdownGracefully()
     }
 
-    @Test func `what a name meant last stands in for a lookup that takes long`() async throws {
+    @Test func `a slow lookup falls back to the last known addresses`() async throws {
         let lookups = Tally()
         let names = HostNames { [mayEnd] _ in
             lookups.add(1)
@@ -41,7 +41,7 @@ import Testing
         await loop.shutdownGracefully()
     }
 
-    @Test func `nobody waits for a name that was never found`() async throws {
+    @Test func `a slow lookup without known addresses times out`() async throws {
         let names = HostNames { [mayEnd] _ in
             mayEnd.wait()
             return []

@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `roles, identities and shutdown count as over a socket`() async throws {
+    @Test func `roles, identities and shutdown are enforced as over a socket`() async throws {
         try await withPair(routes: CallTests.echo()) { server, client in
             let pool = pool(of: client, beside: server)
             func call(_ method: Wire.Method, _ node: NodeID) async -> String? {

@@ -16,8 +16,8 @@ import Testing
         return settings
     }
 
-    /// Passes bytes on between two connections, until it is told to swallow them: a peer whose
-    /// machine is gone without a word.
+    /// Forwards bytes between two connections until it is set to drop them, which simulates a peer
+    /// whose machine has failed without closing the connection.
     final class Relay: Sendable {
         let isBlackHole = Atomic<Bool>(false)
 
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test func `a peer that is gone without a word is noticed and left`() async throws {
+    @Test func `a peer that vanishes without closing the connection is detected`() async throws {
         var routes = CallTests.echo()
         routes.on(.watch) { _ in }
         let addresses = AddressTable()
@@ -98,7 +98,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `pings keep a silent connection`() async throws {
+    @Test func `pings keep an idle connection open`() async throws {
         var settings = Self.quick()
         settings.deadAfter = .milliseconds(1500)
         try await withPair(
@@ -139,7 +139,7 @@ import Testing
         await client.stop()
     }
 
-    @Test func `a node that stops lets calls finish and takes no new ones`() async throws {
+    @Test func `a stopping node finishes its calls and accepts no new ones`() async throws {
         let held: Mutex<ServerCall?> = Mutex(nil)
         var routes = CallTests.echo()
         routes.on(.watch) { call in held.withLock { $0 = call } }
@@ -186,7 +186,7 @@ import Testing
         }
     }
 
-    @Test func `a pool that was shut down dials nobody`() async throws {
+    @Test func `a pool that was shut down opens no connections`() async throws {
         try await withPair(routes: CallTests.echo()) { server, client in
             await client.pool.shutdown()
             let error = await failure { () async throws(WireError) in
@@ -198,7 +198,9 @@ import Testing
         }
     }
 
-    @Test func `nobody at the address fails at once, not at the deadline`() async throws {
+    @Test func `a call to an address without a listener fails at once, not at the deadline`()
+        async throws
+    {
         try await withPair { _, client in
             let nobody = NodeID(high: 3, low: 3)
             client.addresses[nobody] = "127.0.0.1:1"
@@ -237,7 +239,8 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a node whose clock was ahead is let in once it is right`() async throws {
+    @Test func `a node whose clock was ahead is accepted once the clock is corrected`() async throws
+    {
         let addresses = AddressTable()
         let clocks = SetClocks()
         let server = try await LoopbackNode(1, addresses: addresses, routes: CallTests.echo())

@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test func `catalogue calls come to stay on the caller's loop`() async throws {
+    @Test func `catalogue calls get a connection on the caller's event loop`() async throws {
         let loops = Array(LoopbackNode.group.makeIterator().prefix(WireLimits.loopLinksMax))
         try await withPair(routes: CallTests.echo()) { server, client in
             for loop in loops {

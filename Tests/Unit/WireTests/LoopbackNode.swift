@@ -58,7 +58,7 @@ final class LoopbackNode: Sendable {
     }
 }
 
-/// Who is where; changes when a node moves.
+/// The address of each node; it changes when a node moves.
 final class AddressTable: Sendable {
     private let table: Mutex<[NodeID: String]> = Mutex([:])
 
@@ -68,7 +68,7 @@ final class AddressTable: Sendable {
     }
 }
 
-/// Something that happened, for tests that wait until it has.
+/// A list of events, for tests that wait for them.
 final class Journal: Sendable {
     private let lines: Mutex<[String]> = Mutex([])
 

@@ -5,7 +5,7 @@ import Testing
 @testable import Wire
 
 @Suite struct MethodTests {
-    @Test func `chunks go by the bulk lane and raft by control`() {
+    @Test func `chunks use the bulk lane and Raft uses the control lane`() {
         #expect(MethodRule.of(.chunkWrite)?.lane == .bulk)
         #expect(MethodRule.of(.raft)?.lane == .control)
     }
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test(arguments: [0, 4, 34, 200, .max] as [UInt16])
-    func `a number that no method has is unknown`(number: UInt16) {
+    func `an unassigned method number is unknown`(number: UInt16) {
         #expect(MethodRule.of(Wire.Method(rawValue: number)) == nil)
     }
 }

@@ -68,7 +68,9 @@ import Testing
         await server.stop()
     }
 
-    @Test func `HTTPS is served where it is configured and else closed`() async throws {
+    @Test func `HTTPS is served if configured, and otherwise the connection is closed`()
+        async throws
+    {
         let addresses = AddressTable()
         let certificates = try NodeCertificates(
             identity: PeerIdentity(node: NodeID(high: 3, low: 3), role: .gateway),
@@ -101,7 +103,9 @@ import Testing
     }
 
     @Test(arguments: [0..<15, 15..<30] as [Range<UInt64>])
-    func `garbage is closed and the port serves on`(seeds: Range<UInt64>) async throws {
+    func `a connection that sends garbage is closed, and the port keeps serving`(
+        seeds: Range<UInt64>
+    ) async throws {
         let addresses = AddressTable()
         let server = try await LoopbackNode(
             1, addresses: addresses, routes: CallTests.echo(),
@@ -137,10 +141,11 @@ import Testing
         try await channel.closeFuture.get()
     }
 
-    @Test func `garbage after a good ClientHello is closed, too`() async throws {
+    @Test func `a connection that sends garbage after a valid ClientHello is closed`() async throws
+    {
         let addresses = AddressTable()
         let server = try await LoopbackNode(1, addresses: addresses, routes: CallTests.echo())
-        // A node that is in order, but speaks something else inside TLS.
+        // A node with a valid certificate that speaks another protocol inside TLS.
         let certificates = try NodeCertificates(
             identity: PeerIdentity(node: NodeID(high: 3, low: 3), role: .gateway),
             secrets: [LoopbackNode.secret])
@@ -154,7 +159,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `one who says nothing is closed`() async throws {
+    @Test func `a connection that sends nothing is closed`() async throws {
         let addresses = AddressTable()
         let server = try await LoopbackNode(
             1, addresses: addresses,
@@ -199,7 +204,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a taken port is named, with what to do`() async throws {
+    @Test func `an address that is in use or invalid is reported in the error`() async throws {
         let addresses = AddressTable()
         let server = try await LoopbackNode(1, addresses: addresses)
         let address = server.address

@@ -44,7 +44,7 @@ import Testing
         return routes
     }
 
-    /// Bytes that tell their place; quick to make, also in a debug build.
+    /// Bytes that depend on their offset; quick to generate, also in a debug build.
     static func pattern(_ range: Range<Int>) -> ByteBuffer {
         var bytes = ByteBuffer()
         bytes.reserveCapacity(range.count)
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 65_552, 3_000_001])
-    func `an answer of any size arrives whole`(bytes: Int) async throws {
+    func `a response of any size arrives whole`(bytes: Int) async throws {
         try await withPair(routes: Self.sending()) { server, client in
             let stream = client.pool.open(
                 .chunkRead, to: server.id, ByteBuffer(integer: bytes), deadline: .seconds(60))
@@ -152,7 +152,7 @@ import Testing
                 }
                 try await eventually { held.withLock { $0 != nil } }
                 try await eventually { written.value >= 64 << 10 }
-                // A call that goes through tells that all that could move has moved.
+                // Once these calls have completed, all data that the windows allow has been sent.
                 for _ in 0..<20 {
                     _ = await failure { () async throws(WireError) in
                         try await client.pool.call(
@@ -223,7 +223,9 @@ import Testing
         }
     }
 
-    @Test func `a cancelled stream ends at the server, and the connection goes on`() async throws {
+    @Test func `a cancelled stream ends at the server, and the connection stays usable`()
+        async throws
+    {
         let journal = Journal()
         var routes = Self.sending()
         routes.on(.chunkWrite) { call in
@@ -253,7 +255,7 @@ import Testing
         }
     }
 
-    @Test func `a stream nobody holds any more is cancelled`() async throws {
+    @Test func `a stream is cancelled when its last reference is released`() async throws {
         let journal = Journal()
         var routes = WireRoutes()
         routes.on(.chunkRead) { call in
@@ -270,7 +272,7 @@ import Testing
         }
     }
 
-    @Test func `a server that answers early stops the writer`() async throws {
+    @Test func `a server that responds early stops the writer`() async throws {
         var routes = WireRoutes()
         routes.on(.chunkWrite) { $0.fail(WireFailure(.overloaded, "full")) }
         try await withPair(routes: routes) { server, client in
@@ -285,7 +287,7 @@ import Testing
         }
     }
 
-    @Test func `an answer that breaks off in the middle is an error, not an end`() async throws {
+    @Test func `a response that is interrupted ends with an error`() async throws {
         var routes = WireRoutes()
         routes.on(.chunkRead) { call in
             call.run { call in
@@ -305,7 +307,7 @@ import Testing
         }
     }
 
-    @Test func `control is answered while bulk is saturated`() async throws {
+    @Test func `control calls are served while the bulk lane is saturated`() async throws {
         var routes = Self.sending()
         routes.on(.query) { $0.reply($0.message) }
         try await withPair(routes: routes) { server, client in
