@@ -1,7 +1,7 @@
 import Core
 import Synchronization
 
-/// A bearer token and when a new one is due. Prints without the token.
+/// A bearer token and the time to refresh it. Its description omits the token.
 struct BearerToken: Sendable, CustomStringConvertible, CustomDebugStringConvertible {
     let text: String
     let refreshAt: WallTime
@@ -9,10 +9,10 @@ struct BearerToken: Sendable, CustomStringConvertible, CustomDebugStringConverti
     var description: String { "bearer token" }
     var debugDescription: String { description }
 
-    /// - Parameter life: How long it is good for. It is replaced ``CloudLimits/refreshBefore`` its
-    ///   end, or in the middle of a life that is shorter than twice that.
+    /// - Parameter life: The token's lifetime. It is refreshed ``CloudLimits/refreshBefore`` before
+    ///   it expires, or halfway through a lifetime of less than twice that.
     init?(_ text: String, life: Duration, now: WallTime) {
-        // It becomes a header: no line break may end it.
+        // The token becomes a header value, so it must not contain a line break.
         guard !text.isEmpty, text.utf8.count <= 16 << 10,
             text.utf8.allSatisfy({ $0 > 32 && $0 < 127 })
         else { return nil }
@@ -23,7 +23,7 @@ struct BearerToken: Sendable, CustomStringConvertible, CustomDebugStringConverti
     }
 }
 
-/// The last token of each audience.
+/// Caches the latest token of each audience.
 final class TokenCache: Sendable {
     private let tokens = Mutex<[String: BearerToken]>([:])
 
@@ -34,7 +34,7 @@ final class TokenCache: Sendable {
         return token
     }
 
-    /// A handful of audiences exist.
+    /// The cache needs no limit: only a handful of audiences exist.
     func keep(_ token: BearerToken, for audience: String) {
         tokens.withLock { $0[audience] = token }
     }

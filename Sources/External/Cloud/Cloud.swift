@@ -1,8 +1,8 @@
-/// The clouds whose machines a node can ask about themselves.
+/// The supported cloud providers.
 package enum Cloud: String, Sendable, CaseIterable, Codable {
     case aws, gcp, azure
 
-    /// For people.
+    /// The provider's name in messages.
     package var title: String {
         switch self {
         case .aws: "AWS"
@@ -12,25 +12,25 @@ package enum Cloud: String, Sendable, CaseIterable, Codable {
     }
 }
 
-/// Which machine this is, as its cloud says.
+/// This machine's identity, as its cloud's metadata service reports it.
 package struct CloudIdentity: Sendable, Equatable {
     package var cloud: Cloud
     /// AWS: `i-…`. Google: the number. Azure: the VM's resource id.
     package var instanceID: String
-    /// What life-cycle notices and people call it; on AWS the id.
+    /// The name that lifecycle notices and operators use; on AWS the instance id.
     package var instanceName: String
     package var region: String
-    /// AWS: `eu-west-1a`. Google: `europe-west1-b`. Azure: region and number (`westeurope-1`): a
-    /// number alone means nothing; the region where the VM is in no zone.
+    /// AWS: `eu-west-1a`. Google: `europe-west1-b`. Azure: region and zone number (`westeurope-1`),
+    /// since the number alone is ambiguous; only the region if the VM is in no zone.
     package var zone: String
-    /// `nil` where the metadata service names none.
+    /// `nil` if the metadata service reports none.
     package var address: String?
     /// AWS: account. Google: project. Azure: subscription.
     package var account: String
     /// Azure only.
     package var resourceGroup: String?
-    /// The group that made the machine, where the metadata service tells: Google's URL of the
-    /// instance group manager, Azure's name of the scale set.
+    /// The group that created the machine, if the metadata service reports it: Google's URL of the
+    /// instance group manager, or Azure's name of the scale set.
     package var group: String?
 
     package init(
@@ -49,13 +49,13 @@ package struct CloudIdentity: Sendable, Equatable {
     }
 }
 
-/// One machine in a list. Nothing says that a node runs on it.
+/// One machine in a cloud's list of instances. It does not necessarily run a node.
 package struct CloudInstance: Sendable, Equatable {
     package enum State: Sendable, Equatable {
         case running
-        /// It starts: it may have no address yet.
+        /// The instance is starting, and may have no address yet.
         case pending
-        /// Anything else, in the cloud's own word.
+        /// Any other state, by the cloud's name for it.
         case gone(String)
     }
 
@@ -65,7 +65,7 @@ package struct CloudInstance: Sendable, Equatable {
     /// Private addresses, the first interface's IPv4 address first. Empty while it has none.
     package var addresses: [String]
     package var zone: String?
-    /// Tags or labels that start with `dst-` or `aws:autoscaling:`; others are no business of ours.
+    /// Only the tags or labels that start with `dst-` or `aws:autoscaling:`.
     package var tags: [String: String]
 
     package init(
@@ -86,7 +86,7 @@ package struct CloudInstance: Sendable, Equatable {
     }
 }
 
-/// Names that instances of a cluster carry, on every cloud.
+/// The names of the tags that mark a cluster's instances, on every cloud.
 package enum CloudTag {
     /// Its value is the cluster's name.
     package static let cluster = "dst-cluster"
@@ -94,15 +94,15 @@ package enum CloudTag {
     package static let role = "dst-role"
 }
 
-/// The instances of a cluster, as far as the cloud told.
+/// The instances of a cluster, as listed by the cloud.
 package struct CloudInstanceList: Sendable, Equatable {
     package var instances: [CloudInstance] = []
-    /// Zones did not answer, or there were too many pages: good for finding somebody, never for
-    /// saying that somebody is gone.
+    /// Some zones did not respond, or there were too many pages. A partial list can be used to find
+    /// nodes, but never to conclude that one is gone.
     package var isPartial = false
-    /// Why, for people.
+    /// Why the list is partial, for operators.
     package var notes: [String] = []
-    /// Calls that the list cost; the metadata service's are free.
+    /// The number of API calls made for the list, without those to the metadata service.
     package var callCount = 0
 
     package init() {}

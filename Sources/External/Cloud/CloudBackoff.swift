@@ -1,13 +1,14 @@
 import Core
 
-/// Pauses after errors: exponential with full jitter, never shorter than what the cloud asks for.
+/// The delay before retrying a cloud API: exponential with full jitter, and never shorter than the
+/// cloud's `Retry-After`.
 package struct CloudBackoff: Sendable {
-    /// In a row.
+    /// Consecutive failures.
     private var failureCount = 0
 
     package init() {}
 
-    /// - Parameter chance: From 0 up to 1.
+    /// - Parameter chance: A random number in `0..<1`.
     package mutating func next(after error: CloudError, chance: Double) -> Duration {
         failureCount += 1
         let delay = CloudLimits.backoff.fullJitter(afterRetries: failureCount, chance: chance)

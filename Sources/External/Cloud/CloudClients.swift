@@ -2,7 +2,8 @@ import Core
 import HTTPTransport
 import Synchronization
 
-/// The clients of all clouds in one process: each is made once, so that tokens are shared.
+/// Holds one client for each cloud, so that its users share tokens, and detects which cloud this
+/// machine runs on.
 package final class CloudClients: Sendable {
     package let shell: CloudShell
     package let aws: AWSClient
@@ -88,7 +89,8 @@ package final class CloudClients: Sendable {
         }
     }
 
-    /// Which cloud this machine runs on: all three are asked at once. Found once, it stays.
+    /// Detects the cloud that this machine runs on by probing all three metadata services at once.
+    /// A successful result is cached.
     ///
     /// - Throws: ``CloudError/noCloud``, ``CloudError/ambiguous(_:)``.
     package func detect() async throws(CloudError) -> Cloud {
@@ -109,8 +111,8 @@ package final class CloudClients: Sendable {
         return cloud
     }
 
-    /// Whether a cloud's metadata service answers in its own way. One that does not is no error:
-    /// two of three never do.
+    /// Whether the metadata service responds as that of `cloud` does. A failure is not an error:
+    /// two of the three probes always fail.
     private func answers(_ cloud: Cloud, _ deadline: CloudDeadline) async -> Bool {
         let endpoints = shell.endpoints
         let request =
@@ -132,7 +134,7 @@ package final class CloudClients: Sendable {
         switch cloud {
         case .aws:
             guard let token = reply.word() else { return false }
-            // Others may answer a PUT with a page.
+            // Another server at this address may respond to a PUT with an HTML page.
             return token.utf8.count >= 8 && !token.contains(" ") && !token.contains("<")
         case .gcp: return GCPMetadata.isGoogle(reply)
         case .azure: return (try? AzureMetadata.identity(reply, "")) != nil

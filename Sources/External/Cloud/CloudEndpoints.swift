@@ -1,7 +1,7 @@
 import HTTPTransport
 
-/// Where the services of the clouds are: the public ones unless the environment says otherwise, for
-/// private endpoints and for tests. Read in one place.
+/// The endpoints of the clouds' services. They are the public ones unless the environment overrides
+/// them, for private endpoints and for tests.
 package struct CloudEndpoints: Sendable, Equatable {
     package static let environmentNames = [
         "DST_AWS_EC2_ENDPOINT", "DST_AWS_IMDS_ENDPOINT", "DST_AWS_AUTOSCALING_ENDPOINT",
@@ -10,7 +10,7 @@ package struct CloudEndpoints: Sendable, Equatable {
         "DST_AWS_S3_ENDPOINT", "DST_GCP_STORAGE_ENDPOINT", "DST_AZURE_BLOB_ENDPOINT",
         "DST_AWS_STS_ENDPOINT",
     ]
-    /// Google's own name for its own override: a host, perhaps with a port, without a scheme.
+    /// Google's standard variable: a host with an optional port, and no scheme.
     package static let metadataHostName = "GCE_METADATA_HOST"
 
     private var overrides: [String: CloudEndpoint] = [:]
@@ -19,7 +19,7 @@ package struct CloudEndpoints: Sendable, Equatable {
 
     package init() {}
 
-    /// - Throws: ``CloudError/badEndpoint(name:value:)`` for the first that is no URL of a host.
+    /// - Throws: ``CloudError/badEndpoint(name:value:)`` for the first invalid endpoint URL.
     package init(environment: [String: String]) throws(CloudError) {
         for name in Self.environmentNames {
             guard let text = environment[name], !text.isEmpty else { continue }
@@ -65,7 +65,7 @@ package struct CloudEndpoints: Sendable, Equatable {
         overrides["DST_AZURE_ARM_ENDPOINT"]
             ?? CloudEndpoint(isSecure: true, host: "management.azure.com")
     }
-    /// - Parameter host: The vault's own.
+    /// - Parameter host: The vault's host name.
     package func azureVault(_ host: String) -> CloudEndpoint {
         overrides["DST_AZURE_VAULT_ENDPOINT"] ?? CloudEndpoint(isSecure: true, host: host)
     }
@@ -81,7 +81,7 @@ package struct CloudEndpoints: Sendable, Equatable {
         overrides["DST_GCP_STORAGE_ENDPOINT"]
             ?? CloudEndpoint(isSecure: true, host: "storage.googleapis.com")
     }
-    /// - Parameter host: The storage account's own.
+    /// - Parameter host: The storage account's host name.
     func azureBlob(_ host: String) -> CloudEndpoint {
         overrides["DST_AZURE_BLOB_ENDPOINT"] ?? CloudEndpoint(isSecure: true, host: host)
     }

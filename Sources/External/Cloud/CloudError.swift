@@ -1,46 +1,48 @@
 import HTTPTransport
 
-/// Asking the cloud failed. Each says what to do; all are expected, none stops a node.
+/// A request to a cloud failed. Each description includes the remedy. All of these errors are
+/// expected, and none stops a node.
 package enum CloudError: Error, Equatable, Sendable {
-    /// Nobody listens there, or the connection broke. Asked again later.
+    /// The connection failed or broke. The caller retries later.
     case unreachable(String, reason: String)
-    /// No complete answer in time. Asked again later.
+    /// No complete response arrived in time. The caller retries later.
     case late(String)
-    /// The answer is longer than we read. Somebody else answers there, or a limit is too low.
+    /// The response exceeds the size limit: another server responded, or the limit is too low.
     case tooLong(String, bytesMax: Int)
-    /// The answer is not what the API's description says.
+    /// The response does not match the API's specification.
     case malformed(String, what: String)
-    /// Somebody answers at the metadata address, but not this cloud.
+    /// The server at the metadata address is not this cloud's metadata service.
     case notThisCloud(Cloud)
-    /// No metadata service of any known cloud answers, or more than one.
+    /// No metadata service of a known cloud responds.
     case noCloud
     case ambiguous([Cloud])
-    /// The instance has no identity to ask with.
+    /// The instance has no identity to authenticate with.
     case noIdentity(Cloud, detail: String)
     /// The variables or the token that Kubernetes gave the pod cannot be used.
     case podIdentity(String)
-    /// The identity lacks a permission: granting it takes minutes to work.
+    /// The identity lacks a permission. A new grant takes minutes to take effect.
     case denied(permission: String, detail: String)
-    /// The token or the credentials are expired or unknown: fetched anew.
+    /// The token or the credentials are expired or unknown. The client fetches new ones.
     case credentialsRefused(String, detail: String)
-    /// The clocks differ by minutes.
+    /// This machine's clock differs from the service's by minutes.
     case clockWrong(String)
-    /// Too many calls; `after`: what the cloud asks for, cut to `TransportLimits.retryAfterMax`.
+    /// Too many calls. `after` is the cloud's `Retry-After`, capped at
+    /// `TransportLimits.retryAfterMax`.
     case throttled(String, after: Duration?)
-    /// The service has a problem of its own.
+    /// The service has an internal error.
     case unavailable(String, status: Int, detail: String, after: Duration?)
-    /// The service answers that the request is wrong.
+    /// The service rejected the request as invalid.
     case refused(String, status: Int, detail: String)
     case notFound(String)
-    /// The next page is said to be at another host; a token sent there would be stolen.
+    /// The link to the next page names another host, which must not receive the token.
     case foreignLink(String)
-    /// A reference to a secret that can't be read.
+    /// A reference to a secret cannot be parsed.
     case badReference(String, advice: String)
     /// An endpoint or a setting that can't be used.
     case badEndpoint(name: String, value: String)
     case cancelled
 
-    /// Whether the same call may succeed later without anybody changing anything.
+    /// Whether a retry may succeed without an operator's action.
     package var isTransient: Bool {
         switch self {
         case .unreachable, .late, .throttled, .unavailable, .credentialsRefused, .clockWrong,
@@ -52,8 +54,8 @@ package enum CloudError: Error, Equatable, Sendable {
         }
     }
 
-    /// Which error it is, without the words that differ from one call to the next: two of one kind
-    /// are one line in the log.
+    /// Identifies the error without the details that differ between calls, so that repeated errors
+    /// of one kind are logged once.
     package var kind: String {
         switch self {
         case .unreachable(let host, _): "unreachable \(host)"
@@ -73,7 +75,7 @@ package enum CloudError: Error, Equatable, Sendable {
         }
     }
 
-    /// What the service asks to wait.
+    /// The delay that the service requested before a retry.
     package var retryAfter: Duration? {
         switch self {
         case .throttled(_, let after), .unavailable(_, _, _, let after): after

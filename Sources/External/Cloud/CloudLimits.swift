@@ -1,37 +1,38 @@
 import Core
 import HTTPTransport
 
-/// What asking a cloud may cost at most. Sources: the providers' guides for their metadata services
-/// and throttling, and the rules that clients of three clouds can share.
+/// Limits on the time and size of requests to a cloud. They follow the providers' guides on
+/// metadata services and throttling, and are shared by the clients of all three clouds.
 package enum CloudLimits {
     /// One call, from connecting to the last byte.
     package static let callTime = Duration.seconds(5)
-    /// One try to reach the metadata service, which is on this machine.
+    /// One attempt to reach the metadata service, which is on this machine.
     package static let metadataTime = Duration.seconds(2)
     /// All calls of one round: a list with its pages and the tokens it needs.
     package static let roundTime = Duration.seconds(30)
-    /// Finding out which cloud this is.
+    /// Detecting which cloud this machine runs on.
     package static let detectionTime = Duration.seconds(2)
-    /// Tries of one call to the metadata service.
+    /// Attempts at one call to the metadata service.
     package static let metadataTries = 3
-    /// Pause after the first try; it doubles, and chance halves it at most.
+    /// The pause after the first attempt. It doubles each time, and jitter shortens it by up to
+    /// half.
     package static let retryPause = Duration.milliseconds(200)
     /// After errors of an API: with full jitter.
     package static let backoff = Backoff(from: .seconds(1), to: .seconds(60))
 
     /// Pages of one list.
     package static let pagesMax = 50
-    /// How long the first of two lists waits for the second, where that failed.
+    /// How long Azure's list of machines is kept after the list of interfaces has failed.
     package static let pendingTime = Duration.seconds(120)
-    /// Instances on one page that is asked for. EC2 allows 5...1000, Compute Engine 500.
+    /// The page size to request. EC2 allows 5...1000, Compute Engine 500.
     package static let awsPageSize = 1000
     package static let gcpPageSize = 500
-    /// Instances in one list; the rest is left out and the list is called partial.
+    /// Instances in one list. Any more are omitted, and the list is marked partial.
     package static let instancesMax = 10_000
 
     /// Bytes of one reply of a metadata service.
     package static let metadataBytesMax = TransportLimits.replyBytesMax
-    /// Bytes of one page of a list: a thousand instances with everything EC2 tells of them.
+    /// Bytes of one page of a list: enough for EC2's full description of a thousand instances.
     package static let pageBytesMax = 16 << 20
     /// Elements of one page in XML.
     package static let pageElementsMax = 1_000_000
@@ -40,15 +41,15 @@ package enum CloudLimits {
     /// Versions of a Google secret that one write destroys, and the newest that it keeps.
     static let secretVersionsDestroyedMax = 10
     static let secretVersionsKept = 2
-    /// Scheduled events that are looked at.
+    /// The most scheduled events that are examined.
     package static let eventsMax = 100
 
     /// How long a session with the metadata service of AWS lives (6 h, its maximum).
     package static let awsSessionSeconds = 21_600
-    /// Credentials are fetched anew this long before they end.
+    /// Credentials are refreshed this long before they expire.
     package static let refreshBefore = Duration.seconds(300)
 
-    /// Relations between limits. Run once in a test.
+    /// Asserts the relations between the limits. A test calls it.
     package static func check() {
         precondition(callTime * 2 <= roundTime, "a round holds a token and a page")
         precondition(metadataTime * metadataTries < roundTime, "metadata leaves time for the list")

@@ -2,7 +2,7 @@ import Core
 import HTTPTransport
 import Synchronization
 
-/// When a round of calls must be over.
+/// The deadline of a round: all calls of one operation, such as a list with its pages and tokens.
 package struct CloudDeadline: Sendable, Equatable {
     package let at: MonotonicTime
 
@@ -10,13 +10,14 @@ package struct CloudDeadline: Sendable, Equatable {
         at = MonotonicTime(milliseconds: now.milliseconds + limit.wholeMilliseconds)
     }
 
-    /// `nil` once it has passed.
+    /// The remaining time; `nil` once the deadline has passed.
     func left(_ now: MonotonicTime) -> Duration? {
         now < at ? .milliseconds(at.milliseconds - now.milliseconds) : nil
     }
 }
 
-/// Sends requests within their limits, again where that is cheap. Decides nothing about replies.
+/// Performs the I/O of the cloud clients: sends requests within their time limits, and retries
+/// those to the metadata service. The clients interpret the responses.
 package struct CloudShell: Sendable {
     package let endpoints: CloudEndpoints
     package let clocks: any Clocks
@@ -31,7 +32,7 @@ package struct CloudShell: Sendable {
 
     /// - Parameters:
     ///   - sleep: Returns early when its task is cancelled.
-    ///   - chance: From 0 up to 1.
+    ///   - chance: Returns a random number in `0..<1`.
     package init(
         endpoints: CloudEndpoints, transport: any CloudTransport = HTTPSender.shared,
         clocks: any Clocks = SystemClocks(),
@@ -49,10 +50,11 @@ package struct CloudShell: Sendable {
         CloudDeadline(limit, from: clocks.monotonic)
     }
 
-    /// Calls of APIs so far, whatever came of them. The metadata service's cost nothing.
+    /// The number of API calls so far, failed ones included. Calls to the metadata service are
+    /// free, and not counted.
     package var callCount: Int { calls.count.load(ordering: .relaxed) }
 
-    /// One call of an API, which is not repeated: who asks has a schedule.
+    /// Makes one API call without retrying, because the caller has its own retry schedule.
     package func once(
         _ request: CloudRequest, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudReply {
@@ -60,7 +62,7 @@ package struct CloudShell: Sendable {
         return try await send(request, deadline, limit: CloudLimits.callTime)
     }
 
-    /// One call that no quota counts.
+    /// Makes one call without adding to ``callCount``.
     func send(
         _ request: CloudRequest, _ deadline: CloudDeadline, limit: Duration
     ) async throws(CloudError) -> CloudReply {
@@ -68,9 +70,9 @@ package struct CloudShell: Sendable {
         return try await transport.send(request, within: min(left, limit))
     }
 
-    /// A call of the metadata service: again where it does not answer, is overloaded or fails.
+    /// Calls the metadata service, and retries after no response, a 429 or a 5xx.
     ///
-    /// - Parameter repeats: Further statuses that pass by themselves.
+    /// - Parameter repeats: Further statuses to treat as transient.
     package func metadata(
         _ request: CloudRequest, _ deadline: CloudDeadline, repeats: Set<Int> = []
     ) async throws(CloudError) -> CloudReply {

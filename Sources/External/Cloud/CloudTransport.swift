@@ -1,6 +1,6 @@
 import HTTPTransport
 
-/// The one door to a cloud's HTTP.
+/// The interface through which the cloud clients send all HTTP requests. Tests replace it.
 package protocol CloudTransport: Sendable {
     /// - Parameter limit: From connecting to the last byte of the reply.
     /// - Returns: The reply, whatever its status. Redirects are replies like others.

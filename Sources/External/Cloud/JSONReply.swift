@@ -1,7 +1,7 @@
 import Foundation
 import HTTPTransport
 
-/// Reads replies in JSON.
+/// Decodes the JSON responses of cloud APIs, and encodes request bodies.
 enum JSONReply {
     /// - Throws: ``CloudError/malformed(_:what:)``, which names the field and never its value.
     static func decode<Value: Decodable>(

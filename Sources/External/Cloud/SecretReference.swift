@@ -60,7 +60,7 @@ package enum SecretReference: Sendable, Equatable {
         return .gcp(name: name)
     }
 
-    /// The domains of key vaults: the token of the VM's identity goes nowhere else.
+    /// The domains of key vaults. The token of the VM's identity is sent to no other host.
     private static let vaultDomains = [
         ".vault.azure.net", ".vault.azure.cn", ".vault.usgovcloudapi.net",
     ]
@@ -81,7 +81,7 @@ package enum SecretReference: Sendable, Equatable {
         return .azure(vault: endpoint.host, path: path)
     }
 
-    /// Letters, digits, `-` and `_`: nothing that could end a part of a path.
+    /// Only letters, digits, `-` and `_`, so that a name cannot end its path segment.
     private static func isName(_ text: String) -> Bool {
         (1...255).contains(text.utf8.count)
             && text.utf8.allSatisfy { byte in

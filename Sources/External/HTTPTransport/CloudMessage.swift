@@ -45,13 +45,13 @@ package struct CloudEndpoint: Hashable, Sendable, CustomStringConvertible {
         self = endpoint
     }
 
-    /// As the `Host` header says it.
+    /// The value of the `Host` header.
     package var authority: String { host + (port.map { ":\($0)" } ?? "") }
 
     package var description: String { (isSecure ? "https://" : "http://") + authority }
 }
 
-/// One request to a cloud: a value, so that tests compare what would be sent.
+/// One outbound HTTP request. It is a plain value, so that tests can compare what would be sent.
 package struct CloudRequest: Sendable, Equatable {
     package struct Header: Sendable, Equatable {
         /// In lower case.
@@ -68,7 +68,7 @@ package struct CloudRequest: Sendable, Equatable {
     /// Without `host`.
     package var headers: [Header]
     package var body: [UInt8]
-    /// Bytes of the reply that are read.
+    /// The size limit of the response body.
     package var replyBytesMax: Int
 
     package init(
@@ -84,7 +84,7 @@ package struct CloudRequest: Sendable, Equatable {
         self.replyBytesMax = replyBytesMax
     }
 
-    /// Host and path: a query, a header or a body may hold what nobody should read.
+    /// Host and path, for messages. The query, headers and body may hold secrets.
     package var name: String {
         "\(endpoint.authority)\(target.prefix { $0 != "?" })"
     }
@@ -104,9 +104,10 @@ package struct CloudRequest: Sendable, Equatable {
     }
 }
 
+/// An HTTP response, with its whole body in memory.
 package struct CloudReply: Sendable, Equatable {
     package var status: Int
-    /// Names in lower case; of several fields of one name the first.
+    /// By name in lower case. Of a repeated header, only the first value is kept.
     package var headers: [String: String]
     package var body: [UInt8]
 

@@ -3,13 +3,13 @@ import NIOCore
 import NIOHTTP1
 import NIOSSL
 
-/// HTTP over sockets.
+/// Sends a ``CloudRequest`` over a connection pool, and reads the response up to its size limit.
 package struct HTTPSender: Sendable {
     /// Takes a response body piece by piece. The next piece is read when it returns.
     package typealias Receiver = @Sendable (ByteBuffer) async throws -> Void
 
-    /// No redirects, no decompression, nothing kept between requests but connections.
-    /// For as long as the process lives. It starts when it is first used.
+    /// The process-wide sender, which starts at its first use. It follows no redirects, does not
+    /// decompress, and keeps nothing but connections between requests.
     package static let shared = HTTPSender(.outbound(connectionsPerHost: 4))
 
     /// `nil`: the system's CAs.
@@ -61,7 +61,7 @@ package struct HTTPSender: Sendable {
         }
     }
 
-    /// Once in memory: a page of a list may have megabytes.
+    /// Avoids a second copy of the body, because a page of a list may have megabytes.
     private static func body(
         of response: HTTPClientResponse, _ request: CloudRequest
     ) async throws -> [UInt8] {

@@ -9,7 +9,8 @@ import Synchronization
 package final class OutboundClient: Sendable {
     private struct Route: Hashable {
         let proxy: ProxySettings.Server?
-        /// What a certificate must name: nothing can if it is empty, and any does if it is `nil`.
+        /// The host that the certificate must name. If empty, no certificate passes; if `nil`, the
+        /// name is not checked.
         let host: String?
     }
 
@@ -31,8 +32,8 @@ package final class OutboundClient: Sendable {
         self.proxies = proxies
     }
 
-    /// - Parameter tls: Of the request, if it has its own.
-    /// - Throws: Rather than go around a proxy that cannot be used.
+    /// - Parameter tls: The request's own TLS configuration, if it has one.
+    /// - Throws: If the proxy setting is invalid. The request never bypasses the proxy.
     package func client(for endpoint: CloudEndpoint?, tls: TLSConfiguration? = nil)
         throws(ProxySettings.Invalid) -> HTTPClient
     {

@@ -25,7 +25,7 @@ package struct ProxySettings: Sendable {
 
     package static let current = ProxySettings(environment: ProcessInfo.processInfo.environment)
 
-    /// This machine, and the services that tell it its identity.
+    /// This machine and the metadata services, which are never reached through a proxy.
     private static let local =
         "localhost,127.0.0.0/8,::1,0.0.0.0,169.254.0.0/16,fd00:ec2::/32,metadata.google.internal"
 

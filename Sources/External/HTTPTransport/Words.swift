@@ -1,4 +1,4 @@
-/// Makes others' words fit for a log line.
+/// Sanitizes text from another system for a log line or an error message.
 package enum Words {
     /// One line of printable characters, at most ``TransportLimits/messageCharactersMax``.
     package static func short(_ text: String) -> String {

@@ -13,7 +13,8 @@ struct VaultReply: Sendable {
     /// What the request held that an error text must not repeat.
     let secrets: [String]
 
-    /// A failure of the server as a whole. Status 500 is none: one unusable key can cause it.
+    /// A failure of the server as a whole. Status 500 does not count: one unusable key can cause
+    /// it.
     var outage: VaultError? {
         switch http.status {
         case 300..<400:
@@ -54,7 +55,7 @@ struct VaultReply: Sendable {
         (try? JSONDecoder().decode(Errors.self, from: Data(http.body)))?.errors
     }
 
-    /// Vault's own words, on one line.
+    /// Vault's error text, on one line.
     var detail: String {
         guard let errors, !errors.isEmpty else { return "status \(http.status)" }
         let text = secrets.reduce(errors.joined(separator: "; ")) {

@@ -2,11 +2,12 @@ import Core
 import HTTPTransport
 import S3Base
 
-/// Answers to life-cycle hooks (Amazon EC2 Auto Scaling API Reference, 2011-01-01).
+/// Builds the requests that complete and extend lifecycle hooks (Amazon EC2 Auto Scaling API
+/// Reference, 2011-01-01).
 enum AWSAutoScaling {
     static let groupTag = "aws:autoscaling:groupName"
 
-    /// Which hook of which group waits for which instance.
+    /// Identifies one lifecycle hook of an Auto Scaling group, and the instance that it holds.
     package struct Hook: Sendable, Equatable {
         package var name: String
         package var group: String
@@ -31,7 +32,7 @@ enum AWSAutoScaling {
         request(endpoint, "RecordLifecycleActionHeartbeat", hook, [])
     }
 
-    /// An instance's place in its group.
+    /// An instance's membership in its Auto Scaling group.
     struct Member: Equatable {
         var group: String
         /// `Pending:Wait`, `InService` and so on.
@@ -71,9 +72,10 @@ enum AWSAutoScaling {
 }
 
 extension AWSClient {
-    /// The hook that holds this instance: its group is the tag that Auto Scaling sets.
+    /// Looks up the hook that holds this instance. The group's name comes from the tag that Auto
+    /// Scaling sets.
     ///
-    /// - Throws: ``CloudError/notFound(_:)`` where the instance is in no group.
+    /// - Throws: ``CloudError/notFound(_:)`` if the instance is in no group.
     func hook(_ name: String, _ deadline: CloudDeadline) async throws(CloudError)
         -> AWSAutoScaling.Hook
     {

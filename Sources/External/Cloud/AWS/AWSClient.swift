@@ -2,8 +2,8 @@ import Core
 import HTTPTransport
 import Synchronization
 
-/// What a node asks AWS. Keeps the session of the metadata service and the role's credentials, and
-/// fetches both anew before they end.
+/// A node's client for AWS. It caches the session token of the metadata service and the role's
+/// credentials, and refreshes both before they expire.
 package final class AWSClient: Sendable {
     private struct Session {
         let token: String
@@ -33,7 +33,8 @@ package final class AWSClient: Sendable {
         throw .refused(metadataHost, status: reply.status, detail: "/latest/\(path)")
     }
 
-    /// One answer of the metadata service; a session that it no longer knows is replaced once.
+    /// Reads one value from the metadata service. A session token that the service rejects is
+    /// replaced once.
     func metadata(
         _ path: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudReply {
@@ -77,7 +78,7 @@ package final class AWSClient: Sendable {
         return token
     }
 
-    /// The role's credentials, fetched anew where they end within ``CloudLimits/refreshBefore``.
+    /// The role's credentials, refreshed if they expire within ``CloudLimits/refreshBefore``.
     func roleCredentials(_ deadline: CloudDeadline) async throws(CloudError) -> AWSCredentials {
         try await cachedCredentials { () throws(CloudError) in
             try await instanceCredentials(deadline)
@@ -128,10 +129,10 @@ package final class AWSClient: Sendable {
         }
     }
 
-    /// Sends a signed request; credentials that are refused are fetched anew, once.
+    /// Sends a signed request. If the credentials are refused, refreshes them and retries once.
     ///
-    /// - Parameter permission: What the role needs for it.
-    /// - Returns: The reply, whose status is 2xx, and how many calls it cost.
+    /// - Parameter permission: The IAM permission that the request needs, for error messages.
+    /// - Returns: The 2xx response, and the number of API calls made.
     func signed(
         _ request: CloudRequest, service: String, region: String, permission: String,
         _ deadline: CloudDeadline

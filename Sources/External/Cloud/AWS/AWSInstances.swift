@@ -2,14 +2,14 @@ import Core
 import HTTPTransport
 import S3Base
 
-/// `DescribeInstances` (Amazon EC2 API Reference, 2016-11-15).
+/// Builds and parses `DescribeInstances` (Amazon EC2 API Reference, 2016-11-15).
 enum AWSInstances {
     static let permission = "ec2:DescribeInstances"
     private static let version = "2016-11-15"
 
-    /// The instances of a cluster that run or start.
+    /// The request for a cluster's running and pending instances.
     ///
-    /// - Parameter cluster: No `*`, `?` or `\`: values of filters are patterns.
+    /// - Parameter cluster: Must not contain `*`, `?` or `\`, because filter values are patterns.
     static func list(
         _ endpoint: CloudEndpoint, cluster: String, token: String?
     ) -> CloudRequest {
@@ -39,7 +39,7 @@ enum AWSInstances {
         package var nextToken: String?
     }
 
-    /// What of an answer is kept: a thousand instances have 100,000 elements.
+    /// The only XML elements that are kept, because a thousand instances have 100,000 elements.
     private static let kept: Set<String> = [
         "nextToken", "reservationSet", "item", "instancesSet", "instanceId", "instanceState",
         "name", "privateIpAddress", "placement", "availabilityZone", "tagSet", "key", "value",
@@ -99,7 +99,7 @@ enum AWSInstances {
 }
 
 extension AWSClient {
-    /// The instances of a cluster in this region. It takes seconds until a new one is listed.
+    /// Lists the cluster's instances in this region. A new instance takes seconds to appear.
     package func instances(
         cluster: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudInstanceList {
@@ -135,7 +135,7 @@ extension AWSClient {
 }
 
 extension CloudInstanceList {
-    /// - Returns: `false` where the list is full: the rest is not asked for.
+    /// - Returns: `false` if the list is full, so that no further page should be requested.
     mutating func append(_ more: [CloudInstance]) -> Bool {
         let room = CloudLimits.instancesMax - instances.count
         instances += more.prefix(room)

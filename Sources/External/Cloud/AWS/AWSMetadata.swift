@@ -1,8 +1,8 @@
 import Core
 import HTTPTransport
 
-/// The instance metadata service, version 2 only ("Use the Instance Metadata Service to access
-/// instance metadata", Amazon EC2 User Guide): what is asked and how the answers read.
+/// Builds requests to the instance metadata service and parses its responses. Version 2 only ("Use
+/// the Instance Metadata Service to access instance metadata", Amazon EC2 User Guide).
 enum AWSMetadata {
     static func session(_ endpoint: CloudEndpoint) -> CloudRequest {
         CloudRequest(
@@ -40,7 +40,7 @@ enum AWSMetadata {
             address: document.privateIp, account: document.accountId)
     }
 
-    /// It becomes part of a host name.
+    /// Validates a region's name, which becomes part of a host name.
     static func isRegion(_ text: String) -> Bool {
         (1...40).contains(text.utf8.count)
             && text.utf8.allSatisfy { byte in
@@ -51,7 +51,7 @@ enum AWSMetadata {
     }
 
     private struct Grant: Decodable {
-        /// Not every service that speaks this protocol names it.
+        /// Optional, because some services with this protocol omit it.
         let code: String?
         let accessKey: String?
         let secret: String?

@@ -10,7 +10,7 @@ enum AWSSecrets {
         try request(endpoint, "GetSecretValue", ["SecretId": arn])
     }
 
-    /// - Parameter version: Names the new version. SDKs fill it in; the API requires it.
+    /// - Parameter version: The id of the new version. The API requires it; SDKs generate it.
     static func put(
         _ endpoint: CloudEndpoint, arn: String, text: String, version: UUID
     ) throws(CloudError) -> CloudRequest {

@@ -2,13 +2,14 @@ import Core
 import HTTPTransport
 import Synchronization
 
-/// What a node asks Azure. Keeps the tokens of the VM's identity.
+/// A node's client for Azure. It caches the tokens of the VM's managed identity.
 package final class AzureClient: Sendable {
     let shell: CloudShell
     private let clientID: String?
     let tokens = TokenCache()
-    /// The first list of a round whose second failed: the next round goes on from there, so that
-    /// two lists that fail now and then come together.
+    /// Listing instances takes two lists: machines, then network interfaces. If the second fails,
+    /// the first is kept here for the next round, so that intermittent failures do not prevent a
+    /// result.
     let pendingMachines = Mutex<PendingMachines?>(nil)
 
     struct PendingMachines: Sendable {
@@ -30,7 +31,7 @@ package final class AzureClient: Sendable {
         return try AzureMetadata.identity(reply, metadataHost)
     }
 
-    /// One answer of the metadata service, 2xx.
+    /// Reads one value from the metadata service, and throws unless the status is 2xx.
     func metadata(
         _ target: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudReply {
@@ -46,7 +47,7 @@ package final class AzureClient: Sendable {
         if let token = tokens.token(audience, now: shell.clocks.wall) { return token }
         let request = AzureMetadata.token(
             shell.endpoints.azureMetadata, audience: audience, clientID: clientID)
-        // 404 and 410: the service is just being changed ("How to use managed identities …",
+        // 404 and 410 mean that the service is being updated ("How to use managed identities …",
         // section "Retry guidance").
         let reply = try await shell.metadata(request, deadline, repeats: [404, 410])
         guard reply.isFine else {
@@ -60,10 +61,11 @@ package final class AzureClient: Sendable {
         return token
     }
 
-    /// Sends a request with a token of the VM's identity; one that is refused is replaced, once.
+    /// Sends a request with a token of the VM's identity. If the token is refused, replaces it and
+    /// retries once.
     ///
-    /// - Parameter permission: What the identity needs for it.
-    /// - Returns: The reply, whose status is 2xx, and how many calls it cost.
+    /// - Parameter permission: The permission that the request needs, for error messages.
+    /// - Returns: The 2xx response, and the number of API calls made.
     func authorized(
         _ request: CloudRequest, audience: String, permission: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> (reply: CloudReply, callCount: Int) {

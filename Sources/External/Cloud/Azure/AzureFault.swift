@@ -48,7 +48,7 @@ enum AzureFault {
         }
     }
 
-    /// Of the metadata service: there is nothing to be allowed.
+    /// An error of the metadata service, which needs no permission.
     static func metadata(_ reply: CloudReply, _ host: String) -> CloudError {
         switch reply.status {
         case 429: .throttled(host, after: reply.retryAfter)

@@ -38,10 +38,10 @@ enum AzureMachines {
         CloudRequest("GET", endpoint, target, replyBytesMax: CloudLimits.pageBytesMax)
     }
 
-    /// The request for the next page. The link is followed only to where the first page came from,
-    /// over the same scheme: it carries the token.
+    /// The request for the next page. The link must have the host and scheme of the first page,
+    /// because the request carries the token.
     ///
-    /// - Returns: `nil` where there is no next page.
+    /// - Returns: `nil` if there is no next page.
     static func next(_ link: String?, of request: CloudRequest) throws(CloudError) -> CloudRequest?
     {
         guard let link, !link.isEmpty else { return nil }
@@ -117,7 +117,8 @@ enum AzureMachines {
         }
     }
 
-    /// Whether a machine is stopped is not said in lists; a candidate that is silent costs a call.
+    /// Lists do not show whether a machine is stopped. A stopped one only costs discovery a failed
+    /// call.
     private static func state(_ machine: Machine) -> CloudInstance.State {
         switch machine.properties?.provisioningState?.lowercased() {
         case "succeeded", "updating", nil: .running
@@ -189,7 +190,7 @@ extension AzureClient {
             let page = try AzureMachines.page(of: type, reply, request.endpoint.authority)
             items += page.value
             guard let next = try AzureMachines.next(page.nextLink, of: first) else { return items }
-            // Interfaces of others are listed, too.
+            // The list also contains interfaces of machines outside the cluster.
             guard items.count <= CloudLimits.instancesMax * 4 else { break }
             request = next
         }

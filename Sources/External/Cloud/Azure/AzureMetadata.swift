@@ -2,8 +2,8 @@ import Core
 import HTTPTransport
 import S3Base
 
-/// The instance metadata service of Azure ("Azure Instance Metadata Service", Azure documentation):
-/// what is asked and how the answers read.
+/// Builds requests to Azure's instance metadata service and parses its responses ("Azure Instance
+/// Metadata Service", Azure documentation).
 enum AzureMetadata {
     static func get(_ endpoint: CloudEndpoint, _ target: String) -> CloudRequest {
         CloudRequest("GET", endpoint, "/metadata/" + target, headers: [("metadata", "true")])
@@ -16,8 +16,8 @@ enum AzureMetadata {
     static let storage = "https://storage.azure.com/"
 
     /// - Parameters:
-    ///   - audience: For whom the token is: ``manager``, ``vault`` or ``storage``.
-    ///   - clientID: Which of several identities of the VM.
+    ///   - audience: The service that the token is for: ``manager``, ``vault`` or ``storage``.
+    ///   - clientID: Selects one of several identities of the VM.
     static func token(
         _ endpoint: CloudEndpoint, audience: String, clientID: String?
     ) -> CloudRequest {
@@ -77,7 +77,7 @@ enum AzureMetadata {
         return "\(location)-\(number)"
     }
 
-    /// The service writes it as a string, others as a number.
+    /// A number of seconds. The metadata service sends it as a string, other services as a number.
     private enum Seconds: Decodable {
         case seconds(Int64)
 

@@ -1,7 +1,7 @@
 import Core
 import HTTPTransport
 
-/// What a node asks Google Cloud. Keeps the token of its service account.
+/// A node's client for Google Cloud. It caches the token of the instance's service account.
 package final class GCPClient: Sendable {
     let shell: CloudShell
     let tokens = TokenCache()
@@ -40,7 +40,7 @@ package final class GCPClient: Sendable {
         return reply.status == 404 ? nil : reply.word()
     }
 
-    /// One answer of the metadata server: 2xx or 404.
+    /// Reads one value from the metadata server, and throws unless the status is 2xx or 404.
     func metadata(_ path: String, _ deadline: CloudDeadline) async throws(CloudError) -> CloudReply
     {
         let reply = try await shell.metadata(
@@ -68,10 +68,11 @@ package final class GCPClient: Sendable {
         return token
     }
 
-    /// Sends a request with the service account's token; one that is refused is replaced, once.
+    /// Sends a request with the service account's token. If the token is refused, replaces it and
+    /// retries once.
     ///
-    /// - Parameter permission: What the service account needs for it.
-    /// - Returns: The reply, whose status is 2xx, and how many calls it cost.
+    /// - Parameter permission: The permission that the request needs, for error messages.
+    /// - Returns: The 2xx response, and the number of API calls made.
     func authorized(
         _ request: CloudRequest, permission: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> (reply: CloudReply, callCount: Int) {

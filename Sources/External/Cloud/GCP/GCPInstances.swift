@@ -6,10 +6,10 @@ import S3Base
 enum GCPInstances {
     static let permission = "compute.instances.list"
 
-    /// The running instances of a cluster.
+    /// The request for a cluster's running instances.
     ///
     /// - Parameters:
-    ///   - cluster: A legal value of a label: it stands in quotes.
+    ///   - cluster: Must be a valid label value, because the filter quotes it.
     ///   - allowsPartial: Without it, one unreachable zone fails the whole list.
     static func list(
         _ endpoint: CloudEndpoint, project: String, cluster: String, token: String?,
@@ -28,9 +28,9 @@ enum GCPInstances {
     package struct Page: Equatable {
         package var instances: [CloudInstance]
         package var nextToken: String?
-        /// Zones and regions that did not answer.
+        /// Zones and regions that did not respond.
         package var unreachables: [String]
-        /// What scopes warn of, other than that they are empty.
+        /// The warnings of zones and regions, other than that they are empty.
         package var warnings: [String]
     }
 
@@ -65,10 +65,10 @@ enum GCPInstances {
             instances: [], nextToken: document.nextPageToken,
             unreachables: (document.unreachables ?? []).prefix(100).map(Words.short), warnings: [])
         if page.nextToken?.isEmpty == true { page.nextToken = nil }
-        // A dictionary has no order; a list should.
+        // Sorted, so that the list has a stable order.
         for (name, scope) in (document.items ?? [:]).sorted(by: { $0.key < $1.key }) {
             page.instances += (scope.instances ?? []).map { instance($0, scope: name) }
-            // Every zone without instances says so.
+            // Every zone without instances has this warning.
             if let code = scope.warning?.code, code != "NO_RESULTS_ON_PAGE" {
                 page.warnings.append(Words.short("\(name): \(code)"))
             }

@@ -1,8 +1,8 @@
 import Core
 import HTTPTransport
 
-/// The metadata server ("About VM metadata", Compute Engine documentation): what is asked and how
-/// the answers read.
+/// Builds requests to Google's metadata server and parses its responses ("About VM metadata",
+/// Compute Engine documentation).
 enum GCPMetadata {
     static func get(_ endpoint: CloudEndpoint, _ path: String) -> CloudRequest {
         CloudRequest(
@@ -14,7 +14,8 @@ enum GCPMetadata {
     static let stopStatePath = "instance/shutdown-details/stop-state"
     static let preemptedPath = "instance/preempted"
 
-    /// The reply says that it is Google's: anybody may answer at a name or a link-local address.
+    /// Whether the response has Google's marker header. Any server could respond at the metadata
+    /// server's name or link-local address.
     static func isGoogle(_ reply: CloudReply) -> Bool {
         reply.headers["metadata-flavor"] == "Google"
     }
@@ -45,7 +46,7 @@ enum GCPMetadata {
         zone.lastIndex(of: "-").map { String(zone[..<$0]) } ?? zone
     }
 
-    /// A project's id or number: it becomes part of a path.
+    /// Validates a project's id or number, which becomes part of a path.
     static func isProject(_ text: String) -> Bool {
         (1...80).contains(text.utf8.count)
             && text.utf8.allSatisfy { byte in

@@ -3,11 +3,11 @@ import Foundation
 import HTTPTransport
 import Synchronization
 
-/// Auto Scaling's target life-cycle state, and the notice of Spot (Amazon EC2 Auto Scaling User
-/// Guide, "Retrieve the target lifecycle state through instance metadata"; Amazon EC2 User Guide,
-/// "Spot Instance interruption notices").
+/// Polls AWS for termination notices: Auto Scaling's target lifecycle state, and Spot interruptions
+/// (Amazon EC2 Auto Scaling User Guide, "Retrieve the target lifecycle state through instance
+/// metadata"; Amazon EC2 User Guide, "Spot Instance interruption notices").
 package final class AWSLifecycle: LifecycleWatch {
-    /// The name that the templates give the hook of terminating instances.
+    /// The name of the termination hook in the deployment templates.
     package static let hookName = "dst-terminating"
 
     private let client: AWSClient
@@ -25,7 +25,7 @@ package final class AWSLifecycle: LifecycleWatch {
     }
 
     package var pause: Duration { .seconds(5) }
-    /// Two heartbeats in a row may be lost.
+    /// Short enough that two consecutive heartbeats may be lost.
     package var heartbeatPause: Duration? { min(.seconds(240), hookTimeout / 4) }
 
     /// Heartbeats extend a hook to 100 timeouts or 48 hours, whichever is shorter. One timeout is
@@ -71,7 +71,7 @@ package final class AWSLifecycle: LifecycleWatch {
             throw .unavailable(host, status: reply.status, detail: "", after: reply.retryAfter)
         }
         let action = try JSONReply.decode(SpotAction.self, reply, from: host)
-        // A hibernated or stopped instance keeps its disks, but its memory's clock stands still.
+        // A hibernated or stopped instance keeps its disks, but its processes stop running.
         return LifecycleNotice(
             kind: .interruption, detail: "Spot: \(Words.short(action.action))",
             deadline: JSONReply.seconds(action.time).map { WallTime(milliseconds: $0 * 1000) })
@@ -86,7 +86,7 @@ package final class AWSLifecycle: LifecycleWatch {
     package func answer(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {
-        // Nobody waits for an answer to an interruption.
+        // A Spot interruption takes no acknowledgement.
         guard notice.kind == .groupTermination else { return }
         let deadline = client.shell.round()
         try await client.complete(try await knownHook(deadline), result, deadline)

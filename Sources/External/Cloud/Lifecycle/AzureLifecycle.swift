@@ -3,16 +3,16 @@ import Foundation
 import HTTPTransport
 import S3Base
 
-/// Scheduled events of Azure ("Scheduled Events for Linux VMs", Azure documentation). Every VM of a
-/// placement group sees the events of all, and may acknowledge them: this one answers only what
-/// concerns it alone.
+/// Polls Azure's scheduled events ("Scheduled Events for Linux VMs", Azure documentation). Every VM
+/// of a placement group sees the events of all, and may acknowledge them. This type acknowledges
+/// only events that affect this VM alone.
 package final class AzureLifecycle: LifecycleWatch {
     private let client: AzureClient
 
     package init(client: AzureClient) { self.client = client }
 
     package var pause: Duration { .seconds(5) }
-    /// The time until the event can't be stretched.
+    /// Azure has no heartbeats: an event cannot be postponed.
     package var heartbeatPause: Duration? { nil }
 
     struct Event: Decodable, Equatable {
@@ -44,9 +44,9 @@ package final class AzureLifecycle: LifecycleWatch {
                 .prefix(CloudLimits.eventsMax))
     }
 
-    /// The most urgent of what concerns this machine: an end before a restart.
+    /// The most urgent event that affects this machine: a termination comes before a restart.
     ///
-    /// - Parameter name: Of this VM, as the metadata service says it.
+    /// - Parameter name: This VM's name, as the metadata service reports it.
     static func notice(_ events: [Event], name: String) -> LifecycleNotice? {
         let own = events.filter { $0.resources.contains { isSame($0, name) } }
         let notices = own.compactMap(notice)
@@ -71,8 +71,8 @@ package final class AzureLifecycle: LifecycleWatch {
         left.lowercased() == right.lowercased()
     }
 
-    /// The answer that lets `notice` begin, if this machine may give it: the event's resources are
-    /// exactly this VM.
+    /// The request that lets the event of `notice` begin; `nil` unless this VM is the event's only
+    /// resource.
     static func acknowledgement(
         _ endpoint: CloudEndpoint, of notice: LifecycleNotice, among events: [Event], name: String
     ) throws(CloudError) -> CloudRequest? {
@@ -105,8 +105,8 @@ package final class AzureLifecycle: LifecycleWatch {
 
     package func heartbeat(_ notice: LifecycleNotice) async throws(CloudError) {}
 
-    /// Only a safe machine lets the event begin earlier; one that is not waits in silence, and the
-    /// event begins at its time anyway.
+    /// Acknowledges the event only if the result is safe, which lets it begin early. Otherwise
+    /// nothing is sent, and the event begins at its scheduled time.
     package func answer(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {

@@ -1,16 +1,16 @@
 import Core
 import HTTPTransport
 
-/// Google's graceful shutdown and preemption, asked of the metadata server ("Graceful shutdown",
+/// Polls Google's metadata server for a graceful shutdown or a preemption ("Graceful shutdown",
 /// "Spot VMs", Compute Engine documentation).
 ///
-/// No long polls: a look would wait for one of two values while the other changes, and a preemption
-/// leaves 30 s.
+/// It uses no long polls: one could wait on one of the two values while the other changes, and a
+/// preemption leaves only 30 s.
 package struct GCPLifecycle: LifecycleWatch {
     let client: GCPClient
 
     package var pause: Duration { .seconds(5) }
-    /// The machine ends the wait by powering off.
+    /// Google has no heartbeats. The machine ends the wait by powering off.
     package var heartbeatPause: Duration? { nil }
 
     package func look() async throws(CloudError) -> LifecycleNotice? {
@@ -21,7 +21,7 @@ package struct GCPLifecycle: LifecycleWatch {
             stopState: try await client.metadata(GCPMetadata.stopStatePath, now))
     }
 
-    /// 404 while nothing stops the machine.
+    /// The status is 404 unless the machine is being stopped.
     static func notice(stopState reply: CloudReply) -> LifecycleNotice? {
         guard reply.isFine, let word = reply.word(max: 100), word.hasPrefix("PENDING_") else {
             return nil
@@ -36,7 +36,8 @@ package struct GCPLifecycle: LifecycleWatch {
 
     package func heartbeat(_ notice: LifecycleNotice) async throws(CloudError) {}
 
-    /// Nothing to say: a machine that is safe powers itself off, which whoever drains does.
+    /// Google takes no acknowledgement. Once the drain is complete, the machine has to power itself
+    /// off, which this type does not do.
     package func answer(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {}

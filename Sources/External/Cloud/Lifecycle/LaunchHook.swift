@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Holds a new instance out of service until its node completes it.
+/// A cloud hook that keeps a new instance out of service until its node completes the hook.
 package protocol LaunchHook: Sendable {
     func state() async throws(CloudError) -> LaunchState
     /// Restarts the hook's timeout.

@@ -1,24 +1,25 @@
 import Core
 
-/// The cloud is about to take this machine away.
+/// A cloud's notice that it is about to terminate or interrupt this machine.
 package struct LifecycleNotice: Sendable, Equatable {
     package enum Kind: String, Sendable, Equatable {
-        /// The group replaces or removes it, and waits for an answer.
+        /// The scaling group replaces or removes the machine, and waits for an acknowledgement.
         case groupTermination
-        /// AWS Spot, Google preemption, Azure eviction: seconds are left, and nobody waits.
+        /// AWS Spot, Google preemption or Azure eviction: seconds are left, and the cloud does not
+        /// wait.
         case interruption
-        /// Google's graceful shutdown: it waits until the machine powers itself off.
+        /// Google's graceful shutdown: the cloud waits until the machine powers itself off.
         case stopping
         /// Azure: a restart, a move or a freeze; the machine comes back.
         case maintenance
     }
 
     package var kind: Kind
-    /// The cloud's own words.
+    /// The cloud's own description of the event.
     package var detail: String
-    /// When it happens at the latest, where the cloud says.
+    /// The latest time of the event, if the cloud reports one.
     package var deadline: WallTime?
-    /// What an answer names: Azure's event id; empty otherwise.
+    /// Azure's event id, for the acknowledgement. Empty on other clouds.
     package var eventID: String
 
     package init(kind: Kind, detail: String, deadline: WallTime? = nil, eventID: String = "") {
@@ -34,28 +35,29 @@ package struct LifecycleNotice: Sendable, Equatable {
 
 /// How a drain ended.
 package enum LifecycleResult: Sendable, Equatable {
-    /// Everything that was here is safe elsewhere.
+    /// All data of this machine is safe on other machines.
     case safe
-    /// Something is only here.
+    /// The cluster still depends on this machine.
     case unsafe
 }
 
-/// Watches for the end of this machine, and answers. One implementation per cloud.
+/// Polls for this machine's termination notice, and acknowledges it. Each cloud has one
+/// implementation.
 package protocol LifecycleWatch: Sendable {
-    /// Looks once; who asks pauses ``pause`` between two looks.
+    /// Polls once. The caller waits for ``pause`` between polls.
     ///
-    /// - Returns: The most urgent notice; `nil` while the machine may stay.
+    /// - Returns: The most urgent notice; `nil` if there is none.
     func look() async throws(CloudError) -> LifecycleNotice?
 
-    /// Between two looks.
+    /// The interval between polls.
     var pause: Duration { get }
 
     /// How often ``heartbeat(_:)`` is due while draining; `nil`: this cloud has none.
     var heartbeatPause: Duration? { get }
 
-    /// Says that the drain goes on, so that the cloud waits longer.
+    /// Reports that the drain is still in progress, so that the cloud extends its deadline.
     func heartbeat(_ notice: LifecycleNotice) async throws(CloudError)
 
-    /// Lets the machine go, or says that it should not.
+    /// Tells the cloud whether the machine is safe to terminate.
     func answer(_ notice: LifecycleNotice, _ result: LifecycleResult) async throws(CloudError)
 }
