@@ -1,18 +1,17 @@
 import Core
 import Foundation
 
-/// What the first process of a container owes to the kernel, where this program is it.
+/// The duties of process 1, for when this binary is a container's first process.
 package enum FirstProcess {
     static var isThis: Bool { getpid() == 1 }
 
-    /// Called before anything else. Does nothing for other processes, for which the kernel does
-    /// it.
+    /// Must be called before anything else. Does nothing unless this is process 1.
     ///
-    /// - The kernel drops signals to process 1 that it has no handler for: without one, what comes
-    ///   before a command installs its own (or in commands without one) could only be killed.
-    ///   Nothing has been promised to anybody by then, so ending at once is right.
-    /// - Orphans of other processes in the container (`docker exec`) become ours. Where SIGCHLD is
-    ///   ignored, the kernel buries them. This program starts no processes of its own.
+    /// - The kernel drops signals to process 1 unless it has a handler. Without a default handler,
+    ///   only SIGKILL could stop a command that has not installed its own. Nothing has been
+    ///   acknowledged by then, so the handler can exit at once.
+    /// - Process 1 adopts the orphans of other processes in the container (`docker exec`). With
+    ///   SIGCHLD ignored, the kernel reaps them. This binary starts no child processes of its own.
     package static func prepare() {
         guard isThis else { return }
         for number in [SIGTERM, SIGINT, SIGHUP, SIGQUIT] {

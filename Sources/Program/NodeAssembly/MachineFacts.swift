@@ -2,7 +2,7 @@ import Foundation
 import NodeConfiguration
 
 extension ConfigurationSources.Machine {
-    /// This machine.
+    /// Reads the facts about this machine that the settings' defaults depend on.
     package static func current() -> Self {
         var name = [CChar](repeating: 0, count: 256)
         let result = gethostname(&name, name.count - 1)
@@ -18,8 +18,8 @@ extension ConfigurationSources.Machine {
         return machine
     }
 
-    /// The IPv4 address from which packets leave for other machines: a UDP socket is pointed at a
-    /// documentation address (RFC 5737), which sends nothing, and asked for its own end.
+    /// The source IPv4 address of packets to other machines. It is the local address of a UDP
+    /// socket that is connected to a documentation address (RFC 5737), which sends nothing.
     private static func outwardAddress() -> String? {
         let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue), 0)
         guard descriptor >= 0 else { return nil }
@@ -43,7 +43,7 @@ extension ConfigurationSources.Machine {
         return Self.text(of: text)
     }
 
-    /// Up to the zero byte.
+    /// Decodes a C string, up to its zero byte.
     private static func text(of characters: [CChar]) -> String {
         String(decoding: characters.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
     }

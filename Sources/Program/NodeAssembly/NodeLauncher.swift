@@ -69,7 +69,7 @@ package enum NodeLauncher {
         return try StorageProcess(configuration, survey: disks, group: group)
     }
 
-    /// The log's last line says what is wrong and what to do.
+    /// Logs the last line, which says what is wrong and what to do.
     private static func end(_ error: any Error, _ node: NodeConfiguration, _ logger: Logger)
         -> ExitReason
     {

@@ -1,15 +1,15 @@
 import Foundation
 import Logging
 
-/// How many files and connections this process may have open.
+/// Manages this process's limit on open files and connections (`RLIMIT_NOFILE`).
 package enum OpenFiles {
-    /// Connections of clients and nodes at their most, segments, and some to spare.
+    /// Enough for the most client and node connections, the segment files, and a margin.
     static let wanted: UInt64 = 16_384
     static let countMax: UInt64 = 1 << 20
 
-    /// Raises the soft limit as far as the hard one lets everybody.
+    /// Raises the soft limit to the hard limit, or to ``countMax`` if that is lower.
     ///
-    /// - Returns: What it is then; `nil` where the system does not say.
+    /// - Returns: The resulting limit; `nil` if it cannot be read.
     @discardableResult
     package static func raiseLimit() -> UInt64? {
         var limit = rlimit()

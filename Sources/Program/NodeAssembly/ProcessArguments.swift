@@ -1,6 +1,6 @@
 import Foundation
 
-/// What this process was started with.
+/// The command-line arguments of this process.
 package enum ProcessArguments {
     /// Without the program's name; `nil` where the parser finds them itself.
     ///
@@ -21,7 +21,7 @@ package enum ProcessArguments {
 
     private static let path = "/proc/self/cmdline"
 
-    /// Each ends with a zero byte.
+    /// Splits the bytes into arguments, each of which ends with a zero byte.
     static func parse(_ bytes: Data) -> [String] {
         bytes.split(separator: 0, omittingEmptySubsequences: false)
             .dropLast().dropFirst().map { String(decoding: $0, as: UTF8.self) }

@@ -1,6 +1,6 @@
 import Core
 
-/// One thing that is wrong with the settings, or odd about them.
+/// One error or warning about the settings.
 package struct ConfigurationProblem: Sendable, Equatable, CustomStringConvertible {
     /// Where to look: `node.yaml:12`, `environment`, `flag`; empty where a setting is missing.
     package let place: String

@@ -1,12 +1,12 @@
 import Core
 
-/// Where settings come from, strongest first: flags, environment, YAML, for secrets the service
-/// manager's credentials, defaults.
+/// The sources of settings, in order of precedence: flags, environment, YAML, the service manager's
+/// credentials (for secrets), and defaults.
 package struct ConfigurationSources: Sendable {
-    /// What the machine says about itself; used where a default depends on it.
+    /// The facts about this machine that some defaults depend on.
     package struct Machine: Sendable {
         package var hostName: String
-        /// Of the interface that leads outside; `nil` where there is none.
+        /// The address of the interface with a route to other machines; `nil` if there is none.
         package var address: String?
         /// The arguments of the node's `server` command; `nil` if it has another command.
         package var serverArguments: [String]?
@@ -53,12 +53,12 @@ package enum Origin: Sendable, Equatable, CustomStringConvertible {
     case flag(String)
     case environment(String)
     case yaml(path: String, line: Int)
-    /// A file that the service manager handed over.
+    /// A credential file from the service manager.
     case credential(String)
     /// MinIO's flag or variable, as messages name it.
     case minio(String)
     case standard
-    /// Worked out: from what.
+    /// Derived from other values, which the text names.
     case derived(String)
 
     static let hostName = Origin.derived("the host name")
@@ -79,7 +79,7 @@ package enum Origin: Sendable, Equatable, CustomStringConvertible {
         if case .minio = self { true } else { false }
     }
 
-    /// Stronger sources have the smaller rank.
+    /// A source with a smaller rank takes precedence.
     var rank: Int {
         switch self {
         case .flag: 0

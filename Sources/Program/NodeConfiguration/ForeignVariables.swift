@@ -1,13 +1,13 @@
 import Core
 import NodeSettings
 
-/// Finds variables of the environment that look like settings of ours and are none: a setting has
-/// no prefix, and `DST_…` belongs to the program and the scripts around it. Nearly a setting of
-/// discovery counts too: without it a node would find nobody, and not say why.
+/// Finds environment variables that look like dstorage settings but are not. Settings have no
+/// prefix, and `DST_…` is reserved for the binary and its scripts. A misspelt discovery setting
+/// counts too: the node would find no peers, and could not report why.
 enum ForeignVariables {
     static let prefix = "DST_"
 
-    /// Read by the program besides ``Setting``, by its scripts, or by its tests.
+    /// The variables other than a ``Setting`` that the binary, its scripts or its tests read.
     static let known: Set<String> = ofAllBuilds.union(ofThisBuild)
 
     private static let ofAllBuilds: Set<String> = [
@@ -24,7 +24,7 @@ enum ForeignVariables {
     ]
 
     #if DST_MUTATIONS
-        /// The bug that a node has.
+        /// Selects the mutation (a deliberate bug for tests) that a node runs with.
         private static let ofThisBuild: Set<String> = ["DST_BUG"]
     #else
         private static let ofThisBuild: Set<String> = []
@@ -52,7 +52,7 @@ enum ForeignVariables {
             advice: "remove it, unless the data is a test's and DST_TESTS is set")
     }
 
-    /// What is far from every setting may be somebody else's: a platform names variables after its
+    /// A name that resembles no setting is ignored, because a platform names variables after its
     /// services.
     private static func discoveryProblems(
         in environment: [String: String]

@@ -1,14 +1,14 @@
 import Core
 import NodeSettings
 
-/// The configuration, what is odd about it, and where each value came from.
+/// A node's configuration, with its warnings and the origin of each value.
 package struct LoadedConfiguration: Sendable {
     package let configuration: NodeConfiguration
     package let warnings: [ConfigurationProblem]
     /// One per setting that has a value, in the order of ``Setting``.
     package let values: [EffectiveValue]
 
-    /// Whether others are told this machine's host name, since it had no address when it was asked.
+    /// Whether the node advertises its host name, because the machine had no address at the start.
     package var advertisesHostName: Bool {
         values.contains { $0.setting == .node.advertiseAddress && $0.origin == .hostName }
     }
@@ -35,7 +35,7 @@ package struct LoadedConfiguration: Sendable {
     }
 }
 
-/// One setting as it is in force.
+/// The effective value of one setting.
 package struct EffectiveValue: Sendable, Equatable {
     package let setting: Setting
     /// `nil` for a secret.

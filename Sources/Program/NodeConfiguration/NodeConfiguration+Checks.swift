@@ -16,7 +16,7 @@ extension NodeConfiguration {
         }
     }
 
-    /// What the role needs, and what can't go together.
+    /// Checks the settings that the role requires, and those that conflict.
     func check(_ role: NodeRole, _ reader: inout SettingReader) {
         checkTrust(isAllInOne ? .coordinator : role, &reader)
         checkDiscovery(isAllInOne ? .coordinator : role, &reader)

@@ -1,7 +1,7 @@
 import Core
 import NodeSettings
 
-/// How coordinators are found: reading it, and what goes together.
+/// Reads and checks the settings by which a node finds the coordinators.
 extension NodeConfiguration {
     static func readDiscovery(_ reader: inout SettingReader) -> Discovery {
         let methods = readMethods(&reader)
@@ -43,20 +43,20 @@ extension NodeConfiguration {
         return names
     }
 
-    /// Each costs packets at every look.
+    /// Each name costs DNS queries in every discovery round.
     static let dnsNamesMax = 16
 
     private static func isDNSName(_ text: String) -> Bool {
         if text.first == "_" {
-            // A service has no port of its own, and at least two labels.
+            // An SRV name has no port, and at least two labels.
             let plain = text.last == "." ? text.dropLast() : text[...]
             return plain.contains(".") && HostPort(plain, defaultPort: 1)?.host == String(plain)
         }
-        // A dot at a name's end keeps search domains away.
+        // A trailing dot makes a name absolute, so that search domains do not apply.
         return HostPort(text.replacing(".:", with: ":", maxReplacements: 1)) != nil
     }
 
-    /// Where peers are looked for, for tools that need nothing else of a node.
+    /// The discovery settings alone, for commands that need no other setting.
     package struct DiscoveryPlan: Sendable {
         package var discovery: Discovery
         package var clusterName: String

@@ -17,8 +17,8 @@ extension NodeConfiguration {
             values: Setting.all.compactMap { reader.values[$0] })
     }
 
-    /// - Returns: `nil` only where a problem was noted. Values that were refused are replaced by
-    ///   stand-ins, so that the checks of combinations still run.
+    /// - Returns: `nil` only if a problem was recorded. Refused values are replaced by
+    ///   placeholders, so that the checks of combinations still run.
     private static func read(
         _ reader: inout SettingReader, _ sources: ConfigurationSources
     ) -> NodeConfiguration? {
@@ -31,7 +31,7 @@ extension NodeConfiguration {
         let label = readLabel(&reader) ?? ""
         let advertised = readAdvertiseAddress(&reader, listen: listenAddress) ?? standIn
         let dataPath = readDataPath(&reader) ?? ""
-        // Naming a typed setting here only places its problem among the others.
+        // This setting is read here only to order its problem among the others.
         reader.read([.node.replicationFactor])
         let (erasureCoding, seeds) = (readErasureCoding(&reader), reader.addresses(.node.seedNodes))
         let capacity = disks.isSet ? nil : readCapacity(&reader, type)
@@ -77,14 +77,14 @@ extension NodeConfiguration {
         return configuration
     }
 
-    /// Where the node listens, for tools beside it that need nothing else; `nil` where that is not
-    /// said or makes no sense.
+    /// The node's listen address, for local commands that need no other setting; `nil` if it is
+    /// unset or invalid.
     package static func listenAddress(_ sources: ConfigurationSources) -> HostPort? {
         var reader = SettingReader(sources)
         return reader.validValue(.node.listenAddress)
     }
 
-    /// Less holds not even one segment per disk and the index.
+    /// A smaller capacity cannot hold one segment per disk and the index.
     package static let capacityBytesMin = 64 << 20
     private static let standIn = HostPort(host: "0.0.0.0", port: HostPort.defaultPort)
 

@@ -4,7 +4,7 @@ import NodeSettings
 import Provisioning
 import Vault
 
-/// What one node was told: read once, checked as a whole, handed down as a value.
+/// The settings of one node. They are read once, validated as a whole, and passed on as a value.
 package struct NodeConfiguration: Sendable, Equatable {
     /// When a blank coordinator may take part in forming a new cluster.
     package enum Formation: Sendable, Equatable {
@@ -18,7 +18,7 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var role: NodeRole
     /// `NODE_TYPE=all`: this process runs all three roles.
     package var isAllInOne: Bool
-    /// `NODE_ID`: for people. The identity is the UUID in the data directory.
+    /// The node name (`NODE_ID`), for operators. The identity is the UUID in the data directory.
     package var label: String
     package var advertiseAddress: HostPort
     package var dataPath: String
@@ -43,7 +43,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var formation: Formation
     /// Gateways; `nil` where none is given.
     package var rootKey: RootKey?
-    /// Key-encryption keys of 32 bytes; the first seals, all open. Empty unless a gateway.
+    /// Key-encryption keys of 32 bytes. The first encrypts, and all decrypt. Empty unless the node
+    /// is a gateway.
     package var encryptionKeys: [Redacted<[UInt8]>]
     /// `nil` without `KMS_VAULT_URL`.
     package var vault: VaultSettings?
@@ -70,7 +71,7 @@ package struct NodeConfiguration: Sendable, Equatable {
         set { settings[.node.zone] = newValue }
     }
 
-    /// A source of candidates: `DISCOVERY_METHOD` lists some.
+    /// A source of coordinators' addresses, as listed in `DISCOVERY_METHOD`.
     package enum DiscoveryMethod: String, Sendable, CaseIterable {
         case `static`, dns, aws, gcp, azure, cloud
 
@@ -89,10 +90,10 @@ package struct NodeConfiguration: Sendable, Equatable {
         package var azureClientID: String?
     }
 
-    /// Whether it has something to wrap the key ring with.
+    /// Whether the node has a key to encrypt the key ring with.
     package var canWrapKeyRing: Bool { !encryptionKeys.isEmpty || vault?.ringKey != nil }
 
-    /// `ZONE=auto`: ``zone`` is to be asked for.
+    /// `ZONE=auto`: the zone has yet to be read from the cloud's metadata service.
     package var isZoneAutomatic: Bool { zone == Self.automaticZone }
     package static let automaticZone = "auto"
 

@@ -1,7 +1,8 @@
 import Core
 import NodeSettings
 
-/// Reading texts as values. Each answers `nil` after noting what is wrong.
+/// Parses the text of settings. On an invalid value, each method records a problem and returns
+/// `nil` or an empty list.
 extension SettingReader {
     /// - Parameter item: One item of a list, in place of the setting's whole text.
     mutating func parse<Value>(
@@ -69,7 +70,7 @@ extension SettingReader {
                     "use 64 hex digits; `openssl rand -hex 32` generates them")
                 continue
             }
-            // 32 random bytes have fewer than 12 distinct ones about never.
+            // 32 random bytes almost never have fewer than 12 distinct values.
             guard Set(bytes).count >= 12 else {
                 refuse(
                     setting, "is not random",

@@ -7,7 +7,7 @@ struct SettingReader {
     /// Normalized, with the settings that MinIO's variables stand for.
     private let environment: [String: String]
     private let document: YAMLDocument?
-    /// Where the service manager keeps what it hands over.
+    /// The directory of the service manager's credentials.
     private let credentials: String?
     private let sources: ConfigurationSources
     /// Of the variables that stand for MinIO's, by name.
@@ -84,7 +84,7 @@ struct SettingReader {
 
     // MARK: Reading
 
-    /// The text of a setting and where it was found; `nil` where nobody gave it.
+    /// The text of a setting; `nil` if no source sets it. Its origin is recorded.
     mutating func text(_ setting: Setting) -> String? {
         if setting.mayBeInFile { return textOrFile(setting) }
         guard let (text, origin) = lookUp(setting.key, of: setting) else { return nil }
@@ -150,8 +150,9 @@ struct SettingReader {
         return nil
     }
 
-    /// What the service manager hands over by the setting's name (systemd's `LoadCredential=`). An
-    /// empty file counts as not set: a unit names the secrets of all roles.
+    /// Reads the service manager's credential that has the setting's name (systemd's
+    /// `LoadCredential=`). An empty file counts as not set, because a unit names the secrets of all
+    /// roles.
     private mutating func credential(_ setting: Setting) -> String? {
         guard let credentials else { return nil }
         let path = credentials + "/" + setting.credentialName
@@ -185,9 +186,9 @@ struct SettingReader {
         return key == setting.key ? setting.defaultText.map { ($0, .standard) } : nil
     }
 
-    // MARK: Noting
+    // MARK: Recording problems
 
-    /// Notes what is wrong with a setting that was given.
+    /// Records a problem with a setting's value.
     mutating func refuse(_ setting: Setting, _ text: String, _ advice: String) {
         problems.append(problem(setting, text, advice))
     }
@@ -196,7 +197,7 @@ struct SettingReader {
         warnings.append(problem(setting, text, advice))
     }
 
-    /// Notes a setting that must be given and was not.
+    /// Records that a required setting is missing.
     mutating func miss(_ setting: Setting, _ text: String, _ advice: String) {
         // A value that was given and refused is not missing too.
         let isRefusedInFile = [setting.key, setting.fileKey].contains {
@@ -213,7 +214,7 @@ struct SettingReader {
             ConfigurationProblem(place: "", name: setting.name, text: text, advice: advice))
     }
 
-    /// Shows a value that was worked out.
+    /// Records a derived value, so that the report shows it.
     mutating func derive(_ setting: Setting, _ text: String, from origin: Origin) {
         values[setting] = EffectiveValue(setting: setting, text: text, origin: origin)
     }

@@ -51,7 +51,7 @@ package enum AllInOneDirectory {
     private static func refuseOtherLayout(beside path: String) throws {
         let drive = MinIOService.drive(of: path)
         let other = drive == path ? "\(path)/\(MinIOService.ownDirectoryName)" : drive
-        // An object of MinIO's with the name of an identity file is no identity.
+        // A MinIO object that has the name of an identity file is not a node's identity.
         let gateway = AllInOneLayout(path: other).path(of: .gateway)
         guard (try? DataDirectory.read(gateway)) != nil else { return }
         throw Refusal(description: "\(other) holds a node: check the disk, and start again")

@@ -4,7 +4,8 @@ import Logging
 import NodeConfiguration
 import NodeSettings
 
-/// The secrets of nodes that share only server URLs and a root password (decision 68).
+/// Derives the cluster's secrets from the root password, for nodes that share only that password
+/// and MinIO's server URLs (decision 68).
 enum DerivedSecrets {
     /// Derives and stores the missing secrets. The caller holds the directory's locks.
     static func completing(

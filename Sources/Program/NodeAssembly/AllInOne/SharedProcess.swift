@@ -16,7 +16,7 @@ package final class SharedProcess: Sendable {
         let checks: NodeChecks
     }
 
-    /// What the ``ReplicaSupervisor`` knows.
+    /// The state that the ``ReplicaSupervisor`` publishes.
     struct Supervision: Equatable {
         var problems: [String] = []
         var notes: [String] = []
@@ -141,12 +141,13 @@ package final class SharedProcess: Sendable {
         return Set(known).subtracting([advertised]).sorted()
     }
 
-    /// From the last run, unless a catalogue tells better.
+    /// The coordinators' addresses as saved by the last run. Empty once a catalogue replica has
+    /// current ones.
     var rememberedPeers: [String] {
         guard currentPeers.isEmpty else { return [] }
         let bases = [member(.storage)?.base] + (disks?.runs.map(\.parts?.base) ?? [])
         let known = Set(bases.flatMap { $0?.addresses.known?.adding(to: []) ?? [] })
-        // A single one was this process, perhaps at another address.
+        // A single saved coordinator was this process, perhaps at another address.
         return known.count > 1 ? known.subtracting([advertised]).sorted() : []
     }
 
@@ -154,7 +155,7 @@ package final class SharedProcess: Sendable {
 
     private var replicas: [(node: NodeID, member: Member)] { state.withLock { $0.replicas } }
 
-    /// Gets the calls that name no node.
+    /// The replica that serves calls which name no node.
     private var defaultReplica: Member? {
         let all = replicas
         return (all.first { coordinator($0.node)?.clusterState != nil } ?? all.first)?.member
@@ -189,7 +190,7 @@ package final class SharedProcess: Sendable {
         return disks.map { $0.server(for: node) } ?? defaultReplica?.base.server
     }
 
-    /// Passes them to the gateway while it runs.
+    /// Passes client connections to the gateway while it runs.
     var clients: PortListener.Initializer {
         PortListener.Initializer(
             closeUnused: { [self] port in state.withLock { $0.http }?.closeUnused(port) ?? false },
@@ -275,7 +276,8 @@ package final class SharedProcess: Sendable {
         return first ?? (runsWithoutReplica ? nil : "is starting")
     }
 
-    /// - Parameter asksReplicas: The supervisor ends the process if it must for their disks.
+    /// - Parameter asksReplicas: Whether to check the catalogue replicas too. With `DATA_PATHS`,
+    ///   their supervisor decides whether a failed disk ends the process.
     private func firstProblem(
         asksReplicas: Bool = true, _ check: (NodeChecks) async -> String?
     ) async -> String? {

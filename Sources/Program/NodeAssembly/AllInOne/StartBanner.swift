@@ -4,7 +4,7 @@ import NIOPosix
 import NodeConfiguration
 import NodeSettings
 
-/// Tells where the S3 API and the console are.
+/// Announces the URLs of the S3 API and the console when the node starts.
 enum StartBanner {
     /// With MinIO's defaults it also prints plain lines once the node is ready, because test
     /// libraries wait for MinIO's.

@@ -11,7 +11,7 @@ package struct DiskProblem: Error, Equatable, CustomStringConvertible {
     static let unresponsive = DiskProblem("it does not respond")
 }
 
-/// What is at one entry of `DATA_PATHS`.
+/// The result of inspecting one entry of `DATA_PATHS`: its file system, and the node that it holds.
 struct DiskFacts: Sendable, Equatable {
     typealias Inspection = Result<DiskFacts, DiskProblem>
 

@@ -4,12 +4,12 @@ import Core
 struct DiskRetries: Sendable {
     enum End: Sendable { case failedToStart, failedInService, removed }
 
-    /// Each return of a disk restarts `REPAIR_DELAY`. One that keeps failing therefore stays out,
-    /// or its data would never be rebuilt.
+    /// A disk that fails this often within the window stays out of service. Each return restarts
+    /// `REPAIR_DELAY`, so its data would otherwise never be rebuilt.
     static let failuresMax = 3
     static let windowMilliseconds: UInt64 = 3_600_000
 
-    /// The disk that the rest is about; `nil` for one that never got an identity.
+    /// The storage node whose failures are recorded; `nil` for a disk that never got an identity.
     private var node: NodeID?
     private var failures: [UInt64] = []
     private var backoff = Backoff(from: .seconds(2), to: .seconds(30))

@@ -2,7 +2,7 @@ import ClusterView
 import Core
 import StorageNode
 
-/// The verdicts of a process on all its disks together.
+/// Combines the checks of all disks into the health and readiness of the process.
 extension DiskSet {
     /// A failed disk never makes the process unhealthy: a restart would stop the others too.
     func makeChecks() -> NodeChecks {
@@ -40,7 +40,7 @@ extension DiskSet {
         let serving = serving
         // A single process has no next node to stop.
         guard let map = serving.first?.parts.node.map, !map.isOneProcess else { return nil }
-        // Asking starts a disk's work, so all are asked.
+        // The check also starts a disk's work, so it runs on every disk.
         let pending = serving.compactMap { path, parts in
             parts.catchUp.obstacle().map { "disk \(path): \($0)" }
         }

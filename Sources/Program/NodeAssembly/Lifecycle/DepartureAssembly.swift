@@ -4,9 +4,10 @@ import Logging
 import NodeConfiguration
 import NodeSettings
 
-/// `LIFECYCLE`: which cloud is asked whether this machine is about to go.
+/// Starts a ``DepartureWatch`` on the cloud that `LIFECYCLE` selects, to poll for this machine's
+/// termination notice.
 enum DepartureAssembly {
-    /// Until cancelled.
+    /// Runs until cancelled.
     static func run(_ host: NodeHost, _ node: Departing) async {
         guard let cloud = await cloud(host) else { return }
         host.logger.info(
@@ -17,7 +18,7 @@ enum DepartureAssembly {
             .run()
     }
 
-    /// - Returns: `nil` where nobody is to be asked, or when cancelled.
+    /// - Returns: `nil` if there is no cloud to poll, or when cancelled.
     private static func cloud(_ host: NodeHost) async -> Cloud? {
         switch host.configuration.settings[.node.lifecycle] {
         case .none: return nil

@@ -4,26 +4,28 @@ import Core
 import Logging
 import S3
 
-/// What a role does before its machine goes.
+/// The callbacks by which a role prepares for the termination of its machine.
 struct Departing: Sendable {
-    /// Called once a second from the notice on, with its reason: repeating it is harmless.
+    /// Starts the departure. Called with the notice's reason once a second, so it must be
+    /// idempotent.
     let depart: @Sendable (String) async -> Void
-    /// Why going now would cost something; `nil` where it would not.
+    /// Why terminating the machine now would harm the cluster; `nil` if it is safe.
     var keepsIt: @Sendable () async -> String?
-    /// Called before the cloud hears that the machine may go: others that leave must not count on
-    /// it any more.
+    /// Called before the cloud is told that termination is safe, so that other departing nodes stop
+    /// counting on this one.
     var sayGoodbye: @Sendable () async -> Void = {}
 }
 
-/// Looks out for the end of this machine, prepares the node for it, and tells the cloud when it may
-/// go: at once where everything is safe elsewhere, never that it is where it isn't.
+/// Polls the cloud for this machine's termination notice, and then prepares the node for it. It
+/// reports the machine as safe to terminate as soon as the cluster no longer depends on it, and
+/// never earlier. If time runs out first, it reports the machine as unsafe.
 struct DepartureWatch: Sendable {
     let watch: any LifecycleWatch
     let node: Departing
     let clocks: any Clocks
     let logger: Logger
 
-    /// Until cancelled.
+    /// Runs until cancelled.
     func run() async {
         var troubles = CloudTroubles(logger: logger)
         while !Task.isCancelled {
@@ -38,7 +40,7 @@ struct DepartureWatch: Sendable {
         }
     }
 
-    /// Until cancelled: what was announced is not taken back.
+    /// Runs until cancelled: a departure is never withdrawn.
     private func leave(_ notice: LifecycleNotice) async {
         let reason = "its instance is terminating (\(notice.detail))"
         logger.notice(
@@ -74,12 +76,12 @@ struct DepartureWatch: Sendable {
         }
     }
 
-    /// - Returns: What to answer now; `nil` to go on waiting.
+    /// - Returns: The result to report to the cloud; `nil` to keep waiting.
     func decide(
         _ notice: LifecycleNotice, _ obstacle: String?, since begun: MonotonicTime
     ) -> LifecycleResult? {
         let waited = clocks.monotonic.milliseconds - begun.milliseconds
-        // Leadership that was handed over has to be taken, load balancers have to notice.
+        // Allow time for leadership transfers to complete, and for load balancers to react.
         guard waited >= DepartureLimits.settleMilliseconds else { return nil }
         if obstacle == nil { return .safe }
         if waited >= DepartureLimits.waitMillisecondsMax { return .unsafe }
@@ -88,7 +90,7 @@ struct DepartureWatch: Sendable {
         return left < DepartureLimits.answerBeforeMilliseconds ? .unsafe : nil
     }
 
-    /// - Returns: Whether the cloud took it; else it is tried again.
+    /// - Returns: Whether the cloud accepted the acknowledgement. If not, the caller retries.
     private func answer(
         _ notice: LifecycleNotice, _ result: LifecycleResult, _ obstacle: String?,
         _ troubles: inout CloudTroubles
@@ -120,7 +122,8 @@ struct DepartureWatch: Sendable {
     }
 }
 
-/// Says once of each kind what goes wrong: what is tried every few seconds would fill the log.
+/// Logs a cloud error only if its kind differs from the previous one's. A call that is retried
+/// every few seconds would otherwise fill the log.
 struct CloudTroubles {
     let logger: Logger
     private var last = ""
@@ -134,22 +137,22 @@ struct CloudTroubles {
     }
 }
 
-/// Every bound of the preparation, and how they relate.
+/// The timing of a ``DepartureWatch``.
 enum DepartureLimits {
     static let pause = Duration.seconds(1)
-    /// Between two tries to find out which cloud this is.
+    /// The pause between attempts to detect the cloud.
     static let detectionPause = Duration.seconds(30)
-    /// From the notice to the first answer. Of coordinators that leave at the same time each has
-    /// heard of the others by then.
+    /// The least time from the notice to the acknowledgement. By then, coordinators that depart at
+    /// the same time have learned of each other's departure.
     static let settleMilliseconds: UInt64 = 10_000
-    /// Between two tries to answer.
+    /// The pause between attempts to acknowledge the notice.
     static let answerPauseMilliseconds: UInt64 = 5_000
-    /// An answer is given this long before the machine goes anyway.
+    /// The notice is acknowledged this long before its deadline, even if termination is unsafe.
     static let answerBeforeMilliseconds: Int64 = 20_000
     /// For a notice without a deadline: longer than any cloud waits.
     static let waitMillisecondsMax: UInt64 = 48 * 3_600_000
 
-    /// Run once in a test.
+    /// Asserts the relations between the limits. A test calls it.
     static func check() {
         precondition(
             settleMilliseconds < UInt64(answerBeforeMilliseconds),

@@ -143,7 +143,8 @@ final class TokenPublisher: Sendable {
         return left > lifetimeMilliseconds / 2 ? token : nil
     }
 
-    /// The form of CLUSTER_SECRET and ENCRYPTION_KEY, whose loss a wrong target must not cause.
+    /// Whether the text has the form of CLUSTER_SECRET or ENCRYPTION_KEY. A misconfigured target
+    /// must not cause one of those to be overwritten.
     private static func looksLikeKey(_ text: String) -> Bool {
         text.split { $0 == "," || $0.isWhitespace }.contains { Hex.decode($0.utf8)?.count == 32 }
     }

@@ -102,7 +102,8 @@ struct MemoryPlan: Equatable, Sendable {
             process.waitingRequestsMax = min(128, max(16, share / 4 / waiterBytes))
             used = process.waitingRequestsMax * waiterBytes
             let counted: Int = Self.countedBytes(for: roles)
-            // Half as many writes again are still being finished after their upload had its quorum.
+            // Counts 1.5 writes for each copy, because some are still finishing after their upload
+            // has reached its write quorum.
             let streamBytes: Int = counted * 3 / 2 + Self.width(for: roles) * writeBytes * 3 / 2
             let besideLeastWrites: Int =
                 share - used - roles.diskCount * Self.writesMin * writeBytes

@@ -2,10 +2,11 @@ import Cloud
 import Core
 import Foundation
 
-/// `ZONE=auto`: the zone that the cloud's metadata service names, kept on disk: a machine does not
-/// move, and a node must come back where the service is silent.
+/// Resolves `ZONE=auto` to the zone that the cloud's metadata service reports. The zone is saved on
+/// disk, because a machine never changes zones and a node must be able to restart while the service
+/// is unresponsive.
 enum AutomaticZone {
-    /// Rounds before the node gives up and is started again.
+    /// The attempts after which the node exits, to be restarted.
     static let triesMax = 10
     static let pause = Duration.seconds(2)
 
@@ -71,7 +72,7 @@ enum AutomaticZone {
     }
 }
 
-/// `ZONE=auto`, and nobody says which.
+/// `ZONE=auto` is set, but neither a metadata service nor the disk has the zone.
 struct UnknownZone: Error, Equatable, CustomStringConvertible {
     let reason: String
 

@@ -7,8 +7,9 @@ import NIOCore
 import ServiceLifecycle
 import Wire
 
-/// Refuses a clone before it opens its port, so that it never votes or serves: a node whose address
-/// has changed first looks whether its identity still answers at the old one.
+/// Refuses a clone (a copy of another node's data directory) before it opens its port, so that it
+/// never votes or serves. A node whose address has changed first checks whether its identity still
+/// responds at the old address.
 ///
 /// The file `last-start.json` holds that address. A clone that cannot reach its original is refused
 /// by the leader instead.
@@ -95,7 +96,7 @@ struct CloneCheck: Sendable {
         }
     }
 
-    /// A node must start on a full disk too.
+    /// Only logs a failure, because a node must also start on a full disk.
     private func write(_ start: LastStart) {
         do {
             try DurableFile.replace(path, with: Array(try JSONEncoder().encode(start)))

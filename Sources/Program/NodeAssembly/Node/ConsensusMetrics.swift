@@ -111,7 +111,7 @@ final class ConsensusMetrics: Sendable {
         return all
     }
 
-    /// A histogram, the two released metrics in microseconds, and their twins in seconds.
+    /// A histogram, the two released metrics in microseconds, and their equivalents in seconds.
     static func samples(named name: String, of latency: LatencyCounts) -> [MetricRegistry.Sample] {
         let (total, p99) = (Double(latency.totalMicroseconds), Double(latency.quantile(0.99)))
         let (first, last) = (bucketSlots.lowerBound, bucketSlots.upperBound)

@@ -8,7 +8,7 @@ import NodeConfiguration
 import NodeSettings
 import Telemetry
 
-/// Puts a coordinator together.
+/// Builds a `Coordinator` from a ``NodeBase`` and its settings, and runs it.
 enum CoordinatorAssembly {
     static func run(_ base: NodeBase) async throws {
         let configuration = base.configuration

@@ -5,7 +5,7 @@ import NIOCore
 import NodeConfiguration
 import Telemetry
 
-/// Puts discovery together: one plugin per word of `DISCOVERY_METHOD`.
+/// Builds discovery from the settings: one plugin for each entry of `DISCOVERY_METHOD`.
 package enum DiscoveryAssembly {
     /// - Parameter environment: For the endpoints of clouds.
     /// - Throws: `CloudError.badEndpoint`.
@@ -40,7 +40,7 @@ package enum DiscoveryAssembly {
         }
     }
 
-    /// Figures of each source.
+    /// The metrics of each discovery source.
     static func samples(_ report: DiscoveryReport) -> [MetricRegistry.Sample] {
         report.sources.flatMap { source in
             let labels = [("source", source.name)]

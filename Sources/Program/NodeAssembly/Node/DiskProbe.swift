@@ -2,17 +2,18 @@ import Core
 import Foundation
 import Synchronization
 
-/// Finds out whether the disk under the data directory still works: writes and syncs a small file
-/// again and again. A disk that fails says so; one that hangs says nothing, which is noticed too.
+/// Checks that the disk under the data directory still works, by periodically writing and syncing a
+/// small file. It detects both I/O errors and a disk that hangs.
 ///
-/// A full disk has not failed: reads go on, and the roles refuse writes by themselves.
+/// A full disk does not count as failed: reads continue, and the roles refuse writes themselves.
 final class DiskProbe: Sendable {
     static let pause = Duration.seconds(10)
-    /// Longer than a sync takes on a disk that is merely busy.
+    /// A probe that takes this long counts as hung. It exceeds a sync on a disk that is merely
+    /// busy.
     static let patienceMilliseconds: UInt64 = 30_000
 
     private struct State {
-        /// Of the probe that is under way.
+        /// When the probe in flight began; `nil` if there is none.
         var beganAt: MonotonicTime?
         var failure: String?
     }
@@ -22,7 +23,7 @@ final class DiskProbe: Sendable {
     private let thread = DiskThread(name: "disk-probe", jobCountMax: 1)
     private let state = Mutex(State())
 
-    /// - Parameter write: What is tried; blocks.
+    /// - Parameter write: The blocking write that tests the disk.
     init(clocks: any Clocks, write: @escaping @Sendable () throws(DurableFileError) -> Void) {
         self.clocks = clocks
         self.write = write
@@ -40,10 +41,10 @@ final class DiskProbe: Sendable {
 
     deinit { thread.stop() }
 
-    /// What is wrong with the disk, for operators; `nil` where nothing is known to be.
+    /// What is wrong with the disk, for operators; `nil` if no problem is known.
     var problem: String? { fault.map { "the disk of DATA_PATH \($0)" } }
 
-    /// The same without its subject.
+    /// ``problem`` without the words that name the disk.
     var fault: String? {
         let state = state.withLock { $0 }
         if let failure = state.failure { return "failed: \(failure)" }
@@ -61,7 +62,7 @@ final class DiskProbe: Sendable {
         }
     }
 
-    /// Begins a probe unless one is under way: a disk that hangs gets no second.
+    /// Begins a probe unless one is in flight, so that probes do not pile up on a hung disk.
     func begin() {
         let now = clocks.monotonic
         let isFirst = state.withLock { state in
@@ -82,7 +83,7 @@ final class DiskProbe: Sendable {
             try write()
             return nil
         } catch {
-            // Without a free file descriptor the disk was not tried.
+            // Running out of file descriptors says nothing about the disk.
             if error.code == EMFILE || error.code == ENFILE { return nil }
             return Self.isFull(error.code) ? nil : "\(error)"
         }

@@ -10,7 +10,7 @@ import NodeSettings
 import Telemetry
 import Vault
 
-/// Puts a gateway together.
+/// Builds a `Gateway` from a ``NodeBase`` and its settings, and runs it.
 enum GatewayAssembly {
     static func run(_ base: NodeBase) async throws {
         let configuration = base.configuration

@@ -91,7 +91,7 @@ enum GatewayMetrics {
         ].compactMap { $0 }
     }
 
-    /// What the report does not know is absent, not 0.
+    /// A value that the report lacks yields no sample, rather than 0.
     static func samples(of report: ClusterReport) -> [MetricRegistry.Sample] {
         var samples = [Sample("cluster.problems", [], HealthReport(of: report).problems.count)]
         if let count = report.failuresTolerated?.coordinators {

@@ -3,10 +3,10 @@ import Foundation
 import NIOCore
 import NodeConfiguration
 
-/// The machine's network is not up yet, as while it boots. The address that a node tells others is
-/// settled when it starts, so it ends, to be started again.
+/// The machine's network is not up yet, as during boot. A node fixes its advertised address when it
+/// starts, so it exits in order to be restarted.
 struct MissingNetwork: Error, Equatable, CustomStringConvertible {
-    /// What others would be told.
+    /// The address that the node would advertise.
     let advertised: HostPort
 
     var description: String {
@@ -14,14 +14,14 @@ struct MissingNetwork: Error, Equatable, CustomStringConvertible {
             + "this node at \(advertised); retry, or set ADVERTISE_ADDRESS"
     }
 
-    /// Where a coordinator is, as seen from here.
+    /// Whether a seed is on this machine, has a route, or has none.
     enum Way: Sendable {
         case here, open, closed
     }
 
-    /// Refuses only a node that has nothing but its host name to tell, and nobody to tell it to. A
-    /// cluster that lives on one machine goes on without a network, and one on a network without a
-    /// way out goes on by names.
+    /// Refuses to start only if the node would advertise its host name for lack of an address, and
+    /// has no route to any remote seed. A cluster on one machine therefore starts without a
+    /// network, and one on a network without a default route starts with host names.
     static func check(
         _ loaded: LoadedConfiguration, way: (HostPort) -> Way = MissingNetwork.way(to:)
     ) throws(MissingNetwork) {
@@ -35,7 +35,8 @@ struct MissingNetwork: Error, Equatable, CustomStringConvertible {
         }
     }
 
-    /// A UDP socket is pointed at the place, which sends nothing. Waits for the name's look-up.
+    /// Tests for a route by connecting a UDP socket, which sends nothing. Blocks on the name
+    /// lookup.
     static func way(to place: HostPort) -> Way {
         guard
             let address = try? SocketAddress.makeAddressResolvingHost(place.host, port: place.port),

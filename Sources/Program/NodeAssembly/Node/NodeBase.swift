@@ -12,8 +12,8 @@ import ServiceLifecycle
 import Telemetry
 import Wire
 
-/// What every node has, whatever its role: its directory and identity, its certificates, its
-/// connections to others.
+/// The parts that every node has, whatever its role: its data directory and identity, its
+/// certificates, and its connections to other nodes. An assembly builds one role on top of it.
 package struct NodeBase: Sendable {
     /// How long calls in flight may take to end when the node stops.
     static let drainTime = TimeAmount.seconds(5)
@@ -25,9 +25,9 @@ package struct NodeBase: Sendable {
     let server: WireServer
     let certificates: NodeCertificates
     let enrolment: EnrolmentServer
-    /// Of a node that joins by a token; `nil` where it has CLUSTER_SECRET.
+    /// Obtains the certificate of a node that joins with a token; `nil` if it has CLUSTER_SECRET.
     let certificateKeeper: CertificateKeeper?
-    /// Of `NODE_TYPE=all`; `nil` for a node with a port of its own.
+    /// The state that the roles of `NODE_TYPE=all` share; `nil` for a node with its own port.
     let shared: SharedProcess?
 
     var configuration: NodeConfiguration { host.configuration }
@@ -37,7 +37,7 @@ package struct NodeBase: Sendable {
     var clouds: CloudClients { host.clouds }
     var metrics: MetricRegistry { host.metrics }
 
-    /// Takes the data directory; touches nothing else of the machine.
+    /// Opens and locks the data directory. It touches nothing else on the machine.
     ///
     /// - Throws: ``DataDirectoryError``, `TrustError`, `CertificateFileError`,
     ///   `CloudError.badEndpoint`.
@@ -112,16 +112,17 @@ package struct NodeBase: Sendable {
         return try NodeCertificates(identity: identity, secrets: secrets, clocks: clocks)
     }
 
-    /// What the secrets of access keys are sealed with; a joining node has it with its certificate.
+    /// The keys that encrypt the secrets of access keys. A node that joins with a token receives
+    /// them with its certificate.
     var sealKeys: @Sendable () -> [[UInt8]] {
         let own = AccessKeySeal.keys(of: configuration.clusterSecrets.map(\.value))
         return { [certificates] in own.isEmpty ? certificates.credential?.sealKeys ?? [] : own }
     }
 
-    /// Runs `body` while the port is open, then lets calls in flight end and closes everything.
-    /// The service manager is kept informed all the while.
+    /// Runs `body` while the port is open, then lets calls in flight finish and closes everything.
+    /// The service manager is kept informed throughout.
     ///
-    /// - Parameter http: The role's own HTTP; `nil`: only what every node says of itself.
+    /// - Parameter http: The role's own HTTP handler; `nil` to serve only ``StatusEndpoints``.
     func serve(
         _ checks: NodeChecks, http: PortListener.Initializer? = nil,
         _ body: @escaping @Sendable () async throws -> Void
@@ -144,8 +145,8 @@ package struct NodeBase: Sendable {
                 tasks.addTask { await DepartureAssembly.run(host, departing) }
             }
             if configuration.role == .gateway {
-                // A load balancer takes a connection that was refused elsewhere, but hardly a
-                // request that was sent.
+                // Stop accepting early in a shutdown: a load balancer retries a refused connection
+                // on another gateway, but rarely a request that it has already sent.
                 tasks.addTask {
                     try? await gracefulShutdown()
                     try? await Task.sleep(for: HTTPLimits.noticeTime)
@@ -179,7 +180,7 @@ package struct NodeBase: Sendable {
         try result.get()
     }
 
-    /// Candidates of discovery, as the roles ask for them.
+    /// Returns the addresses at which the role looks for coordinators.
     var seeds: @Sendable () async -> [String] {
         guard let shared, configuration.role != .coordinator else {
             return { [host, addresses, shared] in
@@ -190,8 +191,7 @@ package struct NodeBase: Sendable {
         return { [directory] in await shared.seeds(hasJoined: directory.identity.cluster != nil) }
     }
 
-    /// What discovery complains of, and what is wrong with the certificates, for the node's
-    /// heartbeats.
+    /// The problems of discovery and of the certificates, for the node's heartbeats.
     var problems: @Sendable () -> [String] {
         { [host, certificates] in host.problems + (certificates.problem.map { [$0] } ?? []) }
     }

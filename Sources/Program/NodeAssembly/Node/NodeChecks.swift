@@ -1,25 +1,27 @@
 import Synchronization
 
-/// What a node says of itself when asked.
+/// A node's health and readiness checks, which serve `/health`, `/ready` and the service manager.
 struct NodeChecks: Sendable {
-    /// What is wrong; `nil` where nothing is.
+    /// Returns the problem; `nil` if the check passes.
     typealias Check = @Sendable () async -> String?
 
-    /// Whether all is done that needs no other node: the disk is read. Never waits for others.
+    /// Whether the local part of the start is complete: the disk has been read. It never waits for
+    /// other nodes.
     let isOpen: @Sendable () async -> Bool
-    /// What is wrong with the process or its disk; never about other nodes.
+    /// Checks the process and its disk, never other nodes.
     let health: Check
-    /// What keeps the node from serving its role; `nil` where nothing does.
+    /// Checks that the node can serve its role.
     let ready: Check
-    /// ``ready``, and what makes it unsafe to stop the next node. Equals ``ready`` once it has
-    /// passed, so that one node's failure does not make the others unready.
+    /// Checks ``ready``, and that it is safe to stop the next node of a rolling restart. Once it
+    /// has passed, it equals ``ready``, so that one node's failure does not make the others
+    /// unready.
     let redundant: Check
-    /// To be run while the node serves; `nil` where it keeps no data.
+    /// The probe to run while the node serves; `nil` if the node stores no data.
     let disk: DiskProbe?
-    /// What the role does before its machine goes; `nil` where it does nothing.
+    /// How the role prepares for its machine's termination; `nil` if it needs no preparation.
     let departing: Departing?
 
-    /// - Parameter problem: What the role itself finds wrong; its disk is looked at besides.
+    /// - Parameter problem: The role's own health check. The disk is checked in addition.
     init(
         isOpen: @escaping @Sendable () async -> Bool, disk: DiskProbe? = nil,
         problem: @escaping Check, unreadiness: @escaping Check,

@@ -22,9 +22,10 @@ package struct NodeHost: Sendable {
     /// For requests to the machine's cloud. None is sent until a caller needs one.
     let clouds: CloudClients
     private(set) var metrics: MetricRegistry
-    /// Who started this process and wants to know how it does, if anybody.
+    /// The service manager that started this process and expects notifications, if any.
     var serviceManager: ServiceManager?
-    /// Where that does not look after it; `nil` as well where other nodes are in the process.
+    /// The watchdog for when the service manager has none; `nil` also if other nodes share the
+    /// process.
     var watchdog: OwnWatchdog?
 
     /// - Parameter directory: Keeps the results of discovery across restarts.
@@ -114,7 +115,7 @@ package struct NodeHost: Sendable {
     }
 
     private func facts(_ checks: NodeChecks) async -> ServiceReport.Facts {
-        // By way of an event loop: one that stands still keeps the facts from ever being told.
+        // Goes through an event loop, so that a stalled loop stops the watchdog pings.
         try? await group.next().submit {}.get()
         return ServiceReport.Facts(
             isOpen: await checks.isOpen(), problem: await checks.health(),

@@ -8,8 +8,8 @@ import ServiceLifecycle
 /// One node in one role, from opening its port to closing it. Stops gracefully with the service
 /// group around it.
 package struct NodeService: Service {
-    /// What hands over and what is under way gets this long after SIGTERM; then it is cancelled.
-    /// The units' `TimeoutStopSec` is longer.
+    /// After SIGTERM, hand-overs and requests in flight get this long before they are cancelled.
+    /// The systemd units' `TimeoutStopSec` is longer.
     static let gracefulStopMax = Duration.seconds(25)
 
     let base: NodeBase
@@ -39,7 +39,7 @@ package struct NodeService: Service {
         }
     }
 
-    /// Runs nodes until SIGTERM or SIGINT, in order of dependence: what is last in the list stops
+    /// Runs nodes until SIGTERM or SIGINT. The list is in dependency order: its last node stops
     /// first.
     package static func run(_ bases: [NodeBase], logger: Logger) async throws {
         try await run(services: bases.map(NodeService.init), logger: logger)

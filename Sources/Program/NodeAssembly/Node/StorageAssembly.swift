@@ -7,7 +7,7 @@ import NodeSettings
 import StorageNode
 import Telemetry
 
-/// Puts a storage node together.
+/// Builds a `StorageNode` from a ``NodeBase`` and its settings, and runs it.
 enum StorageAssembly {
     static func run(_ base: NodeBase) async throws {
         let node = node(

@@ -3,7 +3,8 @@ import Synchronization
 /// The lineages of the replicas that this process has opened. They are kept in memory, so that
 /// opening one replica never waits for the disk of another.
 final class OpenedLineages: Sendable {
-    /// Two replicas must not meet, and only an operator can choose between them.
+    /// Two replicas have diverged. They must not join one Raft group, and only an operator can
+    /// choose between them.
     struct Divergence: Error {
         let other: String
     }

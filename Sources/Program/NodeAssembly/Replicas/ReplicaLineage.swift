@@ -2,13 +2,14 @@ import ChunkStore
 import Core
 import Foundation
 
-/// The quorums that a catalogue replica of a single machine has been part of, or has heard of.
+/// Detects diverged catalogue replicas on a single machine, by recording the quorums that a replica
+/// has been part of or has learned of.
 ///
-/// If two of three disks are older copies and the third is absent, nothing is left to notice the
+/// If two of three disks are older copies and the third is absent, no replica can detect the
 /// rollback. The copies then reuse the terms and indexes of the lost entries, so Raft would mix the
 /// two histories when the third returns. Each quorum therefore records a random *round*. Any two
-/// quorums share a replica, so the later one knows the rounds of the earlier, unless it was
-/// rolled back.
+/// quorums share a replica, so the later one knows the rounds of the earlier, unless it was rolled
+/// back.
 package struct ReplicaLineage: Codable, Equatable, Sendable {
     struct Round: Codable, Hashable, Sendable {
         /// Higher than that of every round that was known before it.
@@ -19,13 +20,13 @@ package struct ReplicaLineage: Codable, Equatable, Sendable {
 
     static let roundsMax: Int = 1024
 
-    /// The last ones, by number.
+    /// The latest ``roundsMax`` rounds, ordered by number.
     private(set) var known: [Round] = []
     /// Its own last round, set only once the whole quorum knows that round.
     var confirmed: Round?
 
-    /// Whether each went on without what the other had. A new timeline is a rollback that the
-    /// operator knows of, so it does not count.
+    /// Whether each replica lacks the other's confirmed round. A new timeline is a rollback that
+    /// the operator knows of, so it does not count.
     package func hasDiverged(from other: ReplicaLineage) -> Bool {
         guard let confirmed, let others = other.confirmed, confirmed.timeline == others.timeline
         else { return false }

@@ -14,7 +14,7 @@ extension ReplicaMachine {
         fileprivate var retryAt: UInt64 = 0
         /// The places that had a discarded replica at their last search.
         fileprivate var unpurged: Set<String> = []
-        /// The last one that was begun.
+        /// The latest job that records a lineage round, and when to repeat it.
         fileprivate var round: (job: Job, repeatAt: UInt64)?
         /// By place: the replicas that a recovery did not use.
         fileprivate(set) var setAside: [String: [String]] = [:]
@@ -28,7 +28,8 @@ extension ReplicaMachine {
     /// An operator may have deleted a replica that was set aside, and a purge may have failed.
     private static let leftoverPauseMilliseconds: UInt64 = 10_000
     private static let retryPauseMilliseconds: UInt64 = 30_000
-    /// A copy of a running machine has all rounds up to then, so they must go on.
+    /// Rounds repeat, because a copy of a running machine has all rounds up to the time of the
+    /// copy.
     private static let roundPauseMilliseconds: UInt64 = 600_000
 
     private mutating func begin(_ job: Job) {
@@ -65,7 +66,7 @@ extension ReplicaMachine {
             && !files.jobs.contains(.search(place: place))
     }
 
-    /// A removed replica goes only while the catalogue is safe without it.
+    /// A removed replica is deleted only while the catalogue is safe without it.
     private var mayDelete: Bool {
         seen.cluster?.isOnHold == false && !lacksRedundancy && seen.now >= files.retryAt
             && slots.values.contains(where: \.isCurrent)
@@ -78,7 +79,8 @@ extension ReplicaMachine {
         begin(isSuperseded(slot) ? .setAside(replica) : .readTimeline(replica))
     }
 
-    /// After each start, whenever the quorum changes, and regularly.
+    /// Records a ``ReplicaLineage`` round after each start, whenever the quorum changes, and
+    /// periodically.
     mutating func recordRound(in cluster: ClusterFacts) {
         let current: [Slot] = slots.sorted { $0.key < $1.key }.map(\.value).filter(\.isCurrent)
         let nodes: Set<NodeID> = Set(current.compactMap(\.node))
@@ -92,7 +94,8 @@ extension ReplicaMachine {
         begin(job)
     }
 
-    /// A disk may have kept the secrets after its replica was deleted.
+    /// Removes the secrets from retired disks, which may have kept them after their replica was
+    /// deleted.
     mutating func vacate(in cluster: ClusterFacts) {
         let retired: Set<String> = Set(setup.places.filter { isRetired($0, in: cluster) })
         files.vacated.formIntersection(retired)
@@ -132,7 +135,7 @@ extension ReplicaMachine {
         case (.readTimeline(let replica), _), (.discard(let replica), _),
             (.setAside(let replica), _):
             if slots[replica.path]?.isDisposing == true { slots[replica.path] = nil }
-            // That finds the renamed directory, or the replica again.
+            // Search again, to find the renamed directory or, after a failure, the replica.
             files.searches[replica.place] = nil
         case (.copyNodeFiles, _):
             let places: Set<String> = exchange(&files.awaitingCopy, with: [])

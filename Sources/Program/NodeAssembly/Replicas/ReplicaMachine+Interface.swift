@@ -1,7 +1,7 @@
 import Core
 
-/// What a ``ReplicaMachine`` is told, and what it asks for. A *place* is an entry of `DATA_PATHS`,
-/// or a separate `DATA_PATH`.
+/// The inputs and outputs of a ``ReplicaMachine``. A *place* is an entry of `DATA_PATHS`, or a
+/// separate `DATA_PATH`.
 extension ReplicaMachine {
     /// What does not change while the process runs.
     struct Setup: Sendable {

@@ -194,7 +194,7 @@ struct ReplicaMachine: Sendable {
             let isRetired: Bool = slots.values.contains {
                 $0.node == node && $0.pausedUntil > seen.now
             }
-            // One that has only just stopped may be back before the leader misses it.
+            // A replica that has only just stopped may be back before the leader marks it down.
             replicas.append(
                 .init(
                     node: node, state: member.state == .down ? .down : .starting,

@@ -39,8 +39,8 @@ struct ReplicaPlan: Sendable {
     /// `REPLICATE_CATALOGUE`. Replicas that already vote are maintained in any case.
     var mayGrow: Bool = true
 
-    /// Three only on the machine that the catalogue depends on, while too few machines can share
-    /// it.
+    /// The number of replicas to run here. It is three only on the machine that the catalogue
+    /// depends on, while the cluster has too few machines to spread it; otherwise one.
     var wantedCount: Int {
         guard mayGrow || voters?.contains(where: { $0.count(where: isLocal) > 1 }) == true else {
             return 1

@@ -8,15 +8,15 @@ import MigrationJobs
 import StorageNode
 import Wire
 
-/// What a node that can't go on ends with: the last line of its log, and the code by which a
-/// service manager decides whether to start it again.
+/// Why a node exits: the last line of its log, and the exit code by which a service manager decides
+/// whether to restart it.
 package struct ExitReason: Error, Equatable, CustomStringConvertible {
     enum Kind: Sendable, Equatable {
-        /// Somebody must change something first: the settings, the disk, the data. 78.
+        /// An operator must first change the settings, the disk or the data. Exit code 78.
         case setUp
-        /// It may pass by itself. 75.
+        /// The cause may be transient. Exit code 75.
         case passing
-        /// It failed while it ran; another start may do. 1.
+        /// The node failed while running, and a restart may help. Exit code 1.
         case failure
 
         var code: Int32 {
@@ -37,7 +37,8 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         switch error {
         case let error as ExplainedError:
             (kind, description) = (ExitReason(error.cause).kind, "\(error)")
-        // A process that hangs on its disk ends with that, however often it is killed.
+        // Transient: a killed process that hangs on its disk keeps the lock until the disk
+        // responds.
         case DataDirectoryError.locked: (kind, description) = (.passing, "\(error)")
         case let error as DataDirectoryError: (kind, description) = (.setUp, "\(error)")
         case let error as PortListenerError:

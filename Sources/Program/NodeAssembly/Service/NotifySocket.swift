@@ -1,7 +1,7 @@
 import Foundation
 
-/// The socket on which a service manager waits for word from its service: `sd_notify(3)`, without
-/// libsystemd.
+/// The socket on which a service manager receives notifications from its service: `sd_notify(3)`,
+/// without libsystemd.
 struct NotifySocket: Sendable {
     enum Problem: Error, Equatable, CustomStringConvertible {
         case address(String)
@@ -25,7 +25,7 @@ struct NotifySocket: Sendable {
     private let name: [UInt8]
     private let isAbstract: Bool
 
-    /// - Parameter address: As `NOTIFY_SOCKET` says it: `/a/path` or `@an-abstract-name`.
+    /// - Parameter address: The value of `NOTIFY_SOCKET`: `/a/path` or `@an-abstract-name`.
     init(address: String) throws(Problem) {
         let bytes = Array(address.utf8)
         guard let first = bytes.first, bytes.count <= Self.nameBytesMax, !bytes.contains(0) else {
@@ -53,7 +53,7 @@ struct NotifySocket: Sendable {
                 .copyBytes(from: name)
         }
         let pathOffset = MemoryLayout<sockaddr_un>.offset(of: \.sun_path) ?? 2
-        // Either way with one zero byte.
+        // The length includes one zero byte in both cases.
         let length = socklen_t(pathOffset + name.count + 1)
         let bytes = Array(message.utf8)
         let flags = Int32(MSG_NOSIGNAL) | Int32(MSG_DONTWAIT)
@@ -66,7 +66,7 @@ struct NotifySocket: Sendable {
     }
 }
 
-/// Closed with the last who holds it.
+/// Closes the descriptor when the last reference is released.
 private final class SocketDescriptor: Sendable {
     let number: Int32
     init(number: Int32) { self.number = number }

@@ -3,20 +3,20 @@ import Foundation
 import Logging
 import Telemetry
 
-/// Ends a node that has been unhealthy for as long as the units let one be, where no service
-/// manager watches it: an engine of containers starts again what has ended, and nothing else. A
-/// node whose disk answers nothing would go on with its heartbeats, and nobody would make its
-/// copies again.
+/// Replaces the service manager's watchdog where there is none: exits the process once the node has
+/// been unhealthy for 30 s. A container engine restarts only processes that have exited. Without
+/// this, a node with a hung disk would keep sending heartbeats, and the cluster would never rebuild
+/// its copies.
 struct OwnWatchdog: Sendable {
-    /// As `WatchdogSec` in the units.
+    /// Equal to `WatchdogSec` in the systemd units.
     static let patienceMilliseconds: UInt64 = 30_000
     static let pause = Duration.seconds(1)
 
     let clocks: any Clocks
-    /// Told once, why. Not a way to stop in good order: a disk that hangs lets nobody.
+    /// Called once, with the problem. It is not a graceful shutdown, which a hung disk would block.
     let end: @Sendable (String) -> Void
 
-    /// Looks until cancelled, or until it has ended the node.
+    /// Checks the node's health until cancelled, or until it has called ``end``.
     func run(_ health: NodeChecks.Check) async {
         var sickSince: MonotonicTime?
         while !Task.isCancelled {
@@ -35,7 +35,7 @@ struct OwnWatchdog: Sendable {
         }
     }
 
-    /// Of a process that is this node alone.
+    /// A watchdog that exits the process, which must run no other node.
     static func ofProcess(clocks: any Clocks, logger: Logger) -> Self {
         Self(clocks: clocks) { problem in
             logger.critical(

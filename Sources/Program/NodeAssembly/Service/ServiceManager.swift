@@ -3,16 +3,16 @@ import Foundation
 import Logging
 import ServiceLifecycle
 
-/// Keeps the service manager that started this process informed: that it is up, that it lives, how
-/// it does (systemd's `Type=notify` and `WatchdogSec=`).
+/// Notifies the service manager that started this process of the node's start, liveness and status
+/// (systemd's `Type=notify` and `WatchdogSec=`).
 struct ServiceManager: Sendable {
     private let socket: NotifySocket
-    /// What it waits for a sign of life; `nil`: it does not.
+    /// The timeout of the service manager's watchdog; `nil` if it has none.
     let watchdog: Duration?
     private let clocks: any Clocks
     private let logger: Logger
 
-    /// - Returns: `nil` where nobody asked to be told.
+    /// - Returns: `nil` if `NOTIFY_SOCKET` is unset or cannot be used.
     init?(environment: [String: String], clocks: any Clocks, logger: Logger) {
         guard let address = environment["NOTIFY_SOCKET"], !address.isEmpty else { return nil }
         do {
@@ -27,8 +27,8 @@ struct ServiceManager: Sendable {
         self.logger = logger
     }
 
-    /// Tells until cancelled; each time all that `facts` says. A `facts` that hangs is a node that
-    /// hangs: the watchdog hears nothing more.
+    /// Polls `facts` and sends notifications until cancelled. If `facts` hangs, the pings stop, so
+    /// the watchdog treats the node as hung.
     func run(_ facts: @Sendable () async -> ServiceReport.Facts) async {
         var report = ServiceReport(watchdog: watchdog)
         var lastProblem: NotifySocket.Problem?

@@ -1,27 +1,27 @@
 import Core
 
-/// Decides what the service manager is told of the node, and when. Pure: no clock, no socket.
+/// Decides which notifications the service manager gets, and when. Pure: no clock, no socket.
 ///
-/// `READY=1` is said once all is done that needs no other node: the port is open and the disk is
-/// read. Whether the node can serve its role depends on others and may take for ever, so it is no
-/// part of starting: it is in `STATUS=`, and `/ready` tells it.
+/// `READY=1` is sent once the local part of the start is complete: the port is open and the disk is
+/// read. Whether the node can serve its role depends on other nodes and may take indefinitely, so
+/// the start does not wait for it. `STATUS=` and `/ready` report it instead.
 struct ServiceReport: Sendable {
-    /// How the node is now.
+    /// The node's current state.
     struct Facts: Sendable, Equatable {
-        /// All that needs no other node is done.
+        /// The local part of the start is complete.
         var isOpen: Bool
-        /// What `/health` complains about; `nil` where it doesn't.
+        /// Why `/health` fails; `nil` if it passes.
         var problem: String?
-        /// Why `/ready` says no; `nil` where it says yes.
+        /// Why `/ready` fails; `nil` if it passes.
         var unreadiness: String?
         /// The node was asked to stop.
         var isStopping = false
     }
 
-    /// How much longer a start may take after each word from a node that still reads its disk.
+    /// By how much each `EXTEND_TIMEOUT_USEC` extends the start, while the node reads its disk.
     static let startExtension = Duration.seconds(60)
     static let startExtensionPause = Duration.seconds(10)
-    /// Longer ones are cut.
+    /// A longer status is truncated.
     static let statusBytesMax = 500
 
     private let watchdog: Duration?
@@ -31,17 +31,16 @@ struct ServiceReport: Sendable {
     private var pingedAt: MonotonicTime?
     private var extendedAt: MonotonicTime?
 
-    /// - Parameter watchdog: What the service manager waits between two pings; `nil` where it
-    ///   wants none.
+    /// - Parameter watchdog: The timeout of the service manager's watchdog; `nil` if it has none.
     init(watchdog: Duration?) { self.watchdog = watchdog }
 
-    /// How often to ask for the next message: four times within the watchdog's patience, every
-    /// second otherwise.
+    /// How often to call ``message(_:now:)``: every second, or four times within the watchdog's
+    /// timeout if that is more often.
     var pause: Duration {
         min(.seconds(1), watchdog.map { $0 / 4 } ?? .seconds(1))
     }
 
-    /// - Returns: Lines for one datagram; `nil` where there is nothing to say.
+    /// - Returns: The lines of one datagram; `nil` if there is nothing to send.
     mutating func message(_ facts: Facts, now: MonotonicTime) -> String? {
         var lines: [String] = []
         if facts.isStopping {
@@ -56,7 +55,7 @@ struct ServiceReport: Sendable {
                 extendedAt = now
             }
         }
-        // Silence is what makes the watchdog bite.
+        // An unhealthy node sends no pings, which triggers the watchdog.
         if let watchdog, facts.problem == nil, isDue(pingedAt, watchdog / 3, now) {
             lines.append("WATCHDOG=1")
             pingedAt = now
@@ -67,7 +66,7 @@ struct ServiceReport: Sendable {
         return lines.isEmpty ? nil : lines.joined(separator: "\n")
     }
 
-    /// The last message was not delivered: all is said again.
+    /// Call after a message was not delivered, so that everything is sent again.
     mutating func forget() {
         hasSaidReady = false
         hasSaidStopping = false
@@ -94,7 +93,7 @@ struct ServiceReport: Sendable {
         duration.components.seconds * 1_000_000
     }
 
-    /// Whatever a peer said of itself, a status is one line.
+    /// Truncates the status and replaces control characters, since it may quote text from a peer.
     static func oneLine(_ text: String) -> String {
         let bytes = text.utf8.prefix(statusBytesMax).map { byte in
             byte < 0x20 || byte == 0x7F ? UInt8(ascii: " ") : byte

@@ -45,7 +45,8 @@ extension NodeConfiguration {
     /// The directories that may hold the node's own files, without those that do not respond.
     package var places: [String] { disks.paths.isEmpty ? [dataPath] : disks.responsivePlaces }
 
-    /// Two servers both found the cluster, so that each has the whole catalogue.
+    /// With exactly two servers, both take part in forming the cluster, so that each has the whole
+    /// catalogue.
     mutating func completeServers(_ reader: inout SettingReader) {
         guard minio.serverCount == 2 else { return }
         let origin = Origin.derived("two servers")
