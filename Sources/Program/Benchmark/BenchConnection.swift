@@ -1,6 +1,7 @@
 import NIOCore
 
-/// One connection that always has one request under way.
+/// One benchmark connection. It always has one request in flight, and sends the next when the
+/// response has arrived.
 final class BenchConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

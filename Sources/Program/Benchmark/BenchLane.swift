@@ -5,15 +5,15 @@ import NIOPosix
 import NIOSSL
 import Wire
 
-/// The connections of one event loop, each with one request under way. Confined to the loop, so
-/// that nothing between two requests takes a lock or a hop.
+/// A lane: one event loop of the benchmark client with its connections, each with one request in
+/// flight. It is confined to that loop, so no lock or thread switch comes between two requests.
 final class BenchLane {
     typealias TLS = (context: NIOSSLContext, verifiesName: Bool)
 
-    /// Reconnects in a row after which a phase is given up.
+    /// A phase is abandoned after this many consecutive reconnects.
     static let failuresInRowMax = 100
 
-    /// How long after the end of a phase answers are waited for.
+    /// How long to wait for outstanding responses after a phase has ended.
     static let patience = TimeAmount.seconds(60)
 
     let loop: any EventLoop
@@ -36,7 +36,7 @@ final class BenchLane {
         self.work = work
     }
 
-    /// Runs a phase on its own connections; the future holds what was seen.
+    /// Runs a phase on new connections. The future holds its counts and latencies.
     func run(_ phase: BenchPhase) -> EventLoopFuture<BenchTally> {
         loop.preconditionInEventLoop()
         precondition(promise == nil, "one phase at a time")
@@ -57,7 +57,7 @@ final class BenchLane {
         return promise.futureResult
     }
 
-    /// Done so far in the phase.
+    /// The number of operations completed in this phase.
     var doneCount: Int { tally.done }
 
     func storedCount(ofSize bytes: Int) -> Int { work.storedCount(ofSize: bytes) }
@@ -124,7 +124,7 @@ final class BenchLane {
         tally.failures[status, default: 0] += 1
     }
 
-    /// A connection ended: another takes its place unless it had nothing left to do.
+    /// A connection has closed. It is replaced unless it had no requests left to send.
     func closed(isDone: Bool) {
         let isOver = NIODeadline.now() >= endsAt || failuresInRow >= Self.failuresInRowMax
         if isDone || isOver || promise == nil { return ended() }
@@ -141,7 +141,7 @@ final class BenchLane {
         promise.succeed(tally)
     }
 
-    /// Answers are missing long after the end: they count as failures.
+    /// Ends a phase whose last responses are overdue, and counts them as failures.
     private func giveUp() {
         guard let promise else { return }
         self.promise = nil
@@ -149,7 +149,7 @@ final class BenchLane {
         promise.succeed(tally)
     }
 
-    /// To three digits, so that a map of counts stays small.
+    /// Rounds to three significant digits, so that the latency histogram stays small.
     private static func rounded(_ nanoseconds: UInt64) -> UInt64 {
         var unit: UInt64 = 1
         while nanoseconds / unit >= 1000 { unit *= 10 }

@@ -1,10 +1,10 @@
 import Core
 
-/// What a phase of a measurement does.
+/// The S3 operation that a phase of the benchmark measures.
 package enum BenchOperation: String, CaseIterable, Sendable, Codable {
     case put, get, head, list, mix, delete
 
-    /// Whether the size of objects changes what it costs.
+    /// Whether its cost depends on the object size.
     package var dependsOnSize: Bool { self != .list }
 
     static let listKeys = 100
@@ -17,7 +17,7 @@ package struct BenchPhase: Sendable {
     package var connections: Int
     var warmUp: Duration
     var duration: Duration
-    /// Ends earlier once this many are done; for filling.
+    /// Ends the phase early after this many operations. Used to fill the bucket.
     var countMax: Int?
 
     package init(
@@ -33,12 +33,13 @@ package struct BenchPhase: Sendable {
     }
 }
 
-/// What one lane saw during a phase.
+/// The counts and latencies that one lane recorded during a phase.
 struct BenchTally: Sendable {
     var done = 0
     var bytes = 0
     /// By status; 0: the connection broke.
     var failures: [Int: Int] = [:]
-    /// Nanoseconds from the first byte sent to the last received.
+    /// The latency histogram: request counts by nanoseconds from the first byte sent to the last
+    /// received.
     var nanoseconds: [UInt64: UInt64] = [:]
 }

@@ -1,7 +1,7 @@
 import Core
 import Histogram
 
-/// What one phase measured; a line of the table, an element of the JSON.
+/// The measurements of one phase: a row of the table, or an element of the JSON output.
 package struct BenchResult: Codable, Sendable {
     struct Latency: Codable, Sendable {
         var p50: Double

@@ -6,7 +6,8 @@ import NIOPosix
 import NIOSSL
 import S3Base
 
-/// Runs phases on all lanes and measures around them.
+/// Runs each benchmark phase on all lanes (one event loop each), and measures the elapsed time and
+/// the CPU use of client and server.
 package struct BenchRunner: Sendable {
     private let group: MultiThreadedEventLoopGroup
     private let lanes: [NIOLoopBound<BenchLane>]
@@ -14,8 +15,8 @@ package struct BenchRunner: Sendable {
     private let serverPIDs: [Int32]
 
     /// - Parameters:
-    ///   - addresses: Gateways; lanes take them in turn.
-    ///   - laneCount: Threads of the client.
+    ///   - addresses: The gateways, which are assigned to the lanes round-robin.
+    ///   - laneCount: The number of client threads.
     package init(
         addresses: [HostPort], tls: ClientTLS?, bucket: String, signer: SigV4Signer, laneCount: Int,
         serverPIDs: [Int32], run: UInt64
@@ -49,7 +50,7 @@ package struct BenchRunner: Sendable {
 
     package func shutdown() async throws { try await group.shutdownGracefully() }
 
-    /// Objects of the size that are stored.
+    /// The number of stored objects of this size.
     package func storedCount(ofSize bytes: Int) async throws -> Int {
         var count = 0
         for (lane, loop) in zip(lanes, loops) {
@@ -83,7 +84,7 @@ package struct BenchRunner: Sendable {
         for future in futures { tallies.append(try await future.get()) }
         let elapsed = began.duration(to: clock.now)
         watcher.cancel()
-        // What it asks the loops must be answered before somebody shuts them down.
+        // Wait for the watcher's pending queries, before the caller can shut the event loops down.
         _ = await watcher.result
         return BenchResult(
             phase: phase, tallies: tallies,

@@ -2,17 +2,18 @@ import Core
 import NIOCore
 import S3Base
 
-/// What one lane sends: picks keys, signs, remembers what is stored. Confined to the lane's loop.
+/// Generates one lane's requests: picks keys, signs, and tracks which objects are stored. Confined
+/// to the lane's event loop.
 struct BenchWork {
     struct Request {
         let operation: BenchOperation
-        /// Of the object in question; `nil` for a listing.
+        /// The number of the object; `nil` for a listing.
         let key: Int?
         let head: ByteBuffer
         let body: ByteBuffer?
     }
 
-    /// Signed heads that are kept for reading the same objects again.
+    /// The most signed request heads that are cached for repeated reads of the same objects.
     static let signedMax = 20_000
     static let presignSeconds = 86_400
 
@@ -25,7 +26,7 @@ struct BenchWork {
     private var bodies: [Int: ByteBuffer] = [:]
     /// Objects that are stored, by size.
     private var stored: [Int: [Int]] = [:]
-    /// Objects that the mix stored, which it alone deletes.
+    /// Objects that the mixed workload stored, by size. It deletes only these.
     private var ownByMix: [Int: [Int]] = [:]
     private var nextKey = 0
     private var signed: [String: ByteBuffer] = [:]
@@ -41,7 +42,7 @@ struct BenchWork {
 
     func storedCount(ofSize bytes: Int) -> Int { stored[bytes]?.count ?? 0 }
 
-    /// - Returns: `nil` where there is nothing left to do it with.
+    /// - Returns: `nil` if no object is left for the operation.
     mutating func next(_ phase: BenchPhase) -> Request? {
         let size = phase.objectBytes
         switch phase.operation {
@@ -53,7 +54,7 @@ struct BenchWork {
             return Request(
                 operation: .delete, key: key, head: header("DELETE", size, key), body: nil)
         case .mix:
-            // As MinIO's warp mixes: 45 GET, 30 HEAD, 15 PUT, 10 DELETE.
+            // The mix of MinIO's warp: 45 % GET, 30 % HEAD, 15 % PUT, 10 % DELETE.
             switch Int.random(in: 0..<100, using: &random) {
             case 0..<45: return read(.get, size)
             case 45..<75: return read(.head, size)
@@ -66,7 +67,7 @@ struct BenchWork {
         }
     }
 
-    /// The request was answered with success.
+    /// Records a successful request.
     mutating func finished(_ request: Request, in phase: BenchPhase) {
         guard request.operation == .put, let key = request.key else { return }
         if phase.operation == .mix {
@@ -137,7 +138,7 @@ struct BenchWork {
         return ByteBuffer(string: text + "\r\n")
     }
 
-    /// Random bytes, made once for each size: no layer can shrink them.
+    /// Random bytes, so that no layer can compress them. Generated once for each size.
     private mutating func body(_ size: Int) -> ByteBuffer {
         if let known = bodies[size] { return known }
         var buffer = ByteBufferAllocator().buffer(capacity: size + 8)

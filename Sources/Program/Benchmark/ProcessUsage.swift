@@ -1,8 +1,8 @@
 import Foundation
 
-/// Processor time and memory of processes, from `/proc`.
+/// Reads the CPU time and memory of processes from `/proc`.
 package enum ProcessUsage {
-    /// Processes that run this program, except this one.
+    /// The other processes that run this binary.
     package static func servers() -> [Int32] {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
         return names.compactMap { Int32($0) }.filter { pid in

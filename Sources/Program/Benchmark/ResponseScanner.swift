@@ -22,7 +22,7 @@ struct ResponseScanner {
     static let headBytesMax = 64 << 10
 
     private var state = State.head
-    /// Bytes that don't make a whole line or head yet.
+    /// The buffered start of an incomplete line or head.
     private var held: [UInt8] = []
     private var response = Response(status: 0, bodyBytes: 0, closes: false)
 
@@ -73,12 +73,12 @@ struct ResponseScanner {
         return response
     }
 
-    /// - Returns: Whether the response is whole with its head.
+    /// - Returns: Whether the response ends with its head.
     private mutating func begin(_ head: [UInt8], isHead: Bool) throws -> Bool {
         let lines = String(decoding: head, as: UTF8.self).lowercased().split(separator: "\r\n")
         let words = lines.first?.split(separator: " ") ?? []
         guard words.count >= 2, let status = Int(words[1]) else { throw ScanError.malformed }
-        // 100 Continue and the like come before the real one.
+        // Skip interim responses, such as 100 Continue.
         if status < 200 { return false }
         response.status = status
         var length: Int?

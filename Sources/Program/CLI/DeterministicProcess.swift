@@ -1,18 +1,19 @@
 import Foundation
 import NodeAssembly
 
-/// A process that plays simulated worlds, which does the same each time.
+/// Makes this process deterministic, so that a simulation run repeats exactly.
 ///
-/// Dictionaries and sets iterate in another order in each process, unless told otherwise before the
-/// process begins.
+/// Swift seeds its hashes randomly, so dictionaries and sets iterate in a different order in each
+/// process. Only a variable that is set before the process starts turns that off.
 enum DeterministicProcess {
     static let variable = "SWIFT_DETERMINISTIC_HASHING"
-    /// This very one, also where its file has been replaced since.
+    /// The running binary, even if its file has been replaced since the start.
     static let program = "/proc/self/exe"
 
-    /// Returns where that is so already; else this process becomes another of the same command.
+    /// Returns if hashing is already deterministic. Otherwise re-executes the same command with the
+    /// variable set.
     ///
-    /// - Throws: ``CannotRestart`` where the system refuses.
+    /// - Throws: ``CannotRestart`` if the exec fails.
     static func ensure() throws(CannotRestart) {
         OpenFiles.raiseLimit()
         guard getenv(variable) == nil else { return }

@@ -3,7 +3,8 @@ import NodeAssembly
 import NodeConfiguration
 import Telemetry
 
-/// The one program: a node in any role, and the tools around a cluster.
+/// The root command of the `dstnode` binary: runs a node in any role, or one of the cluster's
+/// tools.
 struct Dstnode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dstnode",

@@ -1,7 +1,7 @@
 import Core
 import Foundation
 
-/// What people read: results on standard output, complaints and progress on standard error.
+/// The output of commands: results on standard output, errors and progress on standard error.
 enum Terminal {
     static var isOutputInteractive: Bool { isatty(STDOUT_FILENO) == 1 }
 
@@ -15,14 +15,14 @@ enum Terminal {
 
     static func complain(_ text: String) { write(inert(text) + "\n", to: STDERR_FILENO) }
 
-    /// Pretty, with sorted keys, so that it can be compared.
+    /// Prints indented JSON with sorted keys, so that outputs can be compared.
     static func sayJSON(_ value: some Encodable) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         say(String(decoding: try encoder.encode(value), as: UTF8.self))
     }
 
-    /// Rewrites the last line where somebody watches; silent otherwise.
+    /// Rewrites the progress line on a terminal. Prints nothing otherwise.
     static func progress(_ text: String) {
         guard isatty(STDERR_FILENO) == 1 else { return }
         write("\r\u{1B}[K" + text, to: STDERR_FILENO)

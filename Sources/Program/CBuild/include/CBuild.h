@@ -1,9 +1,9 @@
-// What this program was built from.
+// The commit that this binary was built from.
 #ifndef DST_CBUILD_H
 #define DST_CBUILD_H
 
-/// The commit, with "-dirty" behind it where files differed from it; "unknown" where whoever built
-/// did not say (DST_COMMIT).
+/// The commit, followed by "-dirty" if the working tree differed from it; "unknown" if the build
+/// did not define DST_COMMIT.
 const char *dst_commit(void);
 
 #endif

@@ -5,8 +5,9 @@ import HTTPTransport
 import NodeConfiguration
 import S3Base
 
-/// Which cluster a tool talks to, and as whom: flags, else a dev cluster's `client.env`, else the
-/// variables that stock S3 clients read, else, in a gateway's container, that gateway as root.
+/// The endpoint and credentials of a command. In order of precedence, they come from flags, a dev
+/// cluster's `client.env`, the variables of standard S3 clients, or, in a gateway's container, that
+/// gateway's own address and root key.
 struct ClientOptions: ParsableArguments {
     @Option(help: "URL of a gateway. Default: AWS_ENDPOINT_URL.")
     var endpoint: String?

@@ -96,8 +96,8 @@ struct EndpointConnection: S3Transport {
         return failure
     }
 
-    /// Only silence counts. A gateway that is shutting down refuses the probe and still completes
-    /// the request, and every other failure reaches the request itself.
+    /// Only a probe that times out counts as a failure. A gateway that is shutting down refuses the
+    /// probe and still completes the request, and every other failure reaches the request itself.
     private func probe(mayHaveChanged: Bool) async throws {
         do {
             _ = try await http.exchange(

@@ -3,9 +3,10 @@ import Foundation
 import NodeConfiguration
 import NodeSettings
 
-/// The node that shares this environment: a container's, where tools are run beside it.
+/// The node whose settings are in this process's environment, as when a command runs in the node's
+/// container.
 enum LocalNode {
-    /// Where it listens, as this machine reaches it.
+    /// The node's listen address, as reachable from this machine.
     static func address() -> HostPort {
         let environment = ProcessInfo.processInfo.environment
         let listen = NodeConfiguration.listenAddress(
@@ -31,11 +32,11 @@ enum LocalNode {
         environment[Setting.node.type.name]?.lowercased() == NodeRole.coordinator.rawValue
     }
 
-    /// What stock clients would read, worked out from a gateway's own settings in `environment`;
-    /// empty beside other nodes.
+    /// The variables of standard S3 clients, derived from a gateway's own settings in
+    /// `environment`. Empty if the node is not a gateway.
     ///
     /// - Parameter prefersTLS: Use HTTPS even if the gateway does not require it.
-    /// - Throws: Where a file that is named can't be read.
+    /// - Throws: If a file that the settings name cannot be read.
     static func clientEnvironment(_ environment: [String: String], prefersTLS: Bool) throws
         -> [String: String]
     {

@@ -1,15 +1,15 @@
 import Core
 import Foundation
 
-/// One GET over plain HTTP, with blocking calls and nothing else: what a container's health check
-/// costs is paid by every node every few seconds, and starting an HTTP client is most of it.
+/// One GET over plain HTTP, using only blocking system calls. Every node pays for a container
+/// health check every few seconds, and starting an HTTP client would be most of that cost.
 enum PlainGet {
     struct Answer: Sendable {
         let status: Int
         let text: String
     }
 
-    /// Where it failed, in words for operators.
+    /// Describes the failed step for operators.
     struct Failure: Error, CustomStringConvertible {
         let description: String
     }
@@ -18,7 +18,7 @@ enum PlainGet {
     /// Lets the thread report its own timeout first.
     private static let lookupGrace = Duration.milliseconds(250)
 
-    /// Asks on a thread of its own, which is abandoned when a name lookup outlasts the limit.
+    /// Sends the request on its own thread, which is abandoned if a name lookup outlasts the limit.
     static func ask(
         _ address: HostPort, _ path: String, within limit: Duration
     ) async -> Result<Answer, Failure> {
@@ -37,18 +37,18 @@ enum PlainGet {
         return .failure(Failure(description: "the host name lookup timed out"))
     }
 
-    /// Blocks. A name is looked up without a limit of ours.
+    /// Blocks. The time limit does not apply to the name lookup.
     static func get(
         _ address: HostPort, _ path: String, until deadline: ContinuousClock.Instant
     ) throws(Failure) -> Answer {
         let descriptor = try connected(address, until: deadline)
         defer { close(descriptor) }
-        // The answer ends with the connection.
+        // The response ends when the connection closes.
         let request = "GET \(path) HTTP/1.1\r\nHost: \(address)\r\nConnection: close\r\n\r\n"
         var bytes = Array(request.utf8)[...]
         while !bytes.isEmpty {
             try wait(descriptor, Int16(POLLOUT), until: deadline)
-            // MSG_NOSIGNAL: a peer that hangs up is an answer, not a signal.
+            // MSG_NOSIGNAL: a closed connection must be an error, not a SIGPIPE.
             let count = bytes.withUnsafeBytes {
                 send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
             }

@@ -5,7 +5,7 @@ import HTTPTransport
 import S3Base
 import S3Client
 
-/// Signed requests to a gateway, one at a time: for the tools.
+/// The commands' client for a gateway: sends signed requests, one at a time.
 struct SignedClient: Sendable {
     typealias Response = CloudReply
 

@@ -11,12 +11,13 @@ import NodeConfiguration
 import S3
 import Wire
 
-/// Who makes, lists and revokes join tokens.
+/// Creates, lists and revokes join tokens for `dstnode token`, through a gateway or directly at the
+/// coordinators.
 enum TokenDesk: Sendable {
-    /// By its admin API.
+    /// Uses a gateway's admin API.
     case gateway(SignedClient)
-    /// By CLUSTER_SECRET, where a coordinator's settings are in the environment and no gateway is
-    /// named.
+    /// Authenticates with CLUSTER_SECRET. Used if the environment has a coordinator's settings and
+    /// no gateway is named.
     case coordinators(DirectTokens)
 
     init(_ options: ClientOptions) async throws {
@@ -28,7 +29,7 @@ enum TokenDesk: Sendable {
         }
     }
 
-    /// The node beside this tool, and whom its discovery finds now.
+    /// A client for the local coordinator, and for the addresses that its discovery finds.
     private static func direct(_ environment: [String: String]) async throws -> DirectTokens {
         let configuration = try SettingFlags.parse([]).load().configuration
         let plan = configuration.discoveryPlan
@@ -109,7 +110,7 @@ enum TokenDesk: Sendable {
         }
     }
 
-    /// What goes wrong ends the command with words for its user.
+    /// Runs `body`, and turns its error into a message that ends the command.
     private static func refusing<Answer>(
         _ body: () async throws -> Answer
     ) async throws -> Answer {

@@ -92,13 +92,13 @@ struct BenchCommand: AsyncParsableCommand {
         if results.contains(where: { $0.operations == 0 }) { throw ExitCode(1) }
     }
 
-    /// What the issue's table was measured with.
+    /// The default number of connections for a phase.
     static func connections(_ operation: BenchOperation, _ size: Int) -> Int {
         if operation == .list { return 8 }
         return size >= 4 << 20 ? 4 : 16
     }
 
-    /// Objects that there must be before an operation on them can be measured.
+    /// Stores the objects that a phase needs before it can be measured.
     private func fill(_ runner: BenchRunner, for phase: BenchPhase) async throws {
         guard phase.operation != .put else { return }
         let wanted = max(4, min(1000, (256 << 20) / max(1, phase.objectBytes)))
@@ -140,7 +140,7 @@ struct BenchCommand: AsyncParsableCommand {
             throw ValidationError(
                 "'\(unknown.printable)' is not one of \(known.joined(separator: ", "))")
         }
-        // In the order of the cases: what reads comes after what writes.
+        // In the order of the cases, so that reads come after the writes that they need.
         return BenchOperation.allCases.filter { names.contains($0.rawValue) }
     }
 

@@ -85,7 +85,7 @@ struct BucketCommand: AsyncParsableCommand {
     }
 }
 
-/// Buckets and their usage as people read them.
+/// Formats buckets and their usage for the terminal.
 enum BucketText {
     static func text(of buckets: [BucketReport]) -> String {
         var table = TextTable([

@@ -1,7 +1,7 @@
 import AdminAPI
 import Core
 
-/// The census and fsck as people read them.
+/// Formats the results of the census and of fsck for the terminal.
 enum CensusText {
     /// For `dstnode status`.
     static func lines(of census: CensusReport?) -> [String] {

@@ -3,7 +3,7 @@ import Core
 import NodeAssembly
 import NodeConfiguration
 
-/// `dstnode config check`: what would be in force, and where it comes from.
+/// `dstnode config check`: shows the effective settings and the origin of each.
 struct ConfigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config", abstract: "Inspect a node's settings.",

@@ -85,7 +85,7 @@ struct DiscoverCommand: AsyncParsableCommand {
         return peers.isEmpty ? "no peers" : table.text
     }
 
-    /// What failed, what is left out and why.
+    /// Notes on the sources that failed, and on what they omitted and why.
     static func remarks(_ outcomes: [DiscoveryOutcome]) -> [String] {
         outcomes.flatMap { outcome -> [String] in
             switch outcome.result {

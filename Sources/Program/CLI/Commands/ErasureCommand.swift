@@ -128,7 +128,7 @@ struct ErasureCommand: AsyncParsableCommand {
     }
 }
 
-/// The erasure policy as people read it.
+/// Formats the erasure policy for the terminal.
 enum ErasurePolicyText {
     static func text(of report: ErasurePolicyReport) -> String {
         let conversion = report.conversion

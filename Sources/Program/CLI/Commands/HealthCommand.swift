@@ -4,7 +4,7 @@ import Foundation
 import HTTPTransport
 import NodeConfiguration
 
-/// `dstnode health`: asks nodes how they are, for container health checks and for scripts.
+/// `dstnode health`: queries the health of nodes, for container health checks and for scripts.
 struct HealthCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "health", abstract: "Check the health or readiness of nodes.",
@@ -53,7 +53,7 @@ struct HealthCommand: AsyncParsableCommand {
         var answers = [Answer?](repeating: nil, count: nodes.count)
         let deadline = ContinuousClock.now + patience
         while true {
-            // Who was well is not asked again: nodes that come up one after another count.
+            // A node that has passed is not checked again, so nodes may come up one after another.
             let open = nodes.indices.filter { answers[$0]?.isFine != true }
             for answer in await ask(nodes, open, within: limit) { answers[answer.index] = answer }
             if answers.allSatisfy({ $0?.isFine == true }) || ContinuousClock.now >= deadline {

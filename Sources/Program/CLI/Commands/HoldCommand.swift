@@ -72,7 +72,7 @@ struct HoldCommand: AsyncParsableCommand {
     }
 }
 
-/// The hold as people read it.
+/// Formats the hold, a cluster-wide pause of background deletion, for the terminal.
 enum HoldText {
     static func text(of status: HoldStatus) -> String {
         if status.isStale == true {

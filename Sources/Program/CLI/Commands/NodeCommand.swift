@@ -2,7 +2,7 @@ import AdminAPI
 import ArgumentParser
 import Core
 
-/// `dstnode node`: what an operator decides about nodes, through the admin API of a gateway.
+/// `dstnode node`: lists, drains and removes nodes, through the admin API of a gateway.
 struct NodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "node", abstract: "List, drain and remove nodes.",

@@ -62,7 +62,7 @@ struct RepairCommand: AsyncParsableCommand {
     }
 }
 
-/// A repair report as people read it.
+/// Formats a repair report for the terminal.
 enum RepairText {
     static func text(of report: RepairReport) -> String {
         if report.isFinished { return "nothing to repair or rebalance: 0 chunks, 0 B left" }

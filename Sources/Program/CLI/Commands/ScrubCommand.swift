@@ -52,7 +52,7 @@ struct ScrubCommand: AsyncParsableCommand {
     }
 }
 
-/// The scrub report as people read it.
+/// Formats the scrub report for the terminal.
 enum ScrubText {
     static func text(of report: ScrubReport) -> String {
         var table = TextTable(

@@ -4,7 +4,7 @@ import Core
 import Foundation
 import NodeConfiguration
 
-/// `dstnode secret`: secrets that a cloud keeps.
+/// `dstnode secret`: reads secrets from a cloud's secret store.
 struct SecretCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "secret", abstract: "Fetch secrets from a cloud's secret manager.",

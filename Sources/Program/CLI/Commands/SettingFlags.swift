@@ -54,13 +54,13 @@ struct SettingFlags: ParsableArguments, CustomReflectable {
         return Option<[String]>(wrappedValue: [], name: name, parsing: .upToNextOption, help: help)
     }
 
-    /// Reads flags, environment and YAML; says on standard error what is wrong and ends with
+    /// Reads flags, environment and YAML. On a problem, prints it on standard error and exits with
     /// `EX_CONFIG`.
     func load() throws -> LoadedConfiguration {
         try refusing { try NodeConfiguration.load($0) }
     }
 
-    /// What concerns discovery alone.
+    /// Loads only the discovery settings.
     func loadDiscovery() throws -> NodeConfiguration.DiscoveryPlan {
         try refusing { try NodeConfiguration.loadDiscovery($0) }
     }
@@ -77,7 +77,7 @@ struct SettingFlags: ParsableArguments, CustomReflectable {
         } catch let error as ConfigurationProblems {
             for warning in error.warnings { Terminal.complain("warning: \(warning)") }
             let count = error.problems.count
-            // The problems last: a log is read from its end.
+            // The problems come last, because operators read a log from its end.
             Terminal.complain(
                 "\(count) problem\(count == 1 ? "" : "s"); nothing was started\n\(error)")
             throw ExitCode(EX_CONFIG)

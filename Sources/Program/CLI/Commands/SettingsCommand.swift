@@ -72,7 +72,7 @@ struct SettingsCommand: AsyncParsableCommand {
     }
 }
 
-/// The cluster-wide settings as people read them.
+/// Formats the cluster-wide settings for the terminal.
 enum SettingsText {
     static func text(of settings: ClusterSettings) -> String {
         let fixed = "fixed at formation"

@@ -32,7 +32,7 @@ struct StatusCommand: AsyncParsableCommand {
     }
 }
 
-/// A report as people read it.
+/// Formats a cluster report for the terminal.
 enum StatusText {
     static func text(of report: ClusterReport, withRemedies: Bool = true) -> String {
         let labels = Dictionary(
@@ -148,7 +148,7 @@ enum StatusText {
         return count < 0 ? "0 (\(exceeded))" : "\(count)"
     }
 
-    /// What is worth knowing and is no problem.
+    /// Conditions that are worth showing, but leave the cluster healthy.
     private static func notes(on report: ClusterReport) -> [String] {
         var notes: [String] = []
         if let upgrade = report.upgrade, upgrade.isPending {

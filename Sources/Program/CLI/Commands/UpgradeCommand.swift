@@ -41,7 +41,7 @@ struct UpgradeCommand: AsyncParsableCommand {
     }
 }
 
-/// An upgrade as people read it.
+/// Formats an upgrade report for the terminal.
 enum UpgradeText {
     static func text(of report: UpgradeReport) -> String {
         var table = TextTable(["VERSION", "FEATURE VERSION", "NODES"])

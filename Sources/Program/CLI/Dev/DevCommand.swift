@@ -23,7 +23,7 @@ struct DevCommand: AsyncParsableCommand {
             by default) and the TLS_ settings are passed to all nodes.
             """)
 
-    /// Settings that are handed on from the environment.
+    /// The settings that are passed from the environment to the nodes.
     static let handedOn: [Setting] = [
         .data.repairDelay, .data.garbageGrace, .data.sweepAge, .data.staleUploadsExpiry,
         .data.metadataRanges, .node.replicationFactor, .s3.region, .s3.domain, .s3.gatewayMemory,
@@ -54,8 +54,8 @@ struct DevCommand: AsyncParsableCommand {
         LoggingSetup.bootstrap(
             level: configurations[0].settings[.log.level],
             format: configurations[0].settings[.log.format])
-        // The directories first: their locks tell a cluster that runs already from a foreign
-        // process on a port.
+        // Lock the directories before checking the ports, so that a dev cluster that is already
+        // running is not reported as a foreign process on a port.
         let bases: [NodeBase]
         do {
             try UnsupportedLibrary.check()

@@ -1,7 +1,7 @@
 import Core
 import Foundation
 
-/// What a dev cluster looks like: ten nodes on this machine.
+/// The layout of a dev cluster: ten nodes on this machine, with their ports.
 struct DevPlan: Sendable {
     struct Node: Sendable {
         let name: String
@@ -24,7 +24,7 @@ struct DevPlan: Sendable {
     init(gatewayPorts: [Int], nodePorts: [Int]) {
         precondition(gatewayPorts.count == Self.gatewayCount)
         precondition(nodePorts.count == Self.coordinatorCount + Self.storageCount)
-        // What stops last comes first.
+        // Nodes stop in the reverse of this order.
         nodes =
             (1...Self.coordinatorCount).map { number in
                 Node(
@@ -43,7 +43,7 @@ struct DevPlan: Sendable {
             }
     }
 
-    /// Ports that somebody listens on already.
+    /// The ports that are already in use.
     func takenPorts() -> [Int] {
         nodes.map(\.port).filter { !Self.isFree($0) }
     }

@@ -1,14 +1,14 @@
 import Core
 import Foundation
 
-/// Secrets of a dev cluster: drawn once, kept for its owner alone.
+/// The secrets of a dev cluster. They are generated once, and only their owner can read the files.
 struct DevSecrets: Sendable {
     let clusterSecret: String
     let encryptionKey: String
     let rootAccessKey: String
     let rootSecretKey: String
 
-    /// Reads them, or draws those that are missing.
+    /// Reads the secrets, and generates those that are missing.
     init(in home: DevHome) throws {
         try FileManager.default.createDirectory(
             atPath: home.secretsPath, withIntermediateDirectories: true,

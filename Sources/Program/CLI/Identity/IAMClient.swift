@@ -2,6 +2,7 @@ import ArgumentParser
 import Core
 import S3Base
 
+/// The flags that select the gateway and the account for `dstnode iam`.
 struct IAMOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(

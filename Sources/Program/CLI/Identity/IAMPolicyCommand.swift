@@ -4,6 +4,7 @@ import IAM
 import S3
 import S3Base
 
+/// `dstnode iam policy`: managed policies.
 struct IAMPolicyCommand: IAMKindCommand {
     static let (noun, plural) = ("Policy", "policies")
     static let columns = ["name", "arn"]

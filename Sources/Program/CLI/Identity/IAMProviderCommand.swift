@@ -2,6 +2,7 @@ import ArgumentParser
 import IAM
 import S3Base
 
+/// The subcommands of `dstnode iam` for OIDC providers.
 struct IAMProviderCommand: IAMKindCommand {
     static let (noun, plural) = ("Provider", "providers")
     static let columns = ["name", "arn"]

@@ -1,5 +1,6 @@
 import ArgumentParser
 
+/// `dstnode iam role`: roles and their trust policies.
 struct IAMRoleCommand: IAMHolderCommand {
     typealias Rights = PolicyFlags
 

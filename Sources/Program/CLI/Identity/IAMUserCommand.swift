@@ -2,6 +2,7 @@ import AdminAPI
 import ArgumentParser
 import S3Base
 
+/// `dstnode iam user`: IAM users and their access keys.
 struct IAMUserCommand: IAMHolderCommand {
     typealias Rights = PolicyAndGroupFlags
 
@@ -65,6 +66,7 @@ struct IAMUserCommand: IAMHolderCommand {
     }
 }
 
+/// `dstnode iam group`: groups of IAM users.
 struct IAMGroupCommand: IAMHolderCommand {
     typealias Rights = PolicyFlags
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 
+/// `mc alias`: sets and removes aliases, each of which names a server and its credentials.
 struct MCAliasCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "alias", abstract: "Name a server and its key.",

@@ -1,6 +1,7 @@
 import ArgumentParser
 import MinIO
 
+/// `mc anonymous`: sets what anonymous clients may do in a bucket.
 struct MCAnonymousCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "anonymous", abstract: "Allow requests without a key.",

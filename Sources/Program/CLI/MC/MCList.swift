@@ -3,6 +3,7 @@ import Core
 import Foundation
 import S3Base
 
+/// `mc ls`: lists buckets or objects in the output format of MinIO's client.
 struct MCList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List buckets or objects.")

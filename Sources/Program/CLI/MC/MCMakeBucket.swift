@@ -3,6 +3,7 @@ import Foundation
 import NodeConfiguration
 import S3Base
 
+/// `mc mb`: creates buckets.
 struct MCMakeBucket: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mb", abstract: "Create buckets, or folders in them.")

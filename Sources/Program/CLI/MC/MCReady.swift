@@ -2,6 +2,7 @@ import ArgumentParser
 import Core
 import HTTPTransport
 
+/// `mc ready`: waits until a server is ready, for container health checks.
 struct MCReady: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ready", abstract: "Wait until the server is ready, for up to 5 minutes.")

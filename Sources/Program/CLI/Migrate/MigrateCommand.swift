@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `dstnode migrate`: moves in from another S3 store, through the admin API of a gateway.
+/// `dstnode migrate`: copies buckets from another S3 store, through the admin API of a gateway.
 struct MigrateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "migrate", abstract: "Move in from MinIO or another S3 store.",

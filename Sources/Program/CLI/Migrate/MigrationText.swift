@@ -2,7 +2,8 @@ import AdminAPI
 import Core
 import Foundation
 
-/// A migration as people read it. Keys and the source's messages cannot add lines or escapes.
+/// Formats a migration's status for the terminal. Keys and the source's messages cannot add lines
+/// or escape sequences.
 enum MigrationText {
     static func show(_ status: MigrationStatus, isJSON: Bool) throws {
         if isJSON { return try Terminal.sayJSON(status) }

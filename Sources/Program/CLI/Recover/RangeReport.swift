@@ -17,7 +17,7 @@ struct RangeReport: Encodable {
         return (lines + findings.map { "- " + $0 }).map(\.printable).joined(separator: "\n")
     }
 
-    /// What a finding can lead to without anybody noticing. It needs the operator's consent.
+    /// The harm that a finding can cause undetected, which needs the operator's consent.
     static func hazard(of finding: RepairFinding) -> String? {
         switch finding {
         case .lostTags:

@@ -7,7 +7,8 @@ import NodeAssembly
 import NodeConfiguration
 import ObjectStore
 
-/// Stages every range of a survivor, and repairs those that are damaged.
+/// For `dstnode recover`: stages every range of the surviving coordinator, and repairs those that
+/// are damaged.
 struct SurvivorStaging {
     let rebuild: OfflineRebuild
     let survivor: CatalogueRebuild.Survivor

@@ -37,7 +37,7 @@ struct QueueWait {
             if status.queues.isEmpty, !mayVanish {
                 return (status, "there is nothing to wait for; check the bucket's configuration")
             }
-            // Only the queues of deleted buckets go by being delivered.
+            // Only the queues of deleted buckets disappear once they are delivered.
             mayVanish = status.queues.allSatisfy(\.isBucketDeleted)
             let doubt = status.confirmation?.reason?.printable
             if status.total.isDrained, doubt == nil || status.total.hasLosses {

@@ -3,6 +3,7 @@ import AdminServer
 import ArgumentParser
 import Core
 
+/// `dstnode replication verify`: compares buckets with their replication destinations.
 struct ReplicationVerify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify", abstract: "Compare buckets with their destinations.",

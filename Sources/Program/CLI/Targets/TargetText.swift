@@ -2,7 +2,7 @@ import AdminAPI
 import AdminServer
 import Core
 
-/// Targets and their queues as people read them.
+/// Formats targets and their queues for the terminal.
 enum TargetText {
     static func definition(_ target: TargetReport) -> String {
         var lines = ["ARN: \(target.arn)", "type: \(target.type.rawValue)", "URL: \(target.url)"]

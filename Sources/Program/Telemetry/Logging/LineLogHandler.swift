@@ -16,7 +16,7 @@ struct LineLogHandler: LogHandler {
     /// Where whole lines go; one call per line, from any thread.
     typealias Output = @Sendable (String) -> Void
 
-    /// Longer lines are cut: a log is no way to fill a disk.
+    /// Longer lines are truncated, so that logging cannot fill a disk.
     static let lineBytesMax = 16 << 10
 
     private let label: String
@@ -63,7 +63,7 @@ struct LineLogHandler: LogHandler {
         _ time: String, _ level: Logger.Level, _ message: String, _ pairs: [(String, String)]
     ) -> String {
         var line = "\(time) \(level.rawValue) "
-        // The levels that matter line up: info, notice and warning are the common ones.
+        // Pads the level to seven characters, which aligns info, notice and warning.
         for _ in 0..<max(0, 7 - level.rawValue.utf8.count) { line += " " }
         return text(line + "\(label): ", message, pairs)
     }
@@ -81,7 +81,7 @@ struct LineLogHandler: LogHandler {
         return Self.cut(line)
     }
 
-    /// Of syslog(3).
+    /// The priority as in syslog(3).
     private static func priority(_ level: Logger.Level) -> Int {
         switch level {
         case .trace, .debug: 7
@@ -114,7 +114,7 @@ struct LineLogHandler: LogHandler {
             ? text : String(decoding: text.utf8.prefix(bytesMax), as: UTF8.self) + "…"
     }
 
-    /// One event is one line, whatever a peer or a client sent us.
+    /// Keeps an event on one line, whatever text a peer or a client has sent.
     private static func printable(_ text: String) -> String {
         let isPlain = !text.unicodeScalars.contains(where: \.isInvisible)
         return isPlain ? text : text.printableJSONEscaped

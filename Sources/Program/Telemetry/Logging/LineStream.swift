@@ -17,7 +17,7 @@ package final class LineStream: Sendable {
     }
 
     private struct State {
-        /// Goes out before anything else: the rest of a line that was begun.
+        /// The rest of a partly written line, which is written before anything else.
         var backlog: [UInt8] = []
         var isDraining = false
     }

@@ -29,7 +29,7 @@ final class LogQueue: Sendable {
 
     deinit { thread.stop() }
 
-    /// Lines that found the buffer full, or whose write failed.
+    /// Lines that were dropped because the buffer was full or the write failed.
     var droppedLineCount: Int { state.withLock { $0.droppedLines } }
 
     /// - Parameter line: Without a line feed.

@@ -48,8 +48,8 @@ package enum LoggingSetup {
         return isStream(stream, STDERR_FILENO) ? .journal : .json
     }
 
-    /// Whether `JOURNAL_STREAM` (systemd.exec(5)), device and inode, names what is open here: it
-    /// may have been redirected since.
+    /// Whether the device and inode in `JOURNAL_STREAM` (systemd.exec(5)) are those of
+    /// `descriptor`, which may have been redirected since systemd set the variable.
     static func isStream(_ named: String?, _ descriptor: Int32) -> Bool {
         guard let named else { return false }
         var status = stat()

@@ -1,9 +1,9 @@
-/// Names and labels as Prometheus' text format wants them (exposition format 0.0.4).
+/// Formats metric names and labels for Prometheus (text exposition format 0.0.4).
 ///
-/// A scrape calls these for every sample, so they work on bytes.
+/// A scrape calls these functions for every sample, so they work on bytes.
 enum MetricName {
-    /// Letters, digits and underscores, ours by the prefix: `raft.fsync` is `dst_raft_fsync`.
-    /// Prometheus' standard `process_` names get no prefix.
+    /// Reduces a name to letters, digits and underscores, and adds the prefix: `raft.fsync` becomes
+    /// `dst_raft_fsync`. Prometheus' standard `process_` names get no prefix.
     static func name(_ label: String, suffix: String = "") -> String {
         let plain = identifier(label)
         let isPrefixed = plain.hasPrefix("dst_") || plain.hasPrefix("process_")

@@ -1,11 +1,11 @@
 import CoreMetrics
 import Synchronization
 
-/// All series of one node, written as Prometheus reads them. One per node: those that are embedded
-/// in a dev cluster count for themselves.
+/// Holds all metric series of one node, and renders them in Prometheus' text format. Each node has
+/// its own registry, also when a dev cluster runs many nodes in one process.
 package final class MetricRegistry: MetricsFactory {
-    /// Series at once; more are counted by nobody, so that a label that varies without bound costs
-    /// figures and not memory.
+    /// The most series that are registered at once. Further ones are not exported, so that a label
+    /// with unbounded values loses metrics instead of exhausting memory.
     static let seriesMax = 10_000
 
     private struct Key: Hashable {
@@ -13,7 +13,7 @@ package final class MetricRegistry: MetricsFactory {
         let labels: String
     }
 
-    /// A value that somebody else keeps, read when the text is written.
+    /// A value that another component maintains, and that is read at each scrape.
     package struct Sample: Sendable {
         package let name: String
         let dimensions: [(String, String)]
@@ -42,7 +42,7 @@ package final class MetricRegistry: MetricsFactory {
 
     package typealias Provider = @Sendable () -> [Sample]
 
-    /// Every series has them.
+    /// The labels that every series has.
     private let common: [(String, String)]
     private let series = Mutex<[Key: any MetricSeries]>([:])
     private let providers = Mutex<[Provider]>([])
@@ -53,7 +53,7 @@ package final class MetricRegistry: MetricsFactory {
         common = [("node", node)] + (disk.map { [("disk", $0)] } ?? [])
     }
 
-    /// Asks `provider` whenever the text is written; for as long as the node lives.
+    /// Registers `provider`, which is called at each scrape for as long as the node runs.
     package func add(_ provider: @escaping Provider) { providers.withLock { $0.append(provider) } }
 
     /// For a node that has stopped in a process that continues.
@@ -76,7 +76,7 @@ package final class MetricRegistry: MetricsFactory {
         }
     }
 
-    /// One exposition for several nodes, which the label `node` tells apart.
+    /// One exposition for several nodes, whose series differ in the label `node`.
     package static func text(of registries: [MetricRegistry]) -> String {
         var families: Families = [:]
         for registry in registries { registry.collect(into: &families) }
@@ -103,7 +103,8 @@ package final class MetricRegistry: MetricsFactory {
         return series.withLock { all in
             if let known = all[key] as? Series { return known }
             let new = make()
-            // Of another kind under the same name, or too many: it counts for itself alone.
+            // If the name has a series of another kind, or the registry is full, the new series
+            // works but is not exported.
             if all[key] == nil, all.count < Self.seriesMax { all[key] = new }
             return new
         }

@@ -1,7 +1,7 @@
 import CoreMetrics
 import Synchronization
 
-/// One series: what a handler counts. Any thread.
+/// One time series: the state behind a swift-metrics handler. Thread-safe.
 protocol MetricSeries: AnyObject, Sendable {
     var current: MetricValue { get }
 }
@@ -30,7 +30,7 @@ final class GaugeSeries: MetricSeries, MeterHandler, RecorderHandler {
     var current: MetricValue { .gauge(value.withLock { $0 }) }
 }
 
-/// Counts by size, in buckets whose bounds grow by a factor.
+/// A histogram with exponentially growing bucket bounds.
 final class HistogramSeries: MetricSeries, RecorderHandler, TimerHandler {
     /// Seconds: half a millisecond to a minute.
     static let secondsBounds = [
