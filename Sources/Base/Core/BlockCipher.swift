@@ -23,7 +23,7 @@ package struct BlockCipher: ~Copyable, Sendable {
 
     deinit { dst_gcm_free(context) }
 
-    /// Seals `plain` into `output`, which may be the same memory: ciphertext, then the tag.
+    /// Encrypts `plain` into `output`, which may be the same memory: ciphertext, then the tag.
     ///
     /// - Parameters:
     ///   - nonce: 12 bytes, never used twice with one key.
@@ -37,11 +37,11 @@ package struct BlockCipher: ~Copyable, Sendable {
         precondition(isDone, "encryption cannot fail on memory it is given")
     }
 
-    /// Opens `sealed` (ciphertext, then the tag) into `output`, which may be the same memory.
+    /// Decrypts `sealed` (ciphertext, then the tag) into `output`, which may be the same memory.
     ///
     /// - Parameter output: `sealed.count` - 16 bytes.
-    /// - Returns: `false` if the bytes, the nonce or the data are not those that were sealed;
-    ///   `output` is then to be thrown away.
+    /// - Returns: `false` if authentication of the ciphertext, the nonce or the data fails. The
+    ///   caller must then discard `output`.
     package mutating func open(
         _ sealed: UnsafeRawBufferPointer, nonce: [UInt8], authenticating data: [UInt8] = [],
         into output: UnsafeMutableRawBufferPointer
@@ -109,7 +109,7 @@ package struct BlockCipher: ~Copyable, Sendable {
         return output
     }
 
-    /// - Returns: `nil` if the bytes, the nonce or the data are not those that were sealed.
+    /// - Returns: `nil` if authentication of the ciphertext, the nonce or the data fails.
     package mutating func open(
         _ sealed: [UInt8], nonce: [UInt8], authenticating data: [UInt8] = []
     ) -> [UInt8]? {

@@ -29,8 +29,8 @@ extension Checksum {
     }
 }
 
-/// CRC-32C (Castagnoli; RFC 3720 B.4): what the disk formats use. The processor's instruction
-/// where there is one.
+/// CRC-32C (Castagnoli; RFC 3720 B.4), the checksum of the disk formats. It uses the CPU's
+/// instruction where there is one.
 package struct CRC32C: Checksum {
     package private(set) var value: UInt32 = 0
     package init() {}

@@ -6,8 +6,8 @@
     import Darwin
 #endif
 
-/// Milliseconds since 1970, UTC: for what people and S3 see. It may jump; nothing that must be
-/// safe depends on it.
+/// Milliseconds since 1970, UTC, for times that operators and S3 clients see. It may jump, so no
+/// safety property depends on it.
 package struct WallTime: Hashable, Sendable, Comparable {
     package let milliseconds: Int64
     package init(milliseconds: Int64) { self.milliseconds = milliseconds }
@@ -16,8 +16,8 @@ package struct WallTime: Hashable, Sendable, Comparable {
     }
 }
 
-/// Milliseconds that never go back and go on while the machine sleeps or the process is stopped:
-/// for leases and time-outs.
+/// Milliseconds that never decrease, and keep counting while the machine is suspended or the
+/// process is stopped. Used for leases and timeouts.
 package struct MonotonicTime: Hashable, Sendable, Comparable {
     package let milliseconds: UInt64
     package init(milliseconds: UInt64) { self.milliseconds = milliseconds }
@@ -26,18 +26,18 @@ package struct MonotonicTime: Hashable, Sendable, Comparable {
     }
 }
 
-/// The door to time.
+/// The source of time and timers, which tests and simulations replace.
 package protocol Clocks: Sendable {
     var wall: WallTime { get }
     var monotonic: MonotonicTime { get }
-    /// Waits, by the monotonic clock; not shorter.
+    /// Waits at least `duration`, by the monotonic clock.
     ///
-    /// - Throws: `CancellationError`, at once, where the task is cancelled.
+    /// - Throws: `CancellationError`, at once, if the task is cancelled.
     func sleep(for duration: Duration) async throws
     /// Waits for the next round of a periodic task: at most `period`, and perhaps much less, so
     /// that such tasks wake together. Not for back-off. No two rounds fall into one period.
     ///
-    /// - Throws: `CancellationError`, at once, where the task is cancelled.
+    /// - Throws: `CancellationError`, at once, if the task is cancelled.
     func tick(every period: Duration) async throws
 }
 
@@ -83,7 +83,7 @@ extension Duration {
             / 1_000_000_000
     }
 
-    /// 0 or more.
+    /// Rounded down; 0 for a negative duration.
     package var wholeMilliseconds: UInt64 {
         let (seconds, attoseconds) = components
         return UInt64(max(0, seconds)) * 1000 + UInt64(max(0, attoseconds) / 1_000_000_000_000_000)

@@ -7,7 +7,7 @@ import Synchronization
 /// {"cluster": "…32 hex digits…", "format": 1, "node": "…", "role": "storage"}
 /// ```
 package struct NodeIdentity: Sendable, Equatable, Codable {
-    /// The formats that this program reads. A directory starts with the first; the second differs
+    /// The formats that this binary reads. A directory starts with the first; the second differs
     /// only in that release 0.3.0 refuses it.
     package static let formats: ClosedRange<Int> = 1...2
 
@@ -25,16 +25,16 @@ package struct NodeIdentity: Sendable, Equatable, Codable {
     }
 }
 
-/// Why a data directory can't be used. The process refuses to start and says so.
+/// Why a data directory cannot be used. The process reports it and refuses to start.
 package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
-    /// Another process works on it.
+    /// Another process holds the directory's lock.
     case locked(path: String)
     case otherRole(path: String, found: NodeRole, wanted: NodeRole)
     case otherVersion(path: String, found: Int)
     case otherCluster(path: String, found: ClusterID, wanted: ClusterID)
-    /// `node.json` is there and says nothing that makes sense.
+    /// `node.json` exists, but cannot be parsed.
     case damaged(path: String, reason: String)
-    /// No `node.json`, but other files: not a directory of ours.
+    /// The directory has other files but no `node.json`, so it is not a data directory.
     case foreign(path: String, found: String)
     /// `dstnode restore` or `dstnode recover` was interrupted; see ``StagedDirectory``.
     case unfinished(path: String, isCommitted: Bool)
@@ -92,14 +92,16 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
 /// |---|---|
 /// | `node.json` | identity, see ``NodeIdentity``; replaced as a whole, never changed in place |
 /// | `node.json.copy` | repairs it, see ``ShadowCopy`` |
-/// | `lock` | held (`flock`) while a process works here; says its process id |
+/// | `lock` | held (`flock`) while a process uses the directory; has its process id |
 ///
-/// The lock ends with the process, however that ends. Roles keep their own folders beside these.
+/// The lock is released when the process exits, even by a crash. Each role keeps its own folders
+/// beside these files.
 package final class DataDirectory: Sendable {
-    /// Free bytes without which a new node is refused: room for a checkpoint of a small one.
+    /// A new node is refused with less free space than this, which is enough for a checkpoint of a
+    /// small node.
     package static let freeBytesMin = 16 << 20
 
-    /// Bytes that the disk of `path` has left; `nil` where it does not say. Blocks.
+    /// The free space of the file system of `path`; `nil` if it cannot be determined. Blocks.
     package static func freeBytes(at path: String) -> Int? { try? SystemFile.freeBytes(path) }
 
     static let fileName = "node.json"
@@ -111,7 +113,7 @@ package final class DataDirectory: Sendable {
 
     package var identity: NodeIdentity { state.value }
 
-    /// Opens the directory, or makes a new node of an empty or missing one.
+    /// Opens the directory. An empty or missing one is initialized with a new node identity.
     ///
     /// - Throws: ``DataDirectoryError``; nothing was changed except that the directory may exist.
     package static func open(
@@ -125,7 +127,8 @@ package final class DataDirectory: Sendable {
             guard identity.role == role else {
                 throw .otherRole(path: path, found: identity.role, wanted: role)
             }
-            // What it keeps is wanted, however full the disk is: its role refuses what has no room.
+            // An existing node starts even on a full disk, because its data is needed. Its role
+            // refuses the writes that do not fit.
             do { try checkWritable(path) } catch .full {}
             try protectIdentity(in: path)
             return DataDirectory(path: path, lock: lock, identity: identity)
@@ -208,7 +211,7 @@ package final class DataDirectory: Sendable {
         guard let bytes = try identityBytes(in: path) else { return nil }
         struct Version: Codable { let format: Int }
         do {
-            // The version first: another one may look quite different.
+            // Check the version first: another format may have a different structure.
             let version = try JSONDecoder().decode(Version.self, from: bytes)
             guard NodeIdentity.formats.contains(version.format) else {
                 throw DataDirectoryError.otherVersion(path: path, found: version.format)
@@ -290,7 +293,8 @@ package final class DataDirectory: Sendable {
         }
     }
 
-    /// What an interrupted first start leaves, and what file systems put into their root.
+    /// Whether a directory without `node.json` may hold this entry and still count as empty: files
+    /// of an interrupted first start, and `lost+found`.
     package static func isOurs(_ name: String) -> Bool {
         name == lockName || name == "lost+found" || name.hasPrefix(fileName)
     }

@@ -123,7 +123,7 @@ package enum HMACSHA256 {
     }
 }
 
-/// Compares secrets without telling by time where they differ.
+/// Compares secrets in a time that does not reveal where they differ.
 package func isEqualInConstantTime(_ left: [UInt8], _ right: [UInt8]) -> Bool {
     guard left.count == right.count else { return false }
     var difference: UInt8 = 0

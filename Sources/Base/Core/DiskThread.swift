@@ -9,16 +9,17 @@ import Synchronization
     import Darwin
 #endif
 
-/// One thread for calls that block (system calls on files, SQLite), with a queue that can refuse.
+/// One thread for blocking calls (system calls on files, SQLite), with a bounded queue.
 ///
-/// Jobs run one after another in the order they were offered. The thread takes all that waits in
-/// one wake-up, so a job can look at what came with it by keeping its own list (group commit).
+/// Jobs run one after another in the order in which they were offered. The thread takes all queued
+/// jobs in one wake-up, so a caller that keeps its own list of pending work can batch it (group
+/// commit).
 package final class DiskThread: Sendable {
     package typealias Job = @Sendable () -> Void
 
     private struct State {
         var jobs: [Job] = []
-        /// In a simulation: those that wait there.
+        /// In a simulation, the number of jobs that are queued in the simulator.
         var simulatedCount = 0
         var isStopped = false
         var isStarted = false
@@ -31,7 +32,7 @@ package final class DiskThread: Sendable {
     private let unfinishedCount = Atomic<Int>(0)
     private let stepCount = Atomic<UInt64>(0)
     private let jobCountMax: Int
-    /// Instead of a thread.
+    /// In a simulation, runs the jobs in place of a real thread.
     private let simulated: (@Sendable (@escaping Job) -> Void)?
     package let name: String
 
@@ -98,7 +99,7 @@ package final class DiskThread: Sendable {
         return true
     }
 
-    /// Runs `body` on the thread and answers its result.
+    /// Runs `body` on the thread and returns its result.
     ///
     /// - Throws: ``DiskThreadError/overloaded`` when the queue is full, or what `body` throws.
     package func run<Value: Sendable>(
@@ -118,7 +119,7 @@ package final class DiskThread: Sendable {
     /// Changes ``progress``, for a job that runs for as long as more work arrives.
     package func noteProgress() { stepCount.wrappingAdd(1, ordering: .relaxed) }
 
-    /// Refuses new jobs; those that wait still run, then the thread ends.
+    /// Refuses new jobs. Queued jobs still run, then the thread exits.
     package func stop() {
         state.withLock { $0.isStopped = true }
         signal()
@@ -186,7 +187,7 @@ package final class DiskThread: Sendable {
 
 /// Why a disk thread did not run a job.
 package enum DiskThreadError: Error, Equatable, CustomStringConvertible {
-    /// The queue is full or the thread is stopping. The caller answers `SlowDown`.
+    /// The queue is full or the thread is stopping. The caller responds with `SlowDown`.
     case overloaded
 
     package var description: String { "the disk queue is full or shutting down" }

@@ -13,21 +13,23 @@ package enum DurableFile {
         case wrote(String)
         /// The file's bytes are durable, or a directory's names.
         case synced(String)
-        /// Is about to take the other's place.
+        /// The first file is about to be renamed over the second.
         case renames(String, to: String)
-        /// What the file said is durable, whatever became of former syncs.
+        /// The file's content is durable, even if an earlier sync failed.
         case confirmed(String)
     }
 
-    /// Told of each step. For simulations of a power cut, which lose what no sync covers.
+    /// Called for each step. Simulations of a power cut use it to discard the writes that no sync
+    /// covers.
     package static let observer = Hook<Step>()
 
     private static func announce(_ step: Step) { observer.callback?(step) }
 
-    /// Writes beside, syncs, renames, syncs the directory. When it returns, the bytes are on stable
-    /// storage under `path`. Blocks.
+    /// Writes a temporary file, syncs it, renames it to `path`, and syncs the directory. When it
+    /// returns, the bytes are on stable storage. Blocks.
     ///
-    /// - Parameter mode: Access rights; secrets and identities are the owner's alone.
+    /// - Parameter mode: File permissions. By default, only the owner can read the file, as secrets
+    ///   and identities require.
     package static func replace(
         _ path: String, with bytes: [UInt8], mode: mode_t = 0o600
     ) throws(DurableFileError) {
@@ -63,12 +65,14 @@ package enum DurableFile {
         announce(.synced(path))
     }
 
-    /// Makes durable what the file says, whatever became of former syncs; nothing where there is no
-    /// such file. For a process that starts: what its forerunner failed to sync reads as if it were
-    /// on the disk, counts as written, and goes with the power (Rebello et al. 2020, "Can
-    /// Applications Recover from fsync Failures?"). So all bytes are written again, in place.
+    /// Makes the file's content durable, even if an earlier sync failed. Does nothing if the file
+    /// does not exist.
     ///
-    /// Nobody else may have the file open: locks on it would be lost. Blocks: O(bytes).
+    /// For use at startup. Pages that the previous process failed to sync are still readable and
+    /// marked clean, but are lost in a power cut (Rebello et al. 2020, "Can Applications Recover
+    /// from fsync Failures?"). So all bytes are written again, in place.
+    ///
+    /// The file must not be open elsewhere: locks on it would be lost. Blocks: O(bytes).
     package static func confirm(_ path: String) throws(DurableFileError) {
         if Mutation.isOn(.walNotConfirmed) { return }
         let file = open(path, O_RDWR | O_CLOEXEC)
@@ -89,8 +93,8 @@ package enum DurableFile {
             if count > 0 { count = pwrite(file, piece, count, off_t(offset)) }
             if count < 0 {
                 if errno == EINTR { continue }
-                // Only file systems that write elsewhere need room for that, and they drop by
-                // themselves what they could not write.
+                // Only copy-on-write file systems need free space for an overwrite, and they
+                // discard the pages that they could not write.
                 if errno == ENOSPC || errno == EDQUOT { return }
                 throw DurableFileError("rewrite", path)
             }
@@ -121,7 +125,7 @@ package enum DurableFile {
     }
 }
 
-/// A system call on a small file failed; the caller stops, or tells the operator.
+/// A system call on a small file failed. The caller exits, or reports it to the operator.
 package struct DurableFileError: Error, Equatable, CustomStringConvertible {
     package let call: String
     package let path: String

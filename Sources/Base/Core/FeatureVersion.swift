@@ -2,7 +2,7 @@
 package enum FeatureVersion {
     /// The newest that this binary supports: that of release 0.5.0.
     package static let current = 6
-    /// That of release 0.1.0, in which only coordinators report their version.
+    /// The version of release 0.1.0, in which only coordinators report their version.
     package static let firstRelease = 2
     /// Release 0.2.0: the hold, timelines and backups.
     package static let recovery = 3

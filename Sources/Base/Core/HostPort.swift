@@ -1,6 +1,6 @@
 /// Where a node can be reached: a host name or an address, and a port.
 package struct HostPort: Hashable, Sendable, CustomStringConvertible {
-    /// The port that nodes listen on unless told otherwise.
+    /// The port that nodes listen on by default.
     package static let defaultPort = 9000
 
     /// A DNS name, an IPv4 address or an IPv6 address without brackets.
@@ -17,8 +17,8 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
     /// Reads `host:port`, `host`, `1.2.3.4:port`, `[::1]:port` and `[::1]`.
     ///
     /// - Parameters:
-    ///   - defaultPort: Taken where `text` names none; `nil`: the port must be there.
-    ///   - mayBeAny: Port 0 counts.
+    ///   - defaultPort: Used if `text` has no port; `nil` makes the port mandatory.
+    ///   - mayBeAny: Accepts port 0.
     /// - Returns: `nil` for anything else.
     package init?(
         _ text: some StringProtocol, defaultPort: Int? = nil, mayBeAny: Bool = false
@@ -49,7 +49,7 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
-    /// Listens on every interface, so nobody can be told to connect to it.
+    /// Whether the address listens on every interface, and so cannot be advertised to other nodes.
     package var isWildcard: Bool { host == "0.0.0.0" || host == "::" }
 
     private static func isDigit(_ byte: UInt8) -> Bool {

@@ -1,4 +1,5 @@
-/// The names of things. A type per meaning, so that the compiler catches a swapped argument.
+/// A 128-bit identifier. Each meaning has its own type, so that the compiler catches a swapped
+/// argument.
 ///
 /// All 128-bit identifiers are sixteen bytes, compared and ordered as bytes (big-endian).
 package protocol Identifier128: Hashable, Sendable, Comparable, CustomStringConvertible, Codable {
@@ -25,7 +26,7 @@ extension Identifier128 {
         self.init(high: high, low: low)
     }
 
-    /// A map of the cluster has thousands of them: no generic iteration over bytes.
+    /// Avoids generic iteration over bytes, because a cluster map has thousands of identifiers.
     private static func words(_ bytes: UnsafeRawBufferPointer) -> (high: UInt64, low: UInt64) {
         let high = UInt64(bigEndian: bytes.loadUnaligned(as: UInt64.self))
         let low = UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
@@ -73,7 +74,7 @@ private func bigEndianBytes(_ high: UInt64, _ low: UInt64) -> [UInt8] {
     withUnsafeBytes(of: (high.bigEndian, low.bigEndian)) { Array($0) }
 }
 
-/// One node of the cluster: random, made once for an empty data directory, never reused.
+/// Identifies a node. It is random, generated once for an empty data directory, and never reused.
 package struct NodeID: Identifier128 {
     package let high: UInt64
     package let low: UInt64
@@ -82,7 +83,7 @@ package struct NodeID: Identifier128 {
         self.low = low
     }
 
-    /// As people write UUIDs: 8-4-4-4-12 hex digits.
+    /// The usual UUID form: 8-4-4-4-12 hex digits.
     package var description: String {
         let digits = Array(hex.utf8)
         return [0..<8, 8..<12, 12..<16, 16..<20, 20..<32]
@@ -90,7 +91,7 @@ package struct NodeID: Identifier128 {
     }
 }
 
-/// One cluster: decided at formation, in every handshake.
+/// Identifies a cluster. It is chosen at formation, and sent in every handshake.
 package struct ClusterID: Identifier128 {
     package let high: UInt64
     package let low: UInt64
@@ -100,7 +101,8 @@ package struct ClusterID: Identifier128 {
     }
 }
 
-/// One proposed change of the catalogue: applying it twice answers the same.
+/// Identifies a proposed change of the catalogue, so that a retry is applied once and returns the
+/// same result.
 package struct CommandID: Identifier128 {
     package let high: UInt64
     package let low: UInt64
@@ -123,10 +125,10 @@ package struct UploadID: Identifier128 {
 /// One chunk. Never reused.
 ///
 /// ```
-/// | partition 12 | profile 4 | born 32 | random 80 |
+/// | partition 12 | profile 4 | creation time 32 | random 80 |
 /// ```
 ///
-/// `born` is what makes it safe to sweep chunks that nothing names: see decision 7.
+/// `born` is the creation time. It lets the sweep safely delete unreferenced chunks (decision 7).
 package struct ChunkID: Identifier128 {
     package let high: UInt64
     package let low: UInt64
@@ -135,7 +137,7 @@ package struct ChunkID: Identifier128 {
         self.low = low
     }
 
-    /// - Parameter time: By the clock of whoever begins to write it; 1970 to 2106, clamped.
+    /// - Parameter time: By the clock of the node that starts the write; clamped to 1970...2106.
     package init(
         partition: PartitionID, born time: WallTime,
         using random: inout some RandomNumberGenerator
@@ -154,8 +156,8 @@ package struct ChunkID: Identifier128 {
     /// `nil` for a chunk that is stored as copies. All fragments of a chunk have the chunk's id.
     package var profile: ErasureProfile? { partition.profile }
 
-    /// Seconds since 1970 when its first writer drew the id, by that writer's clock. Within a
-    /// partition, ids are in the order of it.
+    /// Seconds since 1970 when the chunk's first writer generated the id, by that writer's clock.
+    /// Within a partition, ids sort by it.
     package var born: UInt32 { UInt32(truncatingIfNeeded: high >> 16) }
 }
 
@@ -184,7 +186,7 @@ package struct Epoch: Hashable, Sendable, Comparable, CustomStringConvertible {
     package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
 
-/// What a node does.
+/// The role that a node has in the cluster.
 package enum NodeRole: String, Sendable, Codable, CaseIterable {
     case coordinator, storage, gateway
 }

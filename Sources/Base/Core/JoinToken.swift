@@ -1,12 +1,12 @@
-/// What lets a node without CLUSTER_SECRET join: whom to trust, and a secret that the cluster knows
-/// the hash of.
+/// A credential that lets a node join without `CLUSTER_SECRET`: the fingerprint of the certificate
+/// authority to trust, and a secret whose hash the cluster stores.
 ///
 /// ```
 /// dst1.storage.<fingerprint of the authority, 64 hex>.<id, 16 hex>.<secret, 64 hex>
 /// ```
 ///
-/// The role stands there for people and for the node itself; what counts is what the cluster has
-/// written down for the id.
+/// The role in the text is for operators and for the node itself. The cluster enforces the role
+/// that it has stored for the id.
 package struct JoinToken: Sendable, Equatable {
     package static let idBytes = 8
     package static let secretBytes = 32
@@ -20,7 +20,7 @@ package struct JoinToken: Sendable, Equatable {
 
     /// A new token.
     ///
-    /// - Parameter role: Not a coordinator: those hold the secret itself.
+    /// - Parameter role: Not a coordinator, because coordinators have `CLUSTER_SECRET`.
     package init(
         role: NodeRole, fingerprint: String, using random: inout some RandomNumberGenerator
     ) {
@@ -52,6 +52,6 @@ package struct JoinToken: Sendable, Equatable {
         ].joined(separator: ".")
     }
 
-    /// What the cluster keeps of the secret. The secret is random and long: a plain hash does.
+    /// The hash that the cluster stores. The secret is long and random, so a plain hash is enough.
     package static func hash(ofSecret secret: [UInt8]) -> [UInt8] { Digest.of(secret, .sha256) }
 }

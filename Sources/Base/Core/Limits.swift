@@ -1,22 +1,22 @@
 /// Sizes that more than one module must agree on. Each module keeps its own limits in its own
 /// `…Limits` file and checks there how they relate to these.
 package enum Limits {
-    /// Plaintext bytes sealed as one AES-GCM block.
+    /// Plaintext bytes that are encrypted as one AES-GCM block.
     package static let blockBytes = 64 << 10
-    /// Bytes that sealing adds to a block: the GCM tag.
+    /// Bytes that encryption adds to a block: the GCM tag.
     package static let sealTagBytes = 16
-    /// A sealed block; also the unit of the chunk store's checksums, so that a range of blocks is
-    /// read, verified and opened without touching its neighbours.
+    /// An encrypted block. It is also the unit of the chunk store's checksums, so that a range of
+    /// blocks is read, verified and decrypted without its neighbours.
     package static let sealedBlockBytes = blockBytes + sealTagBytes
     /// Plaintext bytes in one chunk, at most.
     package static let chunkBytesMax = 8 << 20
-    /// Sealed bytes in one chunk, at most.
+    /// Encrypted bytes in one chunk, at most.
     package static let sealedChunkBytesMax = chunkBytesMax / blockBytes * sealedBlockBytes
-    /// Sealed owner record that travels with a chunk, at most.
+    /// Bytes of the encrypted owner record that is stored with a chunk, at most.
     package static let ownerRecordBytesMax = 2048
     /// Owner records that a gateway asks a storage node for at once.
     package static let ownerRecordsPerRequest = 100
-    /// Sealed bytes of an object that lives inline in the catalogue, at most.
+    /// Encrypted bytes of an object that is stored inline in the catalogue, at most.
     package static let inlineBytesMax = 8 << 10
     /// Object keys: bytes of UTF-8 (S3 API, "Creating object key names").
     package static let objectKeyBytesMax = 1024
@@ -24,7 +24,7 @@ package enum Limits {
     package static let supportedRangeObjects: UInt64 = 100_000_000
     /// S3's limits: one PUT or part, an object, parts in an upload.
     package static let partBytesMax = 5 << 30
-    /// Of parts that others follow.
+    /// The minimum size of every part but the last.
     package static var partBytesMin: Int { ProcessDoors.limit(5 << 20, tight: 40) }
     package static let objectBytesMax = 5 << 40
     package static let partCountMax = 10_000
@@ -41,7 +41,7 @@ package enum Limits {
         precondition(partBytesMax <= objectBytesMax, "a part fits an object")
     }
 
-    /// Sealed size of `plainBytes` bytes of plaintext: every begun block carries a tag.
+    /// The encrypted size of `plainBytes` bytes of plaintext. A partial block also carries a tag.
     ///
     /// - Parameter plainBytes: 0 or more.
     package static func sealedBytes(ofPlain plainBytes: Int) -> Int {

@@ -1,16 +1,17 @@
 import CCore
 import Synchronization
 
-/// What nodes of one process share, and a simulation puts something else in the place of on the
-/// thread that it runs on: so one thread and one seed decide everything there, and other threads of
-/// the process notice nothing.
+/// The process-wide dependencies that a simulation replaces: randomness, disk threads and limits.
+///
+/// A replacement applies only on the thread that runs the simulation. So one thread and one seed
+/// determine the whole run, and the other threads of the process are unaffected.
 package enum ProcessDoors {
     package struct Replacement: Sendable {
         /// Random bits.
         package var random: @Sendable () -> UInt64
-        /// Takes the jobs of the ``DiskThread`` of this name: one after another, in order.
+        /// Returns the executor for the ``DiskThread`` of this name, which runs its jobs in order.
         package var disk: @Sendable (String) -> @Sendable (@escaping DiskThread.Job) -> Void
-        /// Whether the limit of this name is tight.
+        /// Whether the limit of this name takes its `tight` value; see ``limit(_:tight:name:)``.
         package var isTight: @Sendable (StaticString) -> Bool
 
         package init(
@@ -31,19 +32,20 @@ package enum ProcessDoors {
         dst_simulation() == nil ? nil : current.withLock { $0 }
     }
 
-    /// A limit that is met in years of a real node, and that some simulated worlds make tight: what
-    /// happens at its border happens there all the time.
+    /// A limit that a real node reaches only in years. Some simulation runs tighten it, so that the
+    /// code at its boundary runs constantly.
     ///
     /// - Parameters:
-    ///   - usual: What every real node has.
-    ///   - tight: Works as well, only slower.
+    ///   - usual: The value on every real node.
+    ///   - tight: A value that is equally correct, only slower.
     package static func limit<Value>(
         _ usual: Value, tight: Value, name: StaticString = #function
     ) -> Value {
         replacement?.isTight(name) == true ? tight : usual
     }
 
-    /// For all simulations of the process, once: they tell each other apart by their threads.
+    /// Installs the replacement once for all simulations of the process, which it distinguishes by
+    /// their threads.
     package static func replace(with replacement: Replacement) {
         current.withLock { $0 = replacement }
     }

@@ -1,10 +1,11 @@
-/// The door to randomness: keys, nonces, identifiers, jitter. Tests give a seeded one.
+/// The source of randomness for keys, nonces, identifiers and jitter. Tests pass a seeded one.
 package struct Randomness: RandomNumberGenerator, Sendable {
     private let draw: @Sendable () -> UInt64
 
     package init(_ draw: @escaping @Sendable () -> UInt64) { self.draw = draw }
 
-    /// The operating system's, fit for keys; in a simulation, what it put in its place.
+    /// The operating system's generator, which is suitable for keys; in a simulation, its seeded
+    /// replacement.
     package static let system = Randomness {
         if let draw = ProcessDoors.replacement?.random { return draw() }
         var generator = SystemRandomNumberGenerator()

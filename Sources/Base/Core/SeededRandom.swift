@@ -1,5 +1,5 @@
 /// SplitMix64 (Steele, Lea, Flood 2014): a small generator that replays from its seed. For tests,
-/// simulation and everything that decides; never for keys.
+/// simulation and deterministic decision logic; never for keys.
 package struct SeededRandom: RandomNumberGenerator, Sendable, Equatable {
     private var state: UInt64
 
@@ -13,7 +13,7 @@ package struct SeededRandom: RandomNumberGenerator, Sendable, Equatable {
         return mixed ^ mixed >> 31
     }
 
-    /// What so many calls of ``next()`` return.
+    /// The results of `count` calls of ``next()``.
     package mutating func next(count: Int) -> [UInt64] {
         [UInt64](unsafeUninitializedCapacity: count) { words, made in
             for place in 0..<count { words.initializeElement(at: place, to: next()) }

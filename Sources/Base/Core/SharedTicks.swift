@@ -23,7 +23,7 @@ final class SharedTicks: Sendable {
         (elapsed / period + 1) * period
     }
 
-    /// - Throws: `CancellationError`, at once, where the task is cancelled.
+    /// - Throws: `CancellationError`, at once, if the task is cancelled.
     func wait(period: Duration) async throws {
         let due = Self.next(
             after: (ContinuousClock.now - origin).wholeMilliseconds,

@@ -1,6 +1,6 @@
-/// Finds what somebody meant to write.
+/// Suggests the intended word for a misspelled one.
 package enum Suggestion {
-    /// - Returns: The candidate nearest to `word`; `nil` where none is near enough to be meant.
+    /// - Returns: The candidate nearest to `word`; `nil` if none is near enough.
     package static func nearest(to word: String, among candidates: some Sequence<String>) -> String?
     {
         let word = Array(word.utf8)

@@ -29,7 +29,7 @@ enum SystemFile {
         guard unlink(path) == 0 else { throw failure("unlink") }
     }
 
-    /// Makes the directory and its parents; durable when it returns.
+    /// Creates the directory and its parents; durable when it returns.
     static func makeDirectory(_ path: String) throws(Failure) {
         var status = stat()
         if stat(path, &status) == 0 {
@@ -44,8 +44,8 @@ enum SystemFile {
         try syncDirectory(of: path)
     }
 
-    /// Locks the file against other processes until the result is released, and writes our process
-    /// id into it for people, unless the disk is full.
+    /// Locks the file against other processes until the result is released. Writes this process's
+    /// id into it for operators, unless the disk is full.
     static func lock(_ path: String) throws(Failure) -> FileHandleOwner {
         let file = FileHandleOwner(open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600))
         guard file.isOpen else { throw failure("open") }
@@ -82,7 +82,7 @@ enum SystemFile {
         Failure(operation: operation, code: errno)
     }
 
-    /// Calls again where a signal interrupted.
+    /// Repeats a call that a signal interrupted.
     private static func repeating(_ call: () -> Int) -> Int {
         while true {
             let count = call()
@@ -91,7 +91,7 @@ enum SystemFile {
     }
 }
 
-/// An open file that is closed when nobody holds it any more.
+/// Owns a file descriptor, and closes it when the last reference is released.
 final class FileHandleOwner: Sendable {
     let descriptor: Int32
 
@@ -102,7 +102,7 @@ final class FileHandleOwner: Sendable {
     var isOpen: Bool { descriptor >= 0 }
 }
 
-/// A node's identity, shared by what runs in its process.
+/// A node's identity behind a mutex, shared by the components of its process.
 final class LockedIdentity: Sendable {
     private let state: Mutex<NodeIdentity>
 

@@ -1,6 +1,7 @@
 /// A user's name, which is also its canonical id and its display name.
 package enum UserName {
-    /// Has the root key, every key without a user, and the buckets of both.
+    /// The built-in account. It owns the root key, every key without a user, and the buckets of
+    /// both.
     package static let builtIn = "dstorage"
     package static let bytesMax = 64
     /// For messages.

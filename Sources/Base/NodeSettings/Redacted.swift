@@ -1,5 +1,5 @@
-/// A secret that can't slip into a log, an error or a test's output: every way of printing it says
-/// `<redacted>`. The only way to the value is to write `.value`.
+/// A secret that cannot leak into a log, an error or a test's output: it always prints as
+/// `<redacted>`. Code must read `.value` explicitly.
 package struct Redacted<Value: Sendable & Equatable>: Sendable, Equatable, CustomStringConvertible,
     CustomDebugStringConvertible, CustomReflectable
 {

@@ -29,9 +29,9 @@ package class Setting: Hashable, CustomStringConvertible, @unchecked Sendable {
 
     /// In the environment.
     package let name: String
-    /// `nil`: none, or worked out from the machine and the other settings.
+    /// `nil` if there is no default, or it is derived from the machine and the other settings.
     package let defaultText: String?
-    /// The short words of the deployment guide, accepted besides ``flag``.
+    /// A shorter flag, used in the deployment guide, that is accepted besides ``flag``.
     package let shortFlag: String?
     /// The roles that use it; `nil`: any.
     private let roles: [NodeRole]?
@@ -63,14 +63,15 @@ package class Setting: Hashable, CustomStringConvertible, @unchecked Sendable {
     /// In YAML: lower case, with underscores.
     package var key: String { name.lowercased() }
 
-    /// What its flag sets: a secret is given by a file, since `ps` shows flags to everybody.
+    /// The YAML key that its flag sets. A secret is passed as a file, since `ps` shows flags to
+    /// every user.
     package var flagKey: String { isSecret ? fileKey : key }
     /// Without the dashes.
     package var flag: String { flagKey.replacing("_", with: "-") }
     /// Whether its flag takes several arguments, as a shell expands them.
     package var hasRepeatedFlag: Bool { traits.contains(.repeatedFlag) }
 
-    /// Shown to nobody, and never a flag.
+    /// A secret's value is never shown, and never passed as a flag.
     package var isSecret: Bool { traits.contains(.secret) }
 
     /// May also be given as `…_FILE`: the path of a file that holds it.
@@ -83,7 +84,7 @@ package class Setting: Hashable, CustomStringConvertible, @unchecked Sendable {
     package var fileKey: String { key + "_file" }
     package var fileName: String { name + "_FILE" }
 
-    /// Under which a service manager hands over a secret: `cluster-secret`.
+    /// The name under which a service manager passes a secret, such as `cluster-secret`.
     package var credentialName: String { key.replacing("_", with: "-") }
 
     package var description: String { name }

@@ -9,7 +9,7 @@ import Core
     import Darwin
 #endif
 
-/// The few file operations around SQLite's own.
+/// The few file operations that are done outside SQLite: sync, rename and remove.
 package enum FileSync {
     package enum Operation: Equatable, Sendable {
         /// Of a file or a directory.
@@ -18,8 +18,8 @@ package enum FileSync {
         case remove(String)
     }
 
-    /// Told of each operation, before it is done and after. For tests that simulate the disk below
-    /// SQLite, which does not see these.
+    /// Called before and after each operation. Tests that simulate the disk below SQLite need it,
+    /// because these operations bypass SQLite.
     package static let observer = Hook<(Operation, isDone: Bool)>()
 
     private static func announce(_ operation: Operation, isDone: Bool) {

@@ -1,8 +1,8 @@
 import CSQLite
 import Core
 
-/// One connection to one file, confined to whoever holds its lock: opened without SQLite's own
-/// mutexes.
+/// One connection to one file. It is opened without SQLite's own mutexes, so only the thread that
+/// holds its lock may use it.
 ///
 /// Unchecked: every connection lies in a `Mutex` and is used under its lock only (`Mutex` itself
 /// cannot lend it to a closure that it is given).
@@ -63,7 +63,7 @@ package final class SQLiteConnection: @unchecked Sendable {
         logPages.deallocate()
     }
 
-    /// Runs SQL text that answers nothing of interest; not for hot paths.
+    /// Runs SQL text and ignores any rows; not for hot paths.
     package func execute(_ sql: String) throws(SQLiteError) {
         try check(sqlite3_exec(handle, sql, nil, nil, nil))
     }
@@ -157,8 +157,9 @@ package final class SQLiteConnection: @unchecked Sendable {
     /// Rows that the last statement inserted, changed or deleted.
     package var changeCount: Int { Int(sqlite3_changes(handle)) }
 
-    /// Counts the write-ahead log's pages, and leaves copying them back to us (this replaces
-    /// SQLite's automatic checkpoints, which would sync the disk in the middle of an apply).
+    /// Replaces SQLite's automatic checkpoints, which would sync the disk in the middle of an
+    /// apply, with a count of the write-ahead log's pages. The caller must then run the
+    /// checkpoints.
     package func ownCheckpoints() {
         sqlite3_wal_hook(
             handle,
@@ -170,7 +171,8 @@ package final class SQLiteConnection: @unchecked Sendable {
 
     package var writeAheadPages: Int { Int(logPages.pointee) }
 
-    /// Copies what it can of the write-ahead log into the file without waiting for anybody.
+    /// Copies as much of the write-ahead log into the file as it can without waiting for other
+    /// connections.
     ///
     /// - Returns: Whether all of the log is in the file now, synced.
     package func checkpointPassively() throws(SQLiteError) -> Bool {

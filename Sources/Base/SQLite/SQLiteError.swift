@@ -1,6 +1,6 @@
 import CSQLite
 
-/// What SQLite said.
+/// An error from SQLite, with its extended result code.
 package struct SQLiteError: Error, Equatable, CustomStringConvertible {
     package let code: Int32
     package let message: String
@@ -21,7 +21,7 @@ package struct SQLiteError: Error, Equatable, CustomStringConvertible {
 
     package var description: String { "SQLite error \(code & 0xFF): \(message)" }
 
-    /// A row that cannot be what was written.
+    /// Reports stored content that no write could have produced.
     package static func damage(_ detail: String) -> SQLiteError {
         SQLiteError(
             code: SQLITE_CORRUPT, message: detail.replacing("*** in database main ***\n", with: ""))
@@ -33,8 +33,8 @@ package struct SQLiteError: Error, Equatable, CustomStringConvertible {
         code & 0xFF == SQLITE_CORRUPT || code & 0xFF == SQLITE_NOTADB || isChecksumFailure
             || code == Self.unreadableCode
     }
-    /// While applying, where all is checked first: a row or table is there that should not be, or
-    /// the reverse.
+    /// Whether a row or table is unexpectedly present or missing. A command checks everything
+    /// before it writes, so during an apply this means damage.
     package var isInconsistency: Bool {
         code & 0xFF == SQLITE_CONSTRAINT || message.hasPrefix("no such ")
     }

@@ -112,7 +112,7 @@ package final class SQLiteStatement {
 
     package func integer(_ column: Int32) -> Int64 { sqlite3_column_int64(handle, column) }
 
-    /// What no write leaves negative.
+    /// Reads a column that is never written negative. A negative value is reported as damage.
     package func unsigned(_ column: Int32) throws(SQLiteError) -> UInt64 {
         guard let value = UInt64(exactly: integer(column)) else {
             throw .damage("a number is negative")
