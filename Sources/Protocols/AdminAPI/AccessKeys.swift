@@ -53,9 +53,9 @@ package struct AccessKeyList: Codable, Sendable, Equatable {
     package init(keys: [AccessKeyReport]) { self.keys = keys }
 }
 
-/// What to make a key of.
+/// The request to create an access key.
 package struct NewAccessKey: Codable, Sendable, Equatable {
-    /// For people: 0 to 64 characters.
+    /// A description of 0 to 64 characters.
     package var label: String
     /// `nil`: it never expires.
     package var expiresSeconds: Int64?
@@ -81,7 +81,7 @@ package struct AccessKeyExpiry: Codable, Sendable, Equatable {
     package init(expiresSeconds: Int64) { self.expiresSeconds = expiresSeconds }
 }
 
-/// A key that was just made: the only time its secret is shown.
+/// A new access key. This is the only response that shows its secret.
 package struct CreatedAccessKey: Codable, Sendable, Equatable {
     package var id: String
     package var secret: String
@@ -94,11 +94,12 @@ package struct CreatedAccessKey: Codable, Sendable, Equatable {
     }
 }
 
-/// What came of sealing the keys' secrets under the current CLUSTER_SECRET.
+/// The result of re-encrypting the keys' secrets under the current CLUSTER_SECRET.
 package struct ResealedAccessKeys: Codable, Sendable, Equatable {
-    /// How many were sealed anew; the others were already.
+    /// The number that were re-encrypted. The others already used the current secret.
     package var count: Int
-    /// Ids of keys that no CLUSTER_SECRET of the gateway opens: it refuses them.
+    /// Ids of the keys that no CLUSTER_SECRET of the gateway decrypts, and that it therefore
+    /// refuses.
     package var unreadable: [String]
 
     package init(count: Int, unreadable: [String]) {

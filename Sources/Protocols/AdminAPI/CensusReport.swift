@@ -11,7 +11,8 @@ package struct FsckRoutes: Sendable {
     )
 }
 
-/// The last census of every range, and what is left of its findings.
+/// The last census of every range, and its unrepaired findings. A census checks that every
+/// referenced chunk is on its replica nodes.
 package struct CensusReport: Codable, Sendable, Equatable {
     /// Of the range that has waited longest; `nil` until every range has had a census.
     package var finishedMilliseconds: Int64?
@@ -32,6 +33,7 @@ package struct CensusReport: Codable, Sendable, Equatable {
     package init() {}
 }
 
+/// The progress of the census, the repairs and the replica comparison, which `dstnode fsck` polls.
 package struct FsckProgress: Codable, Sendable, Equatable {
     package struct Copies: Codable, Sendable, Equatable {
         package var missing: UInt64 = 0

@@ -28,7 +28,7 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         package var role: String
         package var address: String
         package var zone: String
-        /// `up`, `suspect`, `down`, `stopped` (it said so itself) or `unknown`.
+        /// `up`, `suspect`, `down`, `stopped` (it sent a shutdown notice) or `unknown`.
         package var state: String
         /// `member`, `draining`, `lost` or `left`.
         package var membership: String
@@ -36,14 +36,14 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         package var capacityBytes: UInt64
         package var usedBytes: UInt64
         package var freeBytes: UInt64
-        /// Partitions of which it holds a copy, or will; a node that drains may go at 0.
+        /// Partitions of which it holds a copy, or will. A draining node can be removed at 0.
         package var partitions: Int
         package var version: String
-        /// What the node says is wrong with it.
+        /// The problems that the node reports about itself.
         package var problems: [String]
         /// How far its clock is ahead of the system leader's; `nil` if that is not known.
         package var clockSkewMilliseconds: Int64?
-        /// `true`: a coordinator for whose sake gateways store no objects inline.
+        /// `true`: a coordinator with so little free space that gateways store no objects inline.
         package var isLowOnSpace: Bool?
         /// The `NODE_ID` of its process, if that has `DATA_PATHS`.
         package var machine: String?
@@ -100,7 +100,7 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         package var total: UInt64
         package var moving: UInt64
         package var underReplicated: UInt64
-        /// Copies of single chunks that wait for repair; `nil`: a gateway of before does not say.
+        /// Copies of single chunks that wait for repair; `nil` from an older gateway.
         package var missingCopies: UInt64?
 
         package init(
@@ -196,13 +196,13 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var nodes: [Node]
     package var ranges: [Range]
     package var partitions: Partitions
-    /// Anything wrong that is not one node's; empty where all is well.
+    /// The problems that concern no single node; empty if the cluster has none.
     package var problems: [String]
     /// Conditions that leave the cluster healthy, such as recent refusals; `nil` if there are none.
     package var notes: [String]?
     /// `nil` unless every data range has reported.
     package var usage: Usage?
-    /// `nil` while no leader vouches for the nodes' states.
+    /// `nil` while no leader confirms the nodes' states.
     package var space: Space?
     package var failuresTolerated: FailuresTolerated?
     /// `nil` unless both counts of ``failuresTolerated`` are known.
@@ -221,8 +221,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var hold: HoldReport?
     /// `nil` while no leader responds.
     package var upgrade: UpgradeReport?
-    /// `true`: no leader vouches for this report. Nodes and partitions are the last that were
-    /// known, and only the coordinators' states are current.
+    /// `true`: no leader confirmed this report. Nodes and partitions are the last that were known,
+    /// and only the coordinators' states are current.
     package var isStale: Bool?
     /// Derived from the rest; `nil` from release 0.1.0.
     package var health: HealthReport?

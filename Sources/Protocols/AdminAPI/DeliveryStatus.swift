@@ -84,7 +84,7 @@ package struct QueueStatus: Codable, Sendable, Equatable {
     }
 }
 
-/// How deliveries to a target go. It has nothing that only administrators may see.
+/// The state of deliveries to a target. It contains nothing that only administrators may see.
 package struct TargetStatus: Codable, Sendable, Equatable {
     package enum State: String, Codable, CaseIterable, Sendable {
         /// `missing`: a bucket's configuration names a target that does not exist.
@@ -122,7 +122,8 @@ package struct DeliveryStatus: Codable, Sendable, Equatable {
     package init() {}
 }
 
-/// Whether the destinations have been asked if they still are what the queues take them for.
+/// The result of checking that the destinations are still the ones that the queues have delivered
+/// to.
 package struct DeliveryConfirmation: Codable, Sendable, Equatable {
     package enum State: String, Codable, CaseIterable, Sendable {
         /// `blocked`: changes will not arrive until an operator acts.

@@ -19,7 +19,7 @@ package struct HealthReport: Codable, Sendable, Equatable {
 
     private static func problems(of report: ClusterReport) -> [Problem] {
         var problems = report.problems.map { Problem(text: $0) }
-        // The report names the cause; a line for each node and range would bury it.
+        // The report names the cause, which a line for each node and range would obscure.
         if report.isStale == true, !problems.isEmpty { return problems }
         problems += nodeProblems(of: report)
         for range in report.ranges where range.leader == nil {

@@ -10,7 +10,7 @@ package struct TokenRoutes: Sendable {
 
 /// A join token without its secret.
 package struct JoinTokenReport: Codable, Sendable, Equatable {
-    /// 16 hex digits; they stand in the token, too.
+    /// 16 hex digits, which are also part of the token.
     package var id: String
     /// `storage` or `gateway`.
     package var role: String
@@ -40,7 +40,7 @@ package struct JoinTokenList: Codable, Sendable, Equatable {
     package init(tokens: [JoinTokenReport]) { self.tokens = tokens }
 }
 
-/// What to make a join token of.
+/// The request to create a join token.
 package struct NewJoinToken: Codable, Sendable, Equatable {
     /// A minute to ten years.
     package static let secondsRange: ClosedRange<Int> = 60...10 * 366 * 86_400
@@ -51,7 +51,7 @@ package struct NewJoinToken: Codable, Sendable, Equatable {
     /// `storage` or `gateway`.
     package var role: String
     package var expiresSeconds: Int
-    /// For people: 0 to 64 characters.
+    /// A description of 0 to 64 characters.
     package var label: String
 
     package init(role: String, expiresSeconds: Int, label: String) {
@@ -61,7 +61,7 @@ package struct NewJoinToken: Codable, Sendable, Equatable {
     }
 }
 
-/// A token that was just made: the only time it is shown.
+/// A new join token. This is the only response that shows it.
 package struct CreatedJoinToken: Codable, Sendable, Equatable {
     package var id: String
     /// For `JOIN_TOKEN`.

@@ -1,3 +1,4 @@
+/// The request to delete MinIO's files after a take-over has copied them.
 package struct ReclaimRequest: Codable, Sendable, Equatable {
     package var isDryRun: Bool
     /// Begin although something can be read only by MinIO, which then no longer starts.

@@ -51,9 +51,9 @@ package struct RepairReport: Codable, Sendable, Equatable {
     package var bytesPerSecond: UInt64 = 0
     /// `nil` while nothing is being copied, or some of the work cannot begin.
     package var estimatedSeconds: UInt64?
-    /// What repair waits for, for people.
+    /// What repair waits for, as text for operators.
     package var blockers: [String] = []
-    /// Nodes and ranges whose figures are missing, for people.
+    /// The nodes and ranges whose counts are missing, as text for operators.
     package var unknown: [String] = []
     package var nodes: [Node] = []
 

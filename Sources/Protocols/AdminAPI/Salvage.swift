@@ -7,6 +7,8 @@ package struct SalvageRoutes: Sendable {
         lenient: #"The body must be {"id": TEXT, "received": NUMBER}."#)
 }
 
+/// The request to start a salvage, which recovers objects from chunks that the catalogue does not
+/// reference.
 package struct NewSalvage: Codable, Sendable {
     package static let defaultBucket = "lost-found"
 

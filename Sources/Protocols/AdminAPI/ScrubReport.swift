@@ -5,10 +5,11 @@ package struct ScrubRoutes: Sendable {
         "POST /scrub/{node?}", .startScrub, "Start a scrub")
 }
 
+/// The scrub status of each storage node. A scrub reads every copy to verify its checksums.
 package struct ScrubReport: Codable, Sendable, Equatable {
     package enum State: String, Codable, CaseIterable, Sendable {
         case running, idle
-        /// The node did not answer.
+        /// The node did not respond.
         case down
         /// The node runs release 0.1.0, whose scrub cannot be controlled.
         case unsupported

@@ -1,17 +1,17 @@
 import Core
 
-/// What the headers promise about the body: its size, its digests, or that a trailer will name
-/// them.
+/// The size and digests that a request's headers declare for its body, or the trailer that will
+/// carry a checksum.
 package struct BodyProtection: Sendable {
     /// Payload bytes, framing not counted; `nil` with chunked transfer encoding and no length.
     package let bytes: Int?
     /// `Content-MD5`: 16 bytes.
     package let md5: [UInt8]?
-    /// To be computed and kept with the object.
+    /// The algorithm of the checksum to compute and store with the object.
     package let algorithm: ChecksumAlgorithm?
     /// From the header; one in the trailer comes later.
     package let checksum: ChecksumValue?
-    /// The name of the header that the trailer will bring.
+    /// The name of the checksum header in the trailer.
     package let trailerName: String?
 
     package init(_ headers: S3Headers, payload: PayloadMode) throws(S3Error) {
@@ -97,9 +97,9 @@ package struct BodyProtection: Sendable {
         return name
     }
 
-    /// What the trailer says, once the body is read.
+    /// The checksum from the trailer, once the body has been read.
     ///
-    /// - Throws: `MalformedTrailerError` unless it holds just what was announced.
+    /// - Throws: `MalformedTrailerError` unless the trailer has exactly the announced header.
     package func checksum(in trailers: S3Headers) throws(S3Error) -> ChecksumValue? {
         guard let trailerName else {
             guard trailers.fields.isEmpty else { throw S3Error(.malformedTrailer) }
@@ -115,8 +115,8 @@ package struct BodyProtection: Sendable {
     }
 }
 
-/// Reads a request's body: takes the framing off, checks length, hash and signatures. What it
-/// has let pass is only proven once ``finish()`` has returned.
+/// Decodes a request's body: removes the framing, and checks the length, hash and signatures. The
+/// payload that it returns is verified only once ``finish()`` has returned.
 package struct BodyDecoder: ~Copyable {
     private var chunked: ChunkedBodyDecoder?
     private var digest: Digest?
@@ -135,8 +135,8 @@ package struct BodyDecoder: ~Copyable {
         }
     }
 
-    /// - Returns: The next payload in `piece` from `offset` on, not empty; `nil` when the piece is
-    ///   used up. `offset` moves behind what was taken.
+    /// - Returns: The next non-empty range of payload in `piece` from `offset` on; `nil` when the
+    ///   piece is used up. `offset` advances past the consumed bytes.
     package mutating func next(
         _ piece: UnsafeRawBufferPointer, at offset: inout Int
     ) throws(S3Error) -> Range<Int>? {

@@ -73,9 +73,9 @@ package enum ChecksumAlgorithm: String, Sendable, CaseIterable {
 /// A checksum of an object or a part.
 package struct ChecksumValue: Hashable, Sendable {
     package let algorithm: ChecksumAlgorithm
-    /// As the algorithm gives it, numbers big-endian; `algorithm.byteCount` bytes.
+    /// The digest, with CRCs in big-endian order; `algorithm.byteCount` bytes.
     package let bytes: [UInt8]
-    /// Over the checksums of this many parts; 0: over the bytes.
+    /// The number of part checksums that it covers; 0 if it covers the object's bytes.
     package let compositePartCount: Int
 
     package init(algorithm: ChecksumAlgorithm, bytes: [UInt8], compositePartCount: Int = 0) {

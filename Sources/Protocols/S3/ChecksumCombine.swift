@@ -25,7 +25,7 @@ package enum ChecksumCombine {
         var sum: UInt64 = 0
         for part in parts {
             let next = part.checksum.bytes.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-            // The sum of nothing is 0: the first part comes out as it is.
+            // The CRC of no bytes is 0, so the first part's value passes through unchanged.
             sum = field.multiply(field.power(bytes: part.bytes), sum) ^ next
         }
         let bytes = Array(sum.bigEndianBytes.suffix(algorithm.byteCount))
@@ -46,7 +46,7 @@ extension PolynomialField {
 
 /// ETags of objects uploaded in parts.
 package enum MultipartETag {
-    /// MD5 of the parts' MD5s, and how many there are. Without quotes.
+    /// The MD5 of the parts' MD5s, followed by the number of parts. Without quotes.
     ///
     /// - Parameter partETags: 32 hex digits each.
     /// - Returns: `nil` if one is not an MD5.

@@ -1,7 +1,7 @@
 import Core
 
-/// Takes the framing off an aws-chunked body, piece by piece, without copying the payload: it
-/// answers which bytes of a piece are payload.
+/// Removes the framing from an aws-chunked body, piece by piece. It does not copy the payload, but
+/// returns the ranges of each piece that are payload.
 ///
 /// ```
 /// 10000;chunk-signature=ad80…\r\n   65,536 bytes of payload   \r\n
@@ -28,14 +28,14 @@ package struct ChunkedBodyDecoder: ~Copyable {
     private let signing: ChunkSigning
     private let decodedBytes: Int
     private var receivedBytes = 0
-    /// Begun and not ended; at most ``S3Limits/chunkLineBytesMax``.
+    /// The incomplete current line; at most ``S3Limits/chunkLineBytesMax``.
     private var line: [UInt8] = []
     private var trailerBytes = 0
     private var digest: Digest?
     private var previousSignature: String
     private var chunkSignature: [UInt8] = []
     private var isTrailerSigned = false
-    /// `name:value\n` of every trailer: what its signature is over.
+    /// `name:value\n` of every trailer, which is what the trailer's signature covers.
     private var canonicalTrailer: [UInt8] = []
     private var trailers = S3Headers()
 
@@ -54,9 +54,9 @@ package struct ChunkedBodyDecoder: ~Copyable {
     private var isSigned: Bool { mode != .unsignedChunksWithTrailer }
     private var hasTrailer: Bool { mode != .signedChunks }
 
-    /// Reads on in `piece` from `offset`, which moves behind what was taken.
+    /// Continues reading `piece` at `offset`, which advances past the consumed bytes.
     ///
-    /// - Returns: The next payload in `piece`, not empty; `nil` when the piece is used up.
+    /// - Returns: The next non-empty range of payload in `piece`; `nil` when the piece is used up.
     package mutating func next(
         _ piece: UnsafeRawBufferPointer, at offset: inout Int
     ) throws(S3Error) -> Range<Int>? {
@@ -131,14 +131,15 @@ package struct ChunkedBodyDecoder: ~Copyable {
     }
 
     private static func size(_ digits: ArraySlice<UInt8>) -> Int? {
-        // A sign, which `Int` would take, is not part of a size.
+        // `Int` would accept a sign, which a chunk size must not have.
         guard (1...15).contains(digits.count), digits.first != UInt8(ascii: "+"),
             digits.first != UInt8(ascii: "-")
         else { return nil }
         return Int(String(decoding: digits, as: UTF8.self), radix: 16)
     }
 
-    /// The signature of the chunk that just ended, over the one before and the payload.
+    /// Verifies the signature of the chunk that just ended. It covers the previous signature and
+    /// the payload.
     private mutating func checkChunk() throws(S3Error) {
         guard isSigned else { return }
         let hash = (digest.take() ?? Digest(.sha256)).finish()
@@ -195,10 +196,10 @@ package struct ChunkedBodyDecoder: ~Copyable {
         }
     }
 
-    /// The body is at its end.
+    /// Call at the end of the body.
     ///
     /// - Returns: The trailers.
-    /// - Throws: `IncompleteBody` if it may not end here.
+    /// - Throws: `IncompleteBody` if the body is truncated.
     package mutating func finish() throws(S3Error) -> S3Headers {
         // Some clients leave out the very last line break.
         let isEnded = (state == .done || state == .trailer) && line.isEmpty

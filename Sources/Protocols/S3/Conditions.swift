@@ -1,6 +1,6 @@
 import Core
 
-/// Conditions on what is there, for reads and for the source of a copy (RFC 9110 section 13).
+/// The preconditions of a read, or of the source of a copy (RFC 9110 section 13).
 package struct ReadConditionHeaders: Equatable, Sendable {
     /// ETags without quotes, `*` for any; empty: no condition.
     package let ifMatch: [String]
@@ -35,12 +35,12 @@ package struct ReadConditionHeaders: Equatable, Sendable {
     }
 }
 
-/// Of which object a range is wanted (RFC 9110 section 13.1.5): the client has some of it already.
-/// If there is another by now, it wants all of that.
+/// The `If-Range` header (RFC 9110 section 13.1.5). It identifies the object of which the client
+/// already has a part. If the object has changed, the client gets all of it instead of the range.
 package enum IfRange: Hashable, Sendable {
-    /// Without quotes. A weak one keeps its `W/`, so that it matches no object.
+    /// Without quotes. A weak ETag keeps its `W/`, so that it matches no object.
     case etag(String)
-    /// What `Last-Modified` said.
+    /// The `Last-Modified` that the client received.
     case date(WallTime)
 
     package init(_ text: String) {
@@ -53,7 +53,7 @@ package enum IfRange: Hashable, Sendable {
 package struct WriteConditionHeaders: Equatable, Sendable {
     /// ETag without quotes, or `*`.
     package let ifMatch: String?
-    /// `If-None-Match: *`: nothing may be there.
+    /// `If-None-Match: *`: the object must not exist.
     package let isCreateOnly: Bool
     /// The ETags of `If-None-Match`, without quotes.
     package let ifNoneMatch: [String]

@@ -39,7 +39,7 @@ package struct CopySource: Equatable, Sendable {
             "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
     }
 
-    /// `x-amz-copy-source-range`: both ends, always.
+    /// Parses `x-amz-copy-source-range`, which must give both ends.
     package static func range(_ text: String) throws(S3Error) -> RangeHeader {
         guard let range = RangeHeader(text), case .between = range else {
             throw .invalidArgument(

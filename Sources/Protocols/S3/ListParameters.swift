@@ -1,10 +1,11 @@
-/// The parameters of the listings, checked as S3 checks them.
+/// The query parameters that all listings share, validated as S3 does.
 package struct ListParameters: Equatable, Sendable {
     package let prefix: String
     package let delimiter: String
     /// 0...1,000.
     package let limit: Int
-    /// Names come back percent-encoded: keys may hold what XML cannot.
+    /// Whether names in the response are percent-encoded. Keys may have characters that XML cannot
+    /// represent.
     package let isURLEncoded: Bool
 
     /// - Parameter limitName: `max-keys`, `max-uploads`.

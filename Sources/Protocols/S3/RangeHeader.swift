@@ -1,11 +1,11 @@
-/// The `Range` header (RFC 9110 section 14): one range of bytes. Several at once are answered
-/// with the whole object, as S3 does.
+/// The `Range` header (RFC 9110 section 14) with one range of bytes. A request for several ranges
+/// gets the whole object, as in S3.
 package enum RangeHeader: Equatable, Sendable {
     case from(Int)
     case between(Int, Int)
     case last(Int)
 
-    /// - Returns: `nil` for a header that is to be ignored: another unit, several ranges, nonsense.
+    /// - Returns: `nil` for a header to ignore: another unit, several ranges, or invalid syntax.
     package init?(_ text: String) {
         guard text.hasPrefix("bytes=") else { return nil }
         let spec = String(text.dropFirst(6)).trimmingSpaces
@@ -27,14 +27,14 @@ package enum RangeHeader: Equatable, Sendable {
 
     private static func number(_ text: Substring) -> Int? {
         guard !text.isEmpty, text.utf8.allSatisfy({ (48...57).contains($0) }) else { return nil }
-        // More digits than fit mean "to the end" or "beyond it".
+        // A number that overflows is beyond the end of any object.
         return Int(text) ?? Int.max
     }
 
-    /// The bytes of an object of `size` bytes.
+    /// The selected bytes of an object of `size` bytes.
     ///
-    /// - Returns: Not empty.
-    /// - Throws: `InvalidRange` if none are there.
+    /// - Returns: A non-empty range.
+    /// - Throws: `InvalidRange` if the header selects no byte of the object.
     package func resolve(size: Int) throws(S3Error) -> Range<Int> {
         let range: Range<Int>
         switch self {

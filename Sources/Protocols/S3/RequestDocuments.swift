@@ -26,6 +26,7 @@ package struct CreateBucketDocument: Sendable {
     }
 }
 
+/// `VersioningConfiguration`: the document of PutBucketVersioning and GetBucketVersioning.
 package struct VersioningConfiguration: Sendable {
     package enum Status: String, Sendable {
         case enabled = "Enabled"
@@ -88,7 +89,7 @@ package struct DeleteDocument: Equatable, Sendable {
     }
 
     package let entries: [Entry]
-    /// The answer names only failures.
+    /// The response lists only the failures.
     package let isQuiet: Bool
 
     package init(_ bytes: [UInt8], isLenient: Bool = false) throws(S3Error) {

@@ -1,7 +1,6 @@
-/// What a request asks for, by its method, what it names and the names of its parameters.
+/// The operation that a request selects by its method, its target and the names of its parameters.
 ///
-/// A case per operation of the S3 API that is answered; everything else that S3 has is
-/// ``notImplemented(_:)``.
+/// Each supported operation of the S3 API has a case. All others are ``notImplemented(_:)``.
 package enum S3Operation: Equatable, Sendable {
     case listBuckets
     case createBucket, headBucket, deleteBucket
@@ -43,12 +42,13 @@ package enum S3Operation: Equatable, Sendable {
     case preflight
     /// An action of the Security Token Service, which is named in the query or the body.
     case securityToken
-    /// Part of S3, not of this server. The name is for the error and the metrics.
+    /// An operation of S3 that this server does not support. The name is for the error and the
+    /// metrics.
     case notImplemented(String)
     /// Not part of S3.
     case methodNotAllowed
 
-    /// As in the S3 API reference: for logs and metrics; a bounded set.
+    /// The name in the S3 API reference, for logs and metrics. The set of names is bounded.
     package var name: String {
         switch self {
         case .listBuckets: "ListBuckets"
@@ -141,7 +141,8 @@ package enum S3Operation: Equatable, Sendable {
     }
 }
 
-/// Settings of a bucket that S3 has and this server reads out as they are by default.
+/// The bucket settings of S3 that this server does not implement, and reports with their default
+/// values.
 package enum BucketSetting: String, Sendable, CaseIterable {
     case location, logging, requestPayment, accelerate, abac
     /// Lists of configurations, which are always empty.

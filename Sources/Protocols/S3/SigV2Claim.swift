@@ -40,8 +40,9 @@ package struct SigV2Claim: Sendable {
         return SigV2Claim(accessKey: accessKey, signature: signature, expires: expires)
     }
 
-    /// Whether a verified signature vouches for the operation. Of a URL, whose holder is not its
-    /// signer, it does only if it covers all that selects the operation and its subject.
+    /// Whether a verified signature authorizes the operation. Anyone may hold a presigned URL, so
+    /// its signature counts only if it covers everything that selects the operation and its
+    /// subject.
     package static func covers(_ operation: S3Operation, _ head: S3RequestHead) -> Bool {
         if head.headers.has(MinIOExtensions.forceDeleteHeader) { return false }
         switch operation {
@@ -180,7 +181,7 @@ package struct SigV2Claim: Sendable {
         "versionId", "versioning", "versions", "website",
     ]
 
-    /// The parameters that are signed, sorted by name, decoded: as whoever acts on them reads them.
+    /// The signed parameters, sorted by name and decoded as the handlers read them.
     private static func subresources(_ query: String, _ dialect: Dialect) -> String {
         guard !query.isEmpty else { return "" }
         let parts = query.split(separator: "&").compactMap { part -> (String, String)? in

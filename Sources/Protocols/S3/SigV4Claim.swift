@@ -1,6 +1,6 @@
 import Core
 
-/// Who a request says it is from, and the signature that is to prove it. Parsed, not yet proven.
+/// The access key and the Signature Version 4 that a request presents. Parsed, not yet verified.
 ///
 /// ```
 /// head ── SigV4Claim.parse ──► claim ── look up secret ── claim.verify ──► SigV4Proof
@@ -20,7 +20,7 @@ package struct SigV4Claim: Sendable {
 
     static let algorithm = SigV4Signer.algorithm
 
-    /// What a signature is for.
+    /// The service that a request is signed for.
     package enum Service: Sendable {
         case s3
         /// Their clients sign the body's hash without sending it.
@@ -54,8 +54,8 @@ package struct SigV4Claim: Sendable {
         return credential?.hasSuffix("/iam/aws4_request") == true
     }
 
-    /// - Returns: `nil` for a request that carries no signature at all (anonymous).
-    /// - Throws: For one that carries a signature this server cannot read.
+    /// - Returns: `nil` for an anonymous request, which has no signature.
+    /// - Throws: If the request has a signature that this server cannot parse.
     package static func parse(
         _ head: S3RequestHead, query: S3Query, service: Service = .s3
     ) throws(S3Error) -> SigV4Claim? {

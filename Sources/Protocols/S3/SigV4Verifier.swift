@@ -1,6 +1,6 @@
 import Core
 
-/// A request whose signature is right.
+/// The result of verifying a request's signature.
 package struct SigV4Proof: Sendable {
     package let accessKey: String
     package let payload: PayloadMode
@@ -128,8 +128,8 @@ extension SigV4Claim {
         }
     }
 
-    /// `host`, every `x-amz-…` header and a forced delete must be signed, else somebody in between
-    /// could add what the client did not ask for.
+    /// `host`, every `x-amz-…` header and a forced delete must be signed. Otherwise an intermediary
+    /// could add a header that the client did not send.
     private func checkSignedHeaders(_ head: S3RequestHead) throws(S3Error) {
         guard signedHeaders.contains("host") else {
             throw S3Error(.accessDenied, "The host header must be signed.")

@@ -55,7 +55,8 @@ package enum KeyRules {
 
 /// ETags as S3 uses them: opaque, strong, in quotes on the wire.
 package enum ETag {
-    /// Of bytes, as HTTP has it: an accent that follows a quote does not become one with it.
+    /// Works on bytes, as HTTP does, so that a combining accent does not merge with the quote
+    /// before it.
     package static func withoutQuotes(_ text: String) -> String {
         let bytes = text.utf8
         let quote = UInt8(ascii: "\"")

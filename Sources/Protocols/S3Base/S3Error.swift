@@ -1,4 +1,4 @@
-/// An answer that is not what the client hoped for: S3's code, its HTTP status, words for people.
+/// An S3 error response: the error code, which determines the HTTP status, and a message.
 package struct S3Error: Error, Hashable, Sendable {
     package let code: S3ErrorCode
     package let message: String
@@ -42,7 +42,7 @@ package struct S3Error: Error, Hashable, Sendable {
         return xml.bytes
     }
 
-    /// A header or parameter asks for something that is not built.
+    /// The error for a header or parameter that asks for an unsupported feature.
     package static func notImplemented(_ what: String) -> S3Error {
         S3Error(
             .notImplemented,
@@ -58,7 +58,7 @@ package struct S3Error: Error, Hashable, Sendable {
     }
 }
 
-/// The codes that this server answers with (S3 API Reference, "Error responses").
+/// The error codes that this server returns (S3 API Reference, "Error responses").
 package enum S3ErrorCode: String, Sendable, CaseIterable {
     case accessControlListNotSupported = "AccessControlListNotSupported"
     case accessDenied = "AccessDenied"

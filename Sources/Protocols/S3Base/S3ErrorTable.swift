@@ -1,7 +1,7 @@
 extension S3ErrorCode {
     /// The HTTP status that S3 sends with the code.
     package var status: Int { entry.status }
-    /// S3's own words, where the thrower has none that say more.
+    /// S3's default message, for an error without a more specific one.
     package var message: String { entry.message }
 
     private var entry: (status: Int, message: String) {

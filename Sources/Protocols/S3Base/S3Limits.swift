@@ -1,6 +1,6 @@
 import Core
 
-/// What a request may be, at most. S3's own figures where S3 documents one.
+/// The limits on an S3 request. They follow Amazon S3's where it documents one.
 package enum S3Limits {
     /// All header fields of a request, names and values (S3: 8 KB).
     package static let headerBytesMax = 16 << 10
@@ -33,12 +33,12 @@ package enum S3Limits {
     package static let presignedSecondsMax = 604_800
     /// Clocks may differ by fifteen minutes.
     package static let clockSkewSeconds = 900
-    /// The name of a region: signing keys are kept by it.
+    /// The name of a region, which is part of the key of the signing-key cache.
     package static let regionBytesMax = 64
-    /// Derived signing keys kept: access keys × dates × regions that are in use at a time.
+    /// Cached signing keys: access keys × dates × regions that are in use at a time.
     package static let signingKeysMax = 4096
 
-    /// Relations between limits. Run once at start-up and once in a test.
+    /// Asserts the relations between the limits. It runs at start-up and in a test.
     package static func check() {
         Limits.check()
         precondition(userMetadataBytesMax < headerBytesMax, "metadata travels in headers")

@@ -1,4 +1,4 @@
-/// What a request says before its body, as it came over the wire.
+/// The method, path, query and headers of a request, exactly as they were sent.
 package struct S3RequestHead: Sendable {
     package var method: String
     /// Percent-encoded, as sent, from the first `/`.
@@ -24,9 +24,9 @@ package struct S3RequestHead: Sendable {
         self.init(method: method, path: path, query: query, headers: headers)
     }
 
-    /// The URL that the client used, without its query. A proxy that ends TLS says so in
-    /// `X-Forwarded-Proto` or `Forwarded` (RFC 7239); the first entry is the client's. Any sender
-    /// is believed, since the URL goes back to that sender alone.
+    /// The URL that the client used, without its query. A proxy that terminates TLS reports that in
+    /// `X-Forwarded-Proto` or `Forwarded` (RFC 7239); the first entry is the client's. These
+    /// headers are trusted from any sender, since the URL is returned only to that sender.
     package var location: String {
         func first(_ name: String) -> [String] {
             let entry = headers[name]?.lowercased().split(separator: ",").first ?? ""
@@ -38,8 +38,8 @@ package struct S3RequestHead: Sendable {
     }
 }
 
-/// Header fields in the order sent; names in lower case. An array: requests have ten of them, and
-/// a search through ten short strings beats a hash.
+/// Header fields in the order sent, with names in lower case. They are kept in an array, because a
+/// request has about ten, and a linear search of ten short strings is faster than hashing.
 package struct S3Headers: Sendable, Sequence {
     package typealias Field = (name: String, value: String)
     package private(set) var fields: [Field] = []

@@ -1,7 +1,7 @@
 import Core
 import S3Base
 
-/// The unit in which rules count.
+/// The length of a day in lifecycle rules, which can be shortened for tests.
 package struct LifecycleDay: Equatable, Sendable {
     package static let real = LifecycleDay(milliseconds: 86_400_000)
 

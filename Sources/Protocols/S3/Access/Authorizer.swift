@@ -248,7 +248,7 @@ package struct Authorizer: Sendable {
 
     // MARK: Ownership and ACLs
 
-    /// - Parameter standing: What the bucket's ownership and policy give the requester.
+    /// - Parameter standing: The decision by the bucket's ownership and policy alone, before ACLs.
     private func decide(
         _ action: PolicyAction, on resource: PolicyResource, in bucket: BucketRules,
         object: ObjectFacts, standing: AccessDecision

@@ -1,6 +1,7 @@
 import Core
 
-/// Who a form says has signed its policy. Parsed, not yet verified.
+/// The access key and signature with which a form upload claims that its policy was signed. Parsed,
+/// not yet verified.
 package struct FormClaim: Sendable {
     package let accessKey: String
     /// Of temporary credentials.

@@ -1,6 +1,6 @@
 import Core
 
-/// What a policy may be, at most.
+/// The limits on a policy's size and on the cost of evaluating it.
 package enum PolicyLimits {
     /// As in AWS.
     package static let bucketBytesMax = 20 << 10

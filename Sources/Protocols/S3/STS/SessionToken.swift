@@ -1,6 +1,6 @@
 import Core
 
-/// What a session token says, readable only with the secret of its parent key.
+/// The content of a session token, which only the secret of its parent key decrypts.
 package struct SessionContent: Equatable, Sendable {
     package let issued: WallTime
     package let expires: WallTime
@@ -53,7 +53,7 @@ package struct SessionToken: Sendable {
         self.parentKey = parentKey
     }
 
-    /// `nil` for what is no token.
+    /// `nil` if the text is not a session token.
     package init?(_ text: String) {
         guard text.utf8.count <= STSLimits.tokenBytesMax, let bytes = Base64.decode(text),
             bytes.first == Self.format,

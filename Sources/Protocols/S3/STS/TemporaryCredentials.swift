@@ -1,5 +1,6 @@
 import Core
 
+/// The credentials that the Security Token Service issues for a session.
 package struct TemporaryCredentials: Sendable {
     package let accessKey: String
     package let secret: String

@@ -7,10 +7,9 @@ import Core
 package enum CanonicalRequest {
     /// How the path is brought to its canonical form.
     package enum PathForm {
-        /// Decoded once and encoded again, `/` kept: right for every client that signs what it
-        /// means.
+        /// Decoded once and encoded again, with `/` kept. This is the form that S3 documents.
         case normalized
-        /// As it came: for clients that sign `%2F` as they sent it.
+        /// Unchanged, for clients that sign `%2F` as they sent it.
         case asSent
     }
 
@@ -115,7 +114,7 @@ package enum CanonicalRequest {
         }
     }
 
-    /// Trimmed, and runs of spaces as one.
+    /// Appends a header value, trimmed and with each run of spaces reduced to one.
     private static func appendFolded(_ value: TextBytes, to output: inout ByteWriter) {
         var isAtStart = true
         var hasGap = false

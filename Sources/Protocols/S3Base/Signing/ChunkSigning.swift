@@ -1,4 +1,5 @@
-/// The chain of signatures of an aws-chunked body starts with the request's own.
+/// What is needed to sign or verify the chunks of an aws-chunked body. Their chain of signatures
+/// starts with the request's own.
 package struct ChunkSigning: Sendable {
     package let key: SigningKey
     package let timestamp: String

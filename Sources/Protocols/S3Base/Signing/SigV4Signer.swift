@@ -1,7 +1,7 @@
 import Core
 
-/// Signs requests as a client does: for tests, `dstnode bench`, the command line, and what a node
-/// asks AWS.
+/// Signs requests with Signature Version 4, for tests, `dstnode bench`, the command line, and a
+/// node's requests to AWS.
 package struct SigV4Signer: Sendable {
     package static let algorithm = "AWS4-HMAC-SHA256"
 
@@ -12,8 +12,9 @@ package struct SigV4Signer: Sendable {
     /// Of temporary credentials.
     package var sessionToken: String?
 
-    /// - Parameter service: Others than `s3` encode the path twice ("Create a signed AWS API
-    ///   request", step 1): good for them where the path needs no encoding, such as `/`.
+    /// - Parameter service: Services other than `s3` expect the path to be encoded twice ("Create a
+    ///   signed AWS API request", step 1). This signer suits them only if the path needs no
+    ///   encoding, such as `/`.
     package init(accessKey: String, secret: String, region: String, service: String = "s3") {
         self.accessKey = accessKey
         self.secret = secret
@@ -49,7 +50,7 @@ package struct SigV4Signer: Sendable {
         return ChunkSigning(key: key, timestamp: timestamp, scope: scope, seed: signature)
     }
 
-    /// Adds the parameters that let anybody send the request for `seconds` from `now`.
+    /// Adds the query parameters of a presigned URL that is valid for `seconds` from `now`.
     package func presign(_ head: inout S3RequestHead, seconds: Int, now: WallTime) {
         precondition(head.headers.has("host"), "the host is always signed")
         let timestamp = ISODate.formatBasic(now)

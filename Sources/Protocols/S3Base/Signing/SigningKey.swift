@@ -1,7 +1,7 @@
 import Core
 import Synchronization
 
-/// For what a signature is good: one day, one region, one service.
+/// The scope in which a signature is valid: one day, one region and one service.
 package struct CredentialScope: Hashable, Sendable {
     /// Eight digits.
     package let date: String
@@ -75,11 +75,12 @@ package final class SigningKeyCache: Sendable {
 
     package func key(accessKey: String, secret: String, scope: CredentialScope) -> SigningKey {
         let name = Name(accessKey: accessKey, scope: scope)
-        // A key that was deleted and made again has another secret: then the entry is stale.
+        // The entry is stale if the access key was deleted and created again with another secret.
         if let entry = entries.withLock({ $0[name] }), entry.secret == secret { return entry.key }
         let key = SigningKey(secret: secret, scope: scope)
         entries.withLock { entries in
-            // Days pass: what is old goes with the rest, once in a few thousand derivations.
+            // Clearing the full cache also drops the keys of past days. It happens once in a few
+            // thousand derivations.
             if entries.count >= S3Limits.signingKeysMax { entries.removeAll() }
             entries[name] = Entry(secret: secret, key: key)
         }

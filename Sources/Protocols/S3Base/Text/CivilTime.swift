@@ -1,6 +1,6 @@
 import Core
 
-/// A moment in UTC as people count it; the proleptic Gregorian calendar without leap seconds.
+/// A date and time in UTC, in the proleptic Gregorian calendar without leap seconds.
 ///
 /// Days are counted as in Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms".
 package struct CivilTime: Equatable, Sendable {
@@ -31,7 +31,7 @@ package struct CivilTime: Equatable, Sendable {
         second = rest % 60
     }
 
-    /// - Returns: `nil` for a date that is in no calendar.
+    /// - Returns: `nil` for an invalid date or time.
     package init?(year: Int, month: Int, day: Int, hour: Int, minute: Int, second: Int) {
         guard (1...9999).contains(year), (1...12).contains(month), day >= 1,
             day <= Self.days(inMonth: month, of: year), (0...23).contains(hour),
@@ -79,7 +79,7 @@ extension Int64 {
     }
 }
 
-/// Cuts decimal numbers and fixed words from the front of a date.
+/// Consumes decimal numbers and fixed words from the start of a date's text.
 struct DateScanner {
     private var rest: Substring.UTF8View
 
@@ -105,12 +105,12 @@ struct DateScanner {
         return true
     }
 
-    /// The index of the word that comes next.
+    /// Consumes one of `words`, and returns its index.
     mutating func one(of words: [String]) -> Int? {
         words.firstIndex { skip($0) }
     }
 
-    /// Digits before the next of anything else, dropped.
+    /// Skips any digits that come next.
     mutating func skipDigits() {
         rest = rest.drop { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
     }

@@ -1,5 +1,5 @@
-/// An element of a document that was sent to us: its name without prefix, text or children.
-/// Attributes are read and dropped: S3's documents carry none that matter.
+/// An element of a parsed XML document: its name without the prefix, and its text or children.
+/// Attributes are dropped, because S3's documents have none that matter.
 package struct XMLElement: Equatable, Sendable {
     package let name: String
     /// All character data directly inside.
@@ -17,9 +17,10 @@ package struct XMLElement: Equatable, Sendable {
     }
 }
 
-/// Reads the documents of S3 requests, and of AWS's answers. No entities but the five of XML and
-/// character references, no document types, no processing instructions but the declaration: so
-/// nothing can expand or reach outside. Depth, elements and size are limited.
+/// Parses the XML of S3 requests and of AWS's responses. It supports only XML's five predefined
+/// entities and character references, no document types, and no processing instructions but the
+/// declaration. A document therefore cannot expand or refer to external resources. Depth, element
+/// count and size are limited.
 package struct XMLReader {
     private let bytes: [UInt8]
     private var position = 0
@@ -27,7 +28,7 @@ package struct XMLReader {
     private let elementsMax: Int
     private let kept: Set<[UInt8]>?
 
-    /// What a document may be at most.
+    /// The limits on one document.
     package struct Bounds: Sendable {
         package let bytesMax: Int
         package let elementsMax: Int
@@ -42,8 +43,9 @@ package struct XMLReader {
             bytesMax: S3Limits.xmlBytesMax, elementsMax: S3Limits.xmlElementsMax)
     }
 
-    /// - Parameter keeping: Names of the elements that matter; others are checked and dropped with
-    ///   everything inside, so that a long answer costs what is wanted of it. `nil`: all.
+    /// - Parameter keeping: The names of the elements to keep; `nil` for all. Others are checked
+    ///   and dropped with their content, so that a long response takes memory only for the parts
+    ///   that are needed.
     /// - Returns: The root element.
     /// - Throws: `MalformedXML`.
     package static func read(
@@ -85,7 +87,7 @@ package struct XMLReader {
         }
     }
 
-    /// Moves behind the next `word`.
+    /// Advances past the next `word`.
     private mutating func skip(to word: String) throws(S3Error) {
         let pattern = Array(word.utf8)
         while position + pattern.count <= bytes.count {
