@@ -1,7 +1,7 @@
 import Core
 
-/// What the secrets of access keys are sealed with in the catalogue. Derived, so that a gateway can
-/// have it without the cluster's secret.
+/// The keys that encrypt the secrets of access keys in the catalogue. They are derived from
+/// `CLUSTER_SECRET`, so that a gateway can be given them without that secret.
 package enum AccessKeySeal {
     /// - Parameter clusterSecrets: `CLUSTER_SECRET`, the current one first, one or two.
     /// - Returns: One key of 32 bytes each.

@@ -1,7 +1,8 @@
 import Core
 import Synchronization
 
-/// Where nodes are, for the connections that are made next. Filled by whoever learns an address.
+/// The last known address of each node, for new connections. Every component that learns an address
+/// records it here.
 package final class AddressBook: Sendable {
     private struct State {
         var addresses: [NodeID: String] = [:]
@@ -16,7 +17,7 @@ package final class AddressBook: Sendable {
 
     package func address(of node: NodeID) -> String? { state.withLock { $0.addresses[node] } }
 
-    /// Where the cluster's coordinators are, by what its leader said last; empty before that.
+    /// The coordinators' addresses as the leader last reported them; empty before that.
     package var coordinators: [String] { state.withLock { $0.coordinators } }
 
     package func set(_ address: String, of node: NodeID) {

@@ -5,18 +5,19 @@ import NIOCore
 import SwiftProtobuf
 import Wire
 
-/// Proposes to and asks the catalogue's ranges: finds the leader, follows hints, repeats until the
-/// deadline. Commands carry an id, so repeating one is harmless.
+/// Sends commands and queries to the catalogue's ranges: finds the leader, follows redirects, and
+/// retries until the deadline. Commands carry an id, so a retry is harmless.
 package final class CatalogueClient: Sendable {
     private let pool: WirePool
     private let clocks: any Clocks
     private let coordinators: @Sendable () -> [NodeID]
     private let mark: HighWaterMark?
     private let hints = LeaderHints()
-    /// Only a gateway may send its probes.
+    /// `nil` except on gateways, because only a gateway may send the monitor's probes.
     private let monitor: LeaderMonitor?
 
-    /// - Parameter coordinators: The nodes to ask, in any order; asked again at each try.
+    /// - Parameter coordinators: Returns the nodes to try, in any order. Called again for each
+    ///   attempt.
     package init(
         pool: WirePool, clocks: any Clocks, mark: HighWaterMark? = nil,
         coordinators: @escaping @Sendable () -> [NodeID]
@@ -30,10 +31,10 @@ package final class CatalogueClient: Sendable {
             ? LeaderMonitor(pool: pool, hints: hints, coordinators: coordinators) : nil
     }
 
-    /// What deadlines are counted from.
+    /// The clock that deadlines refer to.
     package var now: NIODeadline { pool.now }
 
-    /// - Parameter command: Carries its id; the same is sent at each try.
+    /// - Parameter command: Carries its id; every attempt sends the same bytes.
     package func propose<Result: CatalogueResult>(
         _ command: some CatalogueCommand, to range: RangeID, deadline: NIODeadline,
         as result: Result.Type = Result.self
@@ -44,7 +45,8 @@ package final class CatalogueClient: Sendable {
         return try await proposeOnce(renewed, to: range, deadline: deadline).0
     }
 
-    /// - Returns: What came of it, and whether an earlier try of the same may have run.
+    /// - Returns: The result, and whether an earlier attempt of the same command may have been
+    ///   applied.
     private func proposeOnce<Result: SwiftProtobuf.Message>(
         _ command: some SwiftProtobuf.Message, to range: RangeID, deadline: NIODeadline
     ) async throws(CatalogueClientError) -> (Result, mayHaveRun: Bool) {
@@ -63,8 +65,8 @@ package final class CatalogueClient: Sendable {
         return (try decode(reply.result), mayHaveRun)
     }
 
-    /// - Parameter isConfirmed: Whether a second replica must give the same answer, and know of no
-    ///   hold. Required for an answer on which something is deleted.
+    /// - Parameter isConfirmed: Whether a second replica must return the same response, and know of
+    ///   no hold. Required for a response on which something is deleted.
     package func query<Answer: SwiftProtobuf.Message>(
         _ query: some SwiftProtobuf.Message, of range: RangeID, deadline: NIODeadline,
         isLongPoll: Bool = false, isConfirmed: Bool = false, as answer: Answer.Type = Answer.self
@@ -91,7 +93,7 @@ package final class CatalogueClient: Sendable {
     }
 
     /// - Parameter query: A `GetObject`.
-    /// - Returns: `nil` if it must be asked in the usual way.
+    /// - Returns: `nil` if the caller must send it as an ordinary query instead.
     package func lookUp(
         _ query: ProtoRangeQuery, of range: RangeID, by local: LocalLookup
     ) async -> ProtoRangeAnswer? {
@@ -103,7 +105,7 @@ package final class CatalogueClient: Sendable {
         return try? ProtoRangeAnswer(serializedBytes: answer)
     }
 
-    /// Asks the leader of one range which chunks nothing in it names.
+    /// Asks the leader of one range which of the chunks are unreferenced there.
     package func sweep(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws(CatalogueClientError) -> ProtoSweepReply {
@@ -131,9 +133,9 @@ package final class CatalogueClient: Sendable {
         }
     }
 
-    /// Tries leader after leader until one has an answer.
+    /// Tries one coordinator after another until the leader responds.
     ///
-    /// - Returns: The answer, and whether a try before it may have run.
+    /// - Returns: The reply, and whether an earlier attempt may have been applied.
     private func ask<Reply: CatalogueReply>(
         _ method: Method, _ request: some SwiftProtobuf.Message, _ range: RangeID,
         deadline: NIODeadline, isIdempotent: Bool, monitor: LeaderMonitor? = nil
@@ -209,17 +211,17 @@ package final class CatalogueClient: Sendable {
     }
 }
 
-/// Why the catalogue gave no answer.
+/// Why a request to the catalogue got no result.
 package enum CatalogueClientError: Error, Equatable {
-    /// Nothing was done, and will not be. The caller answers `SlowDown`.
+    /// The request was not applied, and will not be. The caller responds with `SlowDown`.
     case unavailable(String)
-    /// Nothing was done: a queue is full. The caller answers `SlowDown`.
+    /// The request was not applied, because a queue is full. The caller responds with `SlowDown`.
     case overloaded(String)
-    /// Nothing was done: the coordinators' disks have too little free space.
+    /// The request was not applied, because the coordinators' disks have too little free space.
     case full
     /// The command may have been applied, or may be yet.
     case uncertain(String)
-    /// Bytes that one side can't read: different versions, or a defect.
+    /// One side cannot encode or decode a message, because of different versions or a bug.
     case malformed(String)
 }
 
@@ -235,7 +237,7 @@ extension CatalogueClientError: CustomStringConvertible {
     }
 }
 
-/// Which coordinator to ask next. Pure.
+/// Chooses the next coordinator to try in the search for a range's leader. Pure.
 package struct LeaderSearch: Equatable {
     private var preferred: NodeID?
     private var tried: Set<NodeID> = []
@@ -244,8 +246,9 @@ package struct LeaderSearch: Equatable {
 
     package init(hint: NodeID?) { preferred = hint }
 
-    /// - Parameter coordinators: Not asked for while it is known who leads.
-    /// - Returns: `nil` when all have been tried in this round: pause, then go on.
+    /// - Parameter coordinators: Not evaluated while there is an untried hint of the leader.
+    /// - Returns: `nil` when all have been tried in this round. The caller then pauses, and starts
+    ///   the next.
     package mutating func next(among coordinators: @autoclosure () -> [NodeID]) -> NodeID? {
         if let preferred, !tried.contains(preferred) {
             self.preferred = nil
@@ -259,7 +262,7 @@ package struct LeaderSearch: Equatable {
         tried.insert(node)
         guard let leader, leader != node, redirectCount < 4 else { return }
         redirectCount += 1
-        // A node that said no a moment ago may have become leader since.
+        // A node that was not the leader a moment ago may have been elected since.
         tried.remove(leader)
         preferred = leader
     }
@@ -276,7 +279,7 @@ package struct LeaderSearch: Equatable {
     }
 }
 
-/// What every answer of the catalogue says besides the answer.
+/// The fields that all replies of the catalogue share.
 package protocol CatalogueReply: SwiftProtobuf.Message {
     var status: ProtoCatalogueStatus { get }
     /// NodeID; empty where it is not known.

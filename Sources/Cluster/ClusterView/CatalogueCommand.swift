@@ -1,9 +1,10 @@
 import Messages
 import SwiftProtobuf
 
-/// What all commands have that the catalogue's ledger remembers.
+/// A command that the catalogue records in its ledger, the table of recent commands by which a
+/// retry is applied only once.
 package protocol CatalogueCommand: SwiftProtobuf.Message {
-    /// Milliseconds since 1970, by the clock of who proposes.
+    /// Milliseconds since 1970, by the proposer's clock.
     var timeMs: Int64 { get set }
     /// Moves ``timeMs`` ahead.
     mutating func postdate(to time: Int64)
@@ -32,18 +33,21 @@ extension ProtoSystemResult: CatalogueResult {}
 extension CatalogueCommand {
     private static var renewalMilliseconds: Int64 { 600_000 }
 
-    /// The ledger forgets by the times of commands. Where one clock was ahead and alone for long,
-    /// it takes what all others propose for old, until their clocks are there as well.
+    /// Postdates a command that the ledger has refused as too old. The ledger is pruned by the
+    /// times in commands. If a proposer whose clock is ahead was the only one for long, the
+    /// commands of all others count as too old until their clocks catch up.
     ///
-    /// - Parameter result: Of the first time that this was proposed: what may have run before is
-    ///   not to be proposed as something new.
-    /// - Returns: The same as new as the ledger wants it; `nil` where its age is not what is wrong.
+    /// - Parameter result: Of the command's first attempt. A command that may already have been
+    ///   applied must not be proposed as a new one.
+    /// - Returns: The command with a time that the ledger accepts; `nil` if it was not refused for
+    ///   its age.
     package func renewed(after result: some CatalogueResult) -> Self? {
         guard result.failure == .commandTooOld, result.forgottenBeforeMs > timeMs else {
             return nil
         }
         var command = self
-        // Not all the same: what is to be forgotten next are those of the least time.
+        // Spreads the new times, because the ledger prunes the commands with the earliest time
+        // first.
         command.postdate(to: result.forgottenBeforeMs + timeMs % Self.renewalMilliseconds)
         return command
     }

@@ -5,14 +5,15 @@ import Messages
 import NIOCore
 import Wire
 
-/// Gets a node without CLUSTER_SECRET its certificate and renews it when half of its life is over:
-/// with what it has, or with its join token. Goes on for ever: what may pass is tried again.
+/// Obtains the certificate of a node without `CLUSTER_SECRET`, and renews it after half of its
+/// lifetime. The node authenticates with its current certificate, or with its join token. It runs
+/// until cancelled, and retries after failures.
 package struct CertificateKeeper: Sendable {
     package typealias TokenSource = @Sendable () async throws -> JoinToken
 
     package struct Configuration: Sendable {
         package var label: String
-        /// `nil`: only what is kept on disk can be renewed.
+        /// `nil` if the node can only renew the certificate that is stored on disk.
         package var token: JoinToken?
         /// Fetches the current token, in place of a fixed one.
         package var tokenSource: TokenSource?
@@ -36,10 +37,10 @@ package struct CertificateKeeper: Sendable {
     private let clocks: any Clocks
     private let logger: Logger
 
-    /// Takes what is kept on disk.
+    /// Installs the certificate that is stored on disk, if there is one.
     ///
     /// - Parameters:
-    ///   - addresses: Knows the coordinators once the node has heard the cluster's leader.
+    ///   - addresses: Lists the coordinators once the node has had contact with the leader.
     ///   - seeds: Addresses of coordinators, by discovery.
     package init(
         _ configuration: Configuration, certificates: NodeCertificates, client: EnrolmentClient,
@@ -83,7 +84,8 @@ package struct CertificateKeeper: Sendable {
                 }
             }
             if outcome.reason == nil, certificates.isDue {
-                // Clocks differ by more than half an hour: another one now would be no better.
+                // The clocks differ by more than half an hour, so another certificate would be due
+                // at once too.
                 logger.warning(
                     "the new node certificate is already due for renewal: compare the clocks")
                 try? await clocks.sleep(for: ClusterViewLimits.clockPause)
@@ -121,9 +123,9 @@ package struct CertificateKeeper: Sendable {
         return Outcome(reason: reason.map { $0 + (failure.map { "; \($0)" } ?? "") })
     }
 
-    /// Asks each coordinator that is known, and those they point to, once.
+    /// Tries each known coordinator, and each leader that they redirect to, once.
     private func round(_ token: JoinToken?) async -> Outcome {
-        // Discovery may still name those alone that were there when this node began.
+        // Discovery may list only the coordinators that existed when this node started.
         let found = await seeds()
         var waiting = addresses.coordinators + found
         if waiting.isEmpty {
@@ -137,7 +139,7 @@ package struct CertificateKeeper: Sendable {
             let (answer, leader) = await ask(address, token)
             guard let reason = answer.reason else { return answer }
             if let leader { waiting.insert(leader, at: 0) }
-            // What the leader says counts more than who could not be asked.
+            // A final refusal by the leader outranks the errors from unreachable coordinators.
             if answer.isFinal { return answer }
             let texts = [outcome.reason ?? "", reason].filter { !$0.isEmpty }
             outcome.reason = texts.joined(separator: "; ")
@@ -145,7 +147,7 @@ package struct CertificateKeeper: Sendable {
         return outcome
     }
 
-    /// - Returns: What came of it, and whom to ask instead.
+    /// - Returns: The outcome, and the address of the leader to try instead, if any.
     private func ask(_ address: String, _ token: JoinToken?) async -> (Outcome, leader: String?) {
         var last = Outcome(
             reason: "no join token or certificate to authenticate with: set JOIN_TOKEN")
@@ -200,7 +202,7 @@ package struct CertificateKeeper: Sendable {
         }
     }
 
-    /// First to disk: a certificate that is in use is there after a restart, too.
+    /// Writes the certificate to disk before using it, so that it survives a restart.
     private func install(_ reply: ProtoCertificateReply, _ key: EnrolmentKey) throws {
         guard let cluster = ClusterID(bytes: reply.cluster) else { throw EnrolmentError.malformed }
         let credential = Credential(

@@ -14,7 +14,8 @@ package struct ClusterFinder: Sendable {
     private let seeds: @Sendable () async -> [String]
     private let waits: @Sendable (String) -> Void
 
-    /// - Parameter waits: Told, at each change, why there is no cluster yet.
+    /// - Parameter waits: Called with the reason why no cluster has been found yet, whenever it
+    ///   changes.
     package init(
         pool: WirePool, addresses: AddressBook, clocks: any Clocks, logger: Logger,
         seeds: @escaping @Sendable () async -> [String],

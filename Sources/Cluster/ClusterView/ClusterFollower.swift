@@ -5,8 +5,8 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Keeps a node's ``ClusterState`` up to date: asks the system range's leader for what is new,
-/// again and again (a long poll), and tells those who wait.
+/// Keeps a node's ``ClusterState`` up to date. It long-polls the system range's leader for changes
+/// (the *watch*), and notifies observers and waiting tasks.
 package final class ClusterFollower: Sendable {
     package typealias Observer = @Sendable (ClusterState) -> Void
 
@@ -40,9 +40,10 @@ package final class ClusterFollower: Sendable {
     package let mark: HighWaterMark?
 
     /// - Parameters:
-    ///   - seeds: Where to look for coordinators while none is known or none answers; addresses.
-    ///   - addresses: Learns where nodes are; the pool asks it.
-    ///   - featureVersion: The newest that this binary supports: another's, in simulations.
+    ///   - seeds: Returns addresses to probe while no coordinator is known, or none responds.
+    ///   - addresses: Receives the nodes' addresses; the pool looks them up there.
+    ///   - featureVersion: The newest that this binary supports. Simulations pass that of another
+    ///     release.
     package init(
         pool: WirePool, addresses: AddressBook, clocks: any Clocks, logger: Logger,
         seeds: @escaping @Sendable () async -> [String], mark: HighWaterMark? = nil,
@@ -65,7 +66,8 @@ package final class ClusterFollower: Sendable {
         shared.withLock { $0.state.range(of: bucket) }
     }
 
-    /// Whether a leader was heard of lately; what is decided on a stale view may be wrong.
+    /// Whether the leader has confirmed the state recently. A decision based on a stale state may
+    /// be wrong.
     package var isFresh: Bool {
         let heardAt = shared.withLock { $0.heardAt }
         guard let heardAt else { return false }
@@ -73,14 +75,16 @@ package final class ClusterFollower: Sendable {
         return age < ClusterViewLimits.staleAfterMilliseconds
     }
 
-    /// Why no leader is heard, for operators; `nil` while one is, or before anybody was asked.
+    /// Why there is no contact with the leader, for operators; `nil` while there is, and before the
+    /// first attempt.
     package var problem: String? { isFresh ? nil : shared.withLock { $0.troubles.text } }
 
-    /// Why there is nobody to follow yet; ``problem`` until the first round of asking.
+    /// Records why there is no cluster to follow yet. It is the ``problem`` until the first round
+    /// of attempts ends.
     package func waits(_ reason: String) { shared.withLock { $0.troubles.text = reason } }
 
-    /// Calls `body` whenever the leader has said that the state, as observers know it by then, was
-    /// right at a time or later. To be set before ``run()``.
+    /// Calls `body` after each reply of the leader, with a time at or after which the state that
+    /// observers have seen was current. Call this before ``run()``.
     package func observeConfirmations(_ body: @escaping @Sendable (MonotonicTime) -> Void) {
         shared.withLock { $0.confirmations.append(body) }
     }
@@ -103,7 +107,7 @@ package final class ClusterFollower: Sendable {
 
     /// Waits until the state fulfils `predicate`.
     ///
-    /// - Returns: `false` after `timeout`, or where too many wait already.
+    /// - Returns: `false` after `timeout`, or if too many tasks are waiting already.
     package func wait(
         atMost timeout: Duration, until predicate: @escaping @Sendable (ClusterState) -> Bool
     ) async -> Bool {
@@ -146,8 +150,9 @@ package final class ClusterFollower: Sendable {
 
     /// Returns once no gateway serves by a revision older than `revision`, which is committed.
     ///
-    /// The leader knows what each gateway has applied. Without its word, waiting is enough: a view
-    /// that lacks the revision is stale by then, and its gateway refuses requests.
+    /// The leader knows which revision each gateway has applied. If it does not confirm, waiting
+    /// for `staleAfterMilliseconds` is enough: a view that lacks the revision is stale by then, and
+    /// its gateway refuses requests.
     package func waitForGateways(toApply revision: UInt64) async throws {
         let end = clocks.monotonic.milliseconds + ClusterViewLimits.staleAfterMilliseconds
         let timeout = Int64(ClusterViewLimits.staleAfterMilliseconds)
@@ -219,7 +224,8 @@ package final class ClusterFollower: Sendable {
         shared.withLock { $0.troubles.add("\(place): \(problem)") }
     }
 
-    /// At the end of a round in which nobody was heard. An operator reads the last line.
+    /// Logs the errors of a round in which no leader was reached, so that the last log line gives
+    /// the current reason.
     private func reportTroubles(isStarting: Bool) {
         guard !isFresh else { return }
         let now = clocks.monotonic
@@ -228,7 +234,8 @@ package final class ClusterFollower: Sendable {
         logger.warning("no contact with the cluster leader", metadata: ["reason": "\(text)"])
     }
 
-    /// What was said before would be the last line otherwise, and not true any more.
+    /// Logs that contact is restored. Otherwise the outdated warning would remain the last log
+    /// line.
     private func reportHearing() {
         let wasSaid = shared.withLock { shared in
             defer { shared.troubles = Troubles() }
@@ -245,7 +252,7 @@ package final class ClusterFollower: Sendable {
     }
 
     /// - Parameter isSlow: The last watch timed out. When all nodes reload the whole state at once,
-    ///   each answer can take longer than the usual deadline, and retries would keep it so.
+    ///   each response can take longer than the usual deadline, and retries would keep it so.
     private func watch(_ node: NodeID, isSlow: Bool, mayWait: Bool) async -> Outcome {
         let timeout = isSlow ? ClusterViewLimits.slowWatchDeadline : ClusterViewLimits.watchDeadline
         let askedAt = clocks.monotonic
@@ -273,7 +280,8 @@ package final class ClusterFollower: Sendable {
                 return .heard
             case .notLeader:
                 let leader = NodeID(bytes: reply.leader)
-                // Whoever was found may be the only one that was found.
+                // Discovery may have found only this coordinator, so record the leader's address
+                // too.
                 if let leader, !reply.leaderAddress.isEmpty {
                     addresses.set(reply.leaderAddress, of: leader)
                 }
@@ -286,7 +294,7 @@ package final class ClusterFollower: Sendable {
             case .remote(let failure) where failure.code == .deadlinePassed:
                 return .timedOut("\(error)")
             case .remote(let failure) where failure.code == .forbidden:
-                // A refusal ends the view at once: a write acknowledged now could be lost.
+                // A refusal makes the view stale at once: a write acknowledged now could be lost.
                 shared.withLock { $0.heardAt = nil }
                 return .failed("\(error)")
             case .refused:
@@ -299,8 +307,8 @@ package final class ClusterFollower: Sendable {
         }
     }
 
-    /// What the leader said was true at some moment after it was asked: the view is as old as the
-    /// question, not as the answer.
+    /// Applies a watch reply. The view's age counts from the request, not from the reply: the reply
+    /// is only known to have been current at some moment after `askedAt`.
     private func take(_ reply: ProtoWatchReply, askedAt: MonotonicTime) {
         let (state, observers, confirmations, due) = shared.withLock { shared in
             shared.heardAt = askedAt
@@ -339,9 +347,9 @@ package final class ClusterFollower: Sendable {
 
     // MARK: Finding coordinators
 
-    /// Coordinators to ask, those first that were found last. Those that are gone by now are left
-    /// out for as long as an election takes, and come behind all others then: nobody answers there,
-    /// and each costs seconds.
+    /// The coordinators to try, starting with those that the last probe of the seeds found. Lost
+    /// and removed ones are left out while the view is fresh, which outlasts an election. After
+    /// that they come last, because each attempt on a node that does not respond costs seconds.
     package var coordinators: [NodeID] {
         let nodes = shared.withLock { $0.state }.nodes(of: .coordinator)
         let gone = Set(nodes.filter { $0.membership == .lost || $0.membership == .left }.map(\.id))
@@ -355,9 +363,9 @@ package final class ClusterFollower: Sendable {
 
     private let found = Mutex<[NodeID]>([])
 
-    /// Nobody known answers: asks who is at the seeds.
+    /// Probes the seeds for coordinators, after no known one has responded.
     ///
-    /// - Returns: Whether nobody is there either.
+    /// - Returns: Whether the view is stale and the seeds gave no new coordinators to try.
     private func askSeeds() async -> Bool {
         guard !isFresh else { return false }
         var nodes: [NodeID] = []

@@ -1,7 +1,8 @@
 import Core
 import Placement
 
-/// When a new node may report its launch as complete, which lets its group terminate an old one.
+/// When a new node may report its launch as complete, which lets its auto scaling group terminate
+/// an old one.
 extension ClusterState {
     /// - Returns: What a new storage node still waits for; `nil` once it has its share and the
     ///   cluster has its full redundancy.
@@ -20,8 +21,9 @@ extension ClusterState {
         return counts[node] == nil ? "this node holds no partition yet" : nil
     }
 
-    /// A group that grew to five during a refresh keeps a stopped voter until `REPAIR_DELAY` ends.
-    /// That is no obstacle while the others are enough and tolerate a failure.
+    /// An auto scaling group that grew to five during a refresh keeps a stopped voter until
+    /// `REPAIR_DELAY` ends. That does not block the launch while the other voters are enough and
+    /// tolerate a failure.
     ///
     /// - Parameter expectedCount: `BOOTSTRAP_EXPECT`.
     /// - Returns: What a new coordinator still waits for in a range with these voters; `nil` for

@@ -1,14 +1,15 @@
 import Core
 import Placement
 
-/// What the cluster map says about `/ready?redundancy`. Unlike the launch obstacles, these concern
-/// one node: a failure elsewhere must not keep every restarted node unready.
+/// The conditions of `/ready?redundancy`. Unlike the conditions for a launch, these concern one
+/// node: a failure elsewhere must not keep every restarted node unready.
 extension ClusterState {
     package var areAllMembersUp: Bool {
         nodes.values.allSatisfy { !$0.isMember || liveness[$0.id]?.state == .up }
     }
 
-    /// - Returns: `nil` once the leader counts on the node again.
+    /// - Returns: Why the node has not rejoined yet; `nil` once the leader lists it as up and
+    ///   caught up.
     package func rejoinObstacle(of node: NodeID) -> String? {
         guard let entry = liveness[node], entry.state == .up, isActive(node) else {
             return "the cluster does not list this node as up yet"
@@ -42,7 +43,8 @@ extension ClusterState {
         allPlaces.contains { !$0.nodes.allSatisfy(mayRespond) }
     }
 
-    /// A node that is down or gone, of a partition with too few nodes left to read from.
+    /// A node that is down, lost or removed, and belongs to a partition with too few nodes left to
+    /// read from.
     package var nodeWithUnreadableData: NodeID? {
         allPlaces.first { !$0.nodes.isEmpty && !$0.redundancy(counting: mayRespond).isReadable }?
             .nodes.filter { !mayRespond($0) }

@@ -3,8 +3,9 @@ import Foundation
 import Messages
 import Placement
 
-/// What a node knows of the system range: nodes, the cluster map, buckets, users, access keys,
-/// ranges. A value; copying it costs a few references.
+/// A node's view of the system range: nodes, the cluster map, buckets, users, access keys and
+/// ranges. ``ClusterFollower`` keeps it up to date. It is a value; copying it costs a few
+/// references.
 package struct ClusterState: PartitionMap, Sendable {
     package struct Node: Hashable, Sendable {
         package let id: NodeID
@@ -17,7 +18,7 @@ package struct ClusterState: PartitionMap, Sendable {
         package let version: String
         /// The newest feature version that its binary supports.
         package let rules: Int
-        /// Given up while it drained: it goes on with that when it is back.
+        /// The node was marked lost while draining. It resumes the drain when it rejoins.
         package let wasDraining: Bool
         /// When the node first registered, in milliseconds since 1970.
         package let joinedMilliseconds: Int64
@@ -28,7 +29,7 @@ package struct ClusterState: PartitionMap, Sendable {
         /// Its entry of DATA_PATHS, if any.
         package let disk: String
 
-        /// Not drained, not given up, not removed.
+        /// Neither draining, lost nor removed.
         package var isMember: Bool { membership == .member }
     }
 
@@ -37,13 +38,13 @@ package struct ClusterState: PartitionMap, Sendable {
         package let usedBytes: UInt64
         package let freeBytes: UInt64
         package let refusesWrites: Bool
-        /// Of a coordinator: it lacks much of what others have committed.
+        /// Of a coordinator: it is far behind the committed log.
         package let isBehind: Bool
-        /// Of a coordinator: its disk has too little room for more objects.
+        /// Of a coordinator: its disk has too little free space for more objects.
         package let isShortOfRoom: Bool
         /// Of a coordinator: its disk is close to that, so gateways store nothing inline.
         package let isLowOnSpace: Bool
-        /// Whether these figures come from a heartbeat, to this leader or an earlier one.
+        /// Whether these values come from a heartbeat, to this leader or an earlier one.
         package let isReported: Bool
         package let sizeMix: SizeMix
 
@@ -66,7 +67,8 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var epoch = Epoch(rawValue: 0)
     /// The active feature version; 0 while it is unknown, or the leader runs release 0.1.0.
     package private(set) var featureVersion = 0
-    /// 0 until the catalogue first goes on from an older state; higher each time that it does.
+    /// 0 until the cluster first continues from an older catalogue, as after a restore; raised each
+    /// time that it does.
     package private(set) var timeline: UInt64 = 0
     package private(set) var hold = ProtoHold()
     /// The revision of the newest request for a census; 0 before the first.
@@ -90,14 +92,14 @@ package struct ClusterState: PartitionMap, Sendable {
     /// The coordinators' REPAIR_DELAY setting that was applied last. An operator's command changes
     /// the delay and leaves this.
     package private(set) var configuredRepairDelayMilliseconds: Int64 = 0
-    /// Since formation.
+    /// Whether the delay has been changed since formation.
     package private(set) var wasRepairDelayChanged = false
     package private(set) var nodes: [NodeID: Node] = [:]
     package private(set) var liveness: [NodeID: Liveness] = [:]
     /// ``PartitionID/count`` of them, by number.
     package private(set) var partitions = [PartitionPlace](
         repeating: PartitionPlace(), count: PartitionID.count)
-    /// By partition: the map's epoch when its last change was heard of.
+    /// By partition: the map's epoch when this node received the partition's last change.
     private var partitionEpochs: [PartitionID: Epoch] = [:]
     package private(set) var codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
     /// For large chunks, unless their bucket has its own; `nil`: copies.
@@ -112,13 +114,13 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var users: [String: ProtoUser] = [:]
     /// Of the accounts that have any, the built-in one included.
     package private(set) var accountLimits: [String: ProtoAccountLimits] = [:]
-    /// BLOCK_PUBLIC_ACCESS.
+    /// Whether public access is blocked for the whole cluster (`BLOCK_PUBLIC_ACCESS`).
     package private(set) var blocksPublicAccess = false
     /// DEFAULT_OBJECT_OWNERSHIP; empty for none.
     package private(set) var defaultObjectOwnership = ""
     /// The last restore of a whole backup into this cluster.
     package private(set) var restore: ProtoClusterRestore?
-    /// By start.
+    /// Sorted by their start.
     package private(set) var ranges: [RangeBounds] = []
     private var bucketNames: [BucketID: String] = [:]
 
@@ -171,15 +173,15 @@ package struct ClusterState: PartitionMap, Sendable {
         return counts
     }
 
-    /// Nodes that were removed: their certificates count for nothing.
+    /// Nodes that were removed. Their certificates are refused.
     package var expelled: Set<NodeID> {
         Set(nodes.values.lazy.filter { $0.membership == .left }.map(\.id))
     }
 
-    /// Takes what the system range answered.
+    /// Applies changes from the system range.
     ///
-    /// - Returns: `false` if something in it can't be understood; the state is then to be fetched
-    ///   anew from revision 0.
+    /// - Returns: `false` if they contain something invalid. The caller must then fetch the state
+    ///   again from revision 0.
     package mutating func apply(_ changes: ProtoChanges) -> Bool {
         if changes.isFull { self = Self().keepingLiveness(liveness) }
         for node in changes.nodes {
@@ -235,9 +237,10 @@ package struct ClusterState: PartitionMap, Sendable {
         return true
     }
 
-    /// Takes the leader's picture of who is up. A new leader expects every node to be up until it
-    /// has been silent for too long; what is known of those that it has not heard stays, so that
-    /// writes go on across an election. One of which nothing is known gets no new chunks.
+    /// Applies the leader's list of node states. A new leader assumes that every node is up until
+    /// its heartbeats have been missing for too long. A node that has not reported to that leader
+    /// yet keeps its previous values, so that writes continue across an election. A node without
+    /// previous values gets no new chunks.
     package mutating func apply(_ list: [ProtoNodeLiveness]) {
         let before = liveness
         liveness = [:]

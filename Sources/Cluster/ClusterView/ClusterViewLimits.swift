@@ -3,7 +3,7 @@ import NIOCore
 
 /// Every bound of this module, and how they relate.
 package enum ClusterViewLimits {
-    /// How long the leader may hold a watch that has nothing to say.
+    /// How long the leader may hold a watch open while nothing changes.
     package static let watchWaitMilliseconds: UInt32 = 1_000
     static let watchDeadline = TimeAmount.milliseconds(2_500)
     /// After a watch that timed out, while the view is stale anyway.
@@ -21,12 +21,14 @@ package enum ClusterViewLimits {
     static let heartbeatDeadline = TimeAmount.milliseconds(2_000)
     /// For the retry of a heartbeat whose reply waits for a commit.
     static let slowHeartbeatDeadline: TimeAmount = .seconds(8)
-    /// How long a node that stops looks for a leader to say goodbye to, and between two tries.
+    /// How long a stopping node looks for a leader to send its shutdown notice to, and the pause
+    /// between two attempts.
     static let goodbyeMilliseconds: UInt64 = 2_000
     static let goodbyePause = Duration.milliseconds(50)
-    /// Pause between two tries to find a leader, doubled from the first to the last, with jitter.
+    /// The pause between two rounds of the search for a leader. Jitter is added.
     static let retryBackoff = Backoff(from: .milliseconds(10), to: .milliseconds(250))
-    /// One try of a proposal or question: short, so that a stuck leader is left for another.
+    /// One attempt of a command or query. It is short, so that the client moves on from a stuck
+    /// leader.
     static let attemptDeadline = TimeAmount.seconds(5)
     /// After so many checks without a response from a leader, each check probes for another one.
     static let leaderChecksBeforeProbe = 3
@@ -34,23 +36,24 @@ package enum ClusterViewLimits {
     /// Before a look-up within the process is repeated as a call, which finds a new leader.
     static let localLookupTimeout = TimeAmount.milliseconds(250)
     static let leaderProbeDeadline = TimeAmount.seconds(1)
-    /// After a watch has timed out, so long only other coordinators are asked. If the leader has
-    /// stopped, their election ends within it; a second timeout would make the view stale.
+    /// After a watch has timed out, only other coordinators are tried for this long. If the leader
+    /// has stopped, their election ends within it; a second timeout would make the view stale.
     static let electionWaitMilliseconds: UInt64 = 800
-    /// How often a node looks whether its certificate is to be renewed.
+    /// How often a node checks whether its certificate is due for renewal.
     static let renewalCheckPause = Duration.seconds(1)
     /// Between two rounds of asking for a certificate.
     static let enrolmentBackoff = Backoff(from: .milliseconds(250), to: .seconds(30))
-    /// After a certificate that is due at once, since clocks differ.
+    /// The pause after receiving a certificate that is already due for renewal, because the clocks
+    /// differ.
     static let clockPause = Duration.seconds(600)
     /// Coordinators asked in one round.
     static let enrolmentAddressesMax = 64
-    /// Those who wait for the state to reach something.
+    /// Tasks that may wait in ``ClusterFollower/wait(atMost:until:)`` at the same time.
     static let waitersMax = 4_096
 
-    /// What one round of asking coordinators may leave to be said, in one line.
+    /// The errors of one round of attempts that are listed in its log line.
     static let troublesMax = 8
-    /// Milliseconds between two such lines.
+    /// The least time between two such log lines, in milliseconds.
     static let saidPause: UInt64 = 5_000
 
     /// Between a starting node's attempts to join: a tenth of the time that it has waited.

@@ -6,7 +6,8 @@ import Placement
 import Synchronization
 import Wire
 
-/// Tells the system range's leader every second that this node is there, and how it does.
+/// Sends this node's heartbeat to the system range's leader every second, with its disk usage and
+/// problems. The first heartbeat registers the node.
 package final class Heartbeats: Sendable {
     /// What changes from one heartbeat to the next.
     package struct Report: Sendable {
@@ -15,11 +16,12 @@ package final class Heartbeats: Sendable {
         package var usedBytes: UInt64 = 0
         package var freeBytes: UInt64 = 0
         package var refusesWrites = false
-        /// Of a coordinator: it lacks much of what others have committed.
+        /// Of a coordinator: it is far behind the committed log.
         package var isBehind = false
-        /// Of a coordinator: its disk has too little room for more objects.
+        /// Of a coordinator: its disk has too little free space for more objects.
         package var isShortOfRoom = false
-        /// It asked to be drained, for its machine was about to go, and is here all the same.
+        /// The node requested a drain because its machine was about to be terminated, but it is
+        /// still running.
         package var isBack = false
         /// Of a storage node: it has lost copies. Set until a reply says `isCensusRequested`.
         package var wantsCensus = false
@@ -34,7 +36,7 @@ package final class Heartbeats: Sendable {
         /// Of a storage node: the free space of its file system, whatever its capacity.
         package var fileSystemFreeBytes: UInt64?
         package var sizeMix = SizeMix()
-        /// The catalogue has no place for the machine and the disk before feature version 4.
+        /// Set before feature version 4, when the catalogue cannot store the machine and the disk.
         package var omitsMachine = false
         /// Shown by `dstnode status`, but not as problems.
         package var notes: [String] = []
@@ -54,12 +56,13 @@ package final class Heartbeats: Sendable {
     private let isLeaving = Atomic(false)
     private let wantsDrain = Atomic(false)
     private let standing = Mutex<Standing>(Standing())
-    /// It has not answered a request for a census in time. That takes a commit, which may be slow.
+    /// The leader that last failed to respond in time to a request for a census. That request needs
+    /// a commit, which may be slow.
     private let lateLeader: Mutex<NodeID?> = Mutex(nil)
 
     /// - Parameters:
-    ///   - heard: Told when a heartbeat was sent that the leader has answered.
-    ///   - answered: Given each heartbeat that the leader has accepted, and its reply.
+    ///   - heard: Called with the send time of each heartbeat that the leader has accepted.
+    ///   - answered: Called with each heartbeat that the leader has accepted, and its reply.
     package init(
         node: ProtoNode, pool: WirePool, follower: ClusterFollower, logger: Logger,
         report: @escaping @Sendable () -> Report,
@@ -80,13 +83,15 @@ package final class Heartbeats: Sendable {
         startedAt = follower.clocks.monotonic
     }
 
-    /// What the cluster's leader said last about this node.
+    /// This node's status according to the leader's last reply.
     package struct Standing: Sendable, Equatable {
-        /// Unknown before the first answer.
+        /// Unknown before the first reply.
         package var membership = ProtoMembership.unknown
-        /// Partitions of which it holds a copy, or will; told only to a node that leaves.
+        /// Partitions of which it holds a copy, or will. The leader reports them only to a node
+        /// that requests a drain.
         package var partitions = 0
-        /// Whether the question said that the node leaves: else 0 partitions mean nothing.
+        /// Whether the heartbeat requested a drain. Otherwise a count of 0 partitions means
+        /// nothing.
         package var isOfLeaving = false
         /// Why it is not drained although it asked; may be empty.
         package var drainRefusal = ""
@@ -101,13 +106,13 @@ package final class Heartbeats: Sendable {
         follower.clocks.monotonic.milliseconds - startedAt.milliseconds
     }
 
-    /// This machine is about to go: asks to be drained from the next heartbeat on, for good.
+    /// Requests a drain in all further heartbeats, because this machine is about to be terminated.
     package func drain() { wantsDrain.store(true, ordering: .relaxed) }
 
-    /// Goes on until cancelled, also after ``leave()``.
+    /// Runs until cancelled, also after ``leave()``.
     ///
-    /// - Throws: ``HeartbeatRefused`` or ``DuplicateNode`` where the cluster will not have this
-    ///   node: it stops.
+    /// - Throws: ``HeartbeatRefused`` or ``DuplicateNode`` if the cluster refuses this node, which
+    ///   must then exit.
     package func run() async throws {
         var leader: NodeID?
         while !Task.isCancelled {
@@ -121,11 +126,12 @@ package final class Heartbeats: Sendable {
         }
     }
 
-    /// Says goodbye, so that nobody waits for this node. Best effort. Heartbeats that come after
-    /// it, while the node finishes what is under way, say so too: else they would call it back.
+    /// Sends a shutdown notice, so that other nodes do not wait for this one. Best effort. Later
+    /// heartbeats, while the node finishes its requests in flight, repeat the notice: otherwise
+    /// they would mark it up again.
     package func leave() async {
         isLeaving.store(true, ordering: .relaxed)
-        // Who led itself a moment ago may have to wait for the next leader.
+        // A node that was the leader itself a moment ago may have to wait for the next leader.
         let end = follower.clocks.monotonic.milliseconds + ClusterViewLimits.goodbyeMilliseconds
         while true {
             if (try? await beat(nil)) != nil { return }
@@ -167,12 +173,13 @@ package final class Heartbeats: Sendable {
         }
     }
 
-    /// - Returns: The leader that answered.
+    /// - Returns: The leader that accepted the heartbeat; `nil` if none did.
     private func beat(_ leader: NodeID?) async throws -> NodeID? {
         var search = LeaderSearch(hint: leader)
         while let next = search.next(among: follower.coordinators), !Task.isCancelled {
             let sent = follower.clocks.monotonic
-            // As it is now: one that was begun before the goodbye would call this node back.
+            // Built for each attempt: a request from before the shutdown notice would mark this
+            // node up again.
             let request = self.request
             let timeout: TimeAmount =
                 request.wantsCensus && lateLeader.withLock { $0 == next }
@@ -214,10 +221,12 @@ package final class Heartbeats: Sendable {
     }
 }
 
-/// The cluster refuses this node: a label that another live node has, or it was removed.
+/// The cluster refuses this node, because another live node has its name, or because it was
+/// removed.
 package struct HeartbeatRefused: Error, CustomStringConvertible {
     package let reason: String
-    /// It was removed: nothing but an empty data directory helps. Otherwise it may pass.
+    /// The node was removed, and can only join again with an empty data directory. Otherwise the
+    /// refusal may be temporary.
     package let isFinal: Bool
     package var description: String { reason }
 }

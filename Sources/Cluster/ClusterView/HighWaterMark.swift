@@ -32,7 +32,8 @@ package final class HighWaterMark: Sendable {
     /// A slow disk must not delay the watch.
     private let thread = DiskThread(name: "catalogue-mark", jobCountMax: 1)
 
-    /// Reads the file. Without a usable one the node begins with no mark: the others have theirs.
+    /// Reads the file. Without a usable one the node starts with no mark; the other nodes still
+    /// have theirs.
     ///
     /// - Parameter isSaved: `false` keeps later marks in memory only.
     package init(directory: String, isSaved: Bool = true, logger: Logger) {
@@ -62,7 +63,7 @@ package final class HighWaterMark: Sendable {
         state.withLock { $0.mark.positions.first { $0.range == range.rawValue }?.index ?? 0 }
     }
 
-    /// Takes the mark of a watch reply.
+    /// Adopts the mark of a watch reply.
     ///
     /// - Returns: Why the reply must not be used; `nil` if it may.
     func advance(by reply: ProtoWatchReply, at now: MonotonicTime) -> String? {

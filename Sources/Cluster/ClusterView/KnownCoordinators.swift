@@ -6,7 +6,7 @@ import Synchronization
 /// The coordinators' addresses, kept on disk so that a node restarts after all its seeds are gone.
 ///
 /// They count only while SEED_NODES is unchanged: a copy of the disk that is given other seeds must
-/// not contact the original cluster. The file is advice; a missing or damaged one is empty.
+/// not contact the original cluster. The file is only a hint; a missing or damaged one is ignored.
 package final class KnownCoordinators: Sendable {
     private struct Content: Codable {
         let seeds: [String]

@@ -1,7 +1,7 @@
 import Core
 import Synchronization
 
-/// Who led each range when last heard: a guess that saves a round trip, never a truth.
+/// The last known leader of each range. A hint saves a round trip, and may be out of date.
 final class LeaderHints: Sendable {
     private let leaders = Mutex<[RangeID: NodeID]>([:])
 
@@ -10,7 +10,7 @@ final class LeaderHints: Sendable {
         set { leaders.withLock { $0[range] = newValue } }
     }
 
-    /// Forgets a guess that has failed, unless there is a newer one.
+    /// Forgets a hint that has failed, unless there is a newer one.
     func drop(_ node: NodeID, of range: RangeID) {
         leaders.withLock { if $0[range] == node { $0[range] = nil } }
     }

@@ -5,8 +5,9 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Releases a gateway's requests from a coordinator that has stopped responding, as soon as another
-/// one leads their range. A leader that is merely busy gets no request twice.
+/// Cancels a gateway's requests to a coordinator that has stopped responding, as soon as another
+/// one leads their range, so that they are retried there. A leader that is merely busy gets no
+/// request twice.
 final class LeaderMonitor: NIOScheduledCallbackHandler, Sendable {
     struct Target: Equatable, Sendable {
         let range: RangeID
@@ -79,7 +80,8 @@ final class LeaderMonitor: NIOScheduledCallbackHandler, Sendable {
             at: loop.now + ClusterViewLimits.leaderCheckInterval, handler: self)
     }
 
-    /// Only a leader answers a query, whatever it finds.
+    /// Sends an empty query to the other coordinators. Only a leader responds with `done`, whatever
+    /// the query finds.
     private func probe(instead target: Target) {
         let query =
             target.range == .system

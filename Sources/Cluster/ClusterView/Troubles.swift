@@ -1,21 +1,22 @@
 import Core
 
-/// Why no leader is heard: what each coordinator said in one round of asking. Decides when that is
-/// news: when it has changed, and not so often that it fills a log.
+/// Collects the errors of one round of attempts to reach the leader, for ``ClusterFollower``.
+/// Decides when to log them: when they have changed, and not so often that they flood the log.
 struct Troubles {
     private var current: Set<String> = []
-    /// What was said; nil: nothing yet.
+    /// The text that was last logged; `nil` if none was.
     private(set) var saidText: String?
     private var saidAt: MonotonicTime?
 
-    /// Of the last whole round; before its end, what is known otherwise.
+    /// The errors of the last complete round; before the first, the reason why no cluster is known
+    /// yet.
     var text: String?
 
     mutating func add(_ trouble: String) {
         if current.count < ClusterViewLimits.troublesMax { current.insert(trouble) }
     }
 
-    /// - Returns: What is to be said now, if anything.
+    /// - Returns: The text to log, if any.
     mutating func roundEnded(now: MonotonicTime, isQuiet: Bool = false) -> String? {
         let text =
             current.isEmpty

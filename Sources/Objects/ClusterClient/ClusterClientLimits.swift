@@ -2,13 +2,14 @@ import NIOCore
 
 /// The limits of this module.
 package enum ClusterClientLimits {
-    /// A storage node answers a read of so many blocks at once, which is faster than a direct read.
+    /// A read of at most this many blocks is served in one response, which is faster than a direct
+    /// read.
     static let indirectBlocksMax = 4
     /// How long the admin API waits until this gateway sees what it has changed.
     package static let adminWait = Duration.seconds(5)
-    /// What one discard or report of chunks may wait for an answer.
+    /// The timeout of a background request that discards chunks.
     static let chunkErrandDeadline = TimeAmount.seconds(10)
-    /// Errands (discards, reports of bad copies) under way at once; more are dropped: repair and
-    /// garbage collection find what they would have said.
+    /// Background requests (discards, reports of bad copies) in flight at once. Further ones are
+    /// dropped: repair and garbage collection find those chunks later.
     static let chunkErrandsMax = 256
 }

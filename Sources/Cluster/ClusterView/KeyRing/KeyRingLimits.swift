@@ -7,7 +7,8 @@ package enum KeyRingLimits {
     static let slotsMax = 16
     /// Rings that no gateway has merged yet.
     static let othersMax = 8
-    /// Storage nodes' copies may take this many of those places, and the rest is an operator's.
+    /// How many of those rings may be copies from storage nodes. The rest is reserved for an
+    /// operator's command.
     static let offeredMax = 4
     package static let fileBytesMax = 2 << 20
 }

@@ -7,7 +7,8 @@ import ObjectStore
 import Synchronization
 import Wire
 
-/// The storage nodes' door, over the node protocol, in callbacks: no task for a small object.
+/// Implements ``ChunkDoor`` over the node protocol. It uses callbacks, so that a small object needs
+/// no task.
 package final class ChunksOverWire: ChunkDoor {
     private let pool: WirePool
     private let clocks: any Clocks
@@ -120,10 +121,11 @@ package final class ChunksOverWire: ChunkDoor {
         errand(.chunkPull, to: node, ByteBuffer(message: message))
     }
 
-    /// A call whose answer changes nothing here; dropped when too many are under way.
+    /// Sends a background request whose response is ignored. It is dropped if too many are in
+    /// flight.
     private func errand(_ method: Method, to node: NodeID, _ message: ByteBuffer) {
         let isRepair = method == .chunkPull
-        // Slow repairs leave half of the places to deletions.
+        // Repairs are slow, so they may use only half of the limit; the rest is left to deletions.
         let limit = ClusterClientLimits.chunkErrandsMax / (isRepair ? 2 : 1)
         guard errands.add(1, ordering: .relaxed).newValue <= limit else {
             errands.subtract(1, ordering: .relaxed)
@@ -141,7 +143,7 @@ package final class ChunksOverWire: ChunkDoor {
     }
 }
 
-/// Calls back once, whatever comes.
+/// Calls the callback with the first reply only, however many events the stream delivers.
 private final class Answer: Sendable {
     private let callback: Mutex<(@Sendable (ChunkWriteReply) -> Void)?>
 
@@ -177,7 +179,7 @@ extension ChunkWriteReply {
             self = .lost("\(error)")
             return
         }
-        // Stopping, overloaded, not in the cluster: nothing is there.
+        // The node is stopping, overloaded or not in the cluster, and has stored nothing.
         self = .refused(.stopping)
     }
 }

@@ -5,7 +5,8 @@ import ObjectStore
 import Placement
 import Synchronization
 
-/// The cluster as the watch tells it, in the form that operations want.
+/// Converts each ``ClusterState`` from the watch into the snapshot of the cluster that object
+/// operations use.
 package final class ClusterByWatch: CatalogueLoadDoor {
     private struct State: Sendable {
         var snapshot: ClusterSnapshot

@@ -15,7 +15,8 @@ final class Fetch: ChunkFetch {
         /// Bytes that came before the stream was attached.
         var unconsumed = 0
         var isUnchecked = false
-        /// Where the node may send the bytes instead, and whether it has said that it does.
+        /// The direct connection on which the node may send the bytes instead, and whether its
+        /// reply announced that.
         var direct: (receiver: DirectReceiver, transfer: UInt64)?
         var isDirect = false
         var hasDirectEnded = false
@@ -117,7 +118,8 @@ final class Fetch: ChunkFetch {
             if state.stream == nil { state.unconsumed += bytes.readableBytes }
             return state.stream
         }
-        // What is asked for fits the memory that the operation reserved: take it all.
+        // The operation has reserved memory for the whole read, so all bytes count as consumed at
+        // once.
         stream?.consumed(bytes.readableBytes)
     }
 

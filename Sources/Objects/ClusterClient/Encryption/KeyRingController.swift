@@ -51,7 +51,7 @@ package final class KeyRingController: Sendable {
         agreement.withLock { $0 = (reply.agreedKeyRing, request.encryptionKeys.first) }
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     package func run() async throws {
         let startEnds = follower.clocks.monotonic.milliseconds + Self.startingMilliseconds
         while true {

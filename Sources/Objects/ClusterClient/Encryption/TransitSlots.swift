@@ -8,7 +8,7 @@ import Vault
 /// A gateway's requests to Vault for the key ring. It has slots decrypted, checks that this still
 /// works, and gets a new value when the transit key has a new version.
 actor TransitSlots {
-    /// A change of it is acted on without waiting for the next check.
+    /// The inputs of a check. If they change, the next check runs at once.
     private struct Situation: Equatable {
         var slots: [[TransitCiphertext]] = []
         var mayAddSlot = false
@@ -75,7 +75,8 @@ actor TransitSlots {
         }
     }
 
-    /// - Returns: A failure that would keep this gateway from starting. Older slots may well fail.
+    /// - Returns: A failure that would keep this gateway from starting. Older slots are allowed to
+    ///   fail.
     private func decryptSlots() async -> VaultError? {
         let (access, ring) = (check.access, check.loaded.view.ring)
         let first = access.firstSlot(in: ring)
