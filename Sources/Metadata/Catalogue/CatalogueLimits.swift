@@ -4,7 +4,8 @@ import Core
 package enum CatalogueLimits {
     /// Timelines are times in milliseconds; revisions continue from them and must not overflow.
     package static let timelineMax: UInt64 = 1 << 52
-    /// A command is known again for this long by the proposers' clocks; an older one is refused…
+    /// A repeated command is recognized for this long by the proposers' clocks; an older one is
+    /// refused…
     package static let ledgerMilliseconds: Int64 = 10 * 60 * 1000
     /// …or for this many commands of the range, whichever is less.
     package static let ledgerCommandsMax = 1_000_000
@@ -13,11 +14,11 @@ package enum CatalogueLimits {
     /// Proposers' clocks: 1970 to about the year 280,000.
     package static let timeMillisecondsMax: Int64 = 1 << 53
 
-    /// Keys in one DeleteObjects, entries in one answer.
+    /// Keys in one DeleteObjects, and entries in one response.
     package static let keysPerCommandMax = 1_000
     package static let entriesPerAnswerMax = 1_000
     package static var partsWithBodiesPerAnswerMax: Int { ProcessDoors.limit(100, tight: 1) }
-    /// An answer ends with the part that reaches this size: a hundred bodies of the most chunks
+    /// A response ends with the part that reaches this size: a hundred bodies of the most chunks
     /// would exceed a message, and the memory that their reader has reserved.
     package static let bodyBytesPerAnswerMax = 64 << 10
     /// Chunks of one body: 640 for 5 GiB in whole chunks; a writer may have cut shorter ones.
@@ -26,7 +27,7 @@ package enum CatalogueLimits {
     /// Chunks in one row of the garbage queue, and in one batch of a removed upload (at least one
     /// part each).
     package static var chunksPerGarbageRowMax: Int { ProcessDoors.limit(1_024, tight: 1) }
-    /// Chunks in one answer of the garbage queue, at least one row.
+    /// Chunks in one response from the garbage queue, which has at least one row.
     package static let chunksPerGarbageAnswerMax = 8_192
     /// S3: 2 KiB of user metadata, 8 KiB of headers; stored form.
     package static let headBytesMax = 32 << 10
@@ -47,9 +48,11 @@ package enum CatalogueLimits {
     static let usageRowsPerBucket = 10
     static let usageRowsPerQuota = 2_000
     package static let uploadsPerRangeMax = 1_000_000
-    /// Parts looked at before an answer about stale uploads ends; those of one upload always are.
+    /// Parts examined before a response about stale uploads ends. The current upload is always
+    /// finished.
     package static var partsPerStaleAnswerMax: Int { ProcessDoors.limit(10_000, tight: 1) }
-    /// A body's description up to this size lies in the row of the head: most objects of one chunk.
+    /// A serialized body up to this size is stored in the head's row. That covers most objects of
+    /// one chunk.
     package static var bodyInHeadBytesMax: Int { ProcessDoors.limit(256, tight: 16) }
     /// Keys, tags and inline bodies in one page of a walk.
     static let walkBytesPerAnswerMax = 256 << 10
@@ -63,8 +66,8 @@ package enum CatalogueLimits {
 
     /// Nodes the system range remembers, those that are removed or lost included.
     package static let nodeRowsMax = 2 * Limits.nodeCountMax
-    /// Who follows the system range gets the whole of it in one message at first: buckets, users
-    /// and access keys are most of that.
+    /// A node that starts to follow the system range gets all of it in one message, which consists
+    /// mostly of buckets, users and access keys.
     package static let bucketsMax = 50_000
     package static let bucketNameBytesMax = 63
     package static let accessKeysMax = 10_000
@@ -102,21 +105,22 @@ package enum CatalogueLimits {
     static let backupTextBytesMax = 1_024
     package static let rangesMax = 1_024
     package static let textBytesMax = 255
-    /// Deletions kept for the change feed; who is further behind gets the whole state.
+    /// Deletions kept for the change feed. A follower that is further behind gets the whole state.
     package static var deletionsMax: Int { ProcessDoors.limit(4_096, tight: 2) }
 
     /// Page caches, filled as needed. A reader's is emptied by every commit, so it stays small.
     package static let writerCacheKiB = 32 << 10
     package static let readerCacheKiB = 4 << 10
     package static let readersMax = 4
-    /// The write-ahead log is copied back by `apply` itself beyond this, should nobody else do it.
+    /// Beyond this many pages, `apply` itself checkpoints the write-ahead log, in case no other
+    /// caller has.
     package static var writeAheadPagesMax: Int { ProcessDoors.limit(32 << 10, tight: 64) }
-    /// From this size, a file's write-ahead log is copied back beside `apply`, each time that it
-    /// has grown by so many pages.
+    /// From this size, a file's write-ahead log is checkpointed concurrently with `apply`, each
+    /// time that it has grown by so many pages.
     static var backgroundCheckpoints: (fileBytes: Int, pages: Int) {
         ProcessDoors.limit((64 << 20, 8 << 10), tight: (0, 16))
     }
-    /// Passes of a checkpoint beside `apply`, before the one that keeps it waiting.
+    /// Checkpoint passes that run concurrently with `apply`, before the final one that blocks it.
     static let checkpointPassesMax: Int = 4
     /// What a write-ahead log shrinks to after a long read has made it grow.
     static let writeAheadBytesKept: Int = 256 << 20

@@ -1,27 +1,28 @@
 import Core
 import SQLite
 
-/// The rules by which commands change a store, counted by versions: an entry must do the same on
-/// every replica, also while their programs differ.
+/// The feature versions that a binary supports. A feature version fixes how commands change a
+/// store: an entry must have the same effect on every replica, even while they run different
+/// releases.
 ///
-/// Which version is in force is content of the store (``CatalogueStore/rules``), so all replicas go
-/// over to the next one at the same entry. How to add one: <doc:Catalogue>.
+/// The active version is part of the store's content (``CatalogueStore/rules``), so all replicas
+/// switch to the next one at the same entry. To add one, see <doc:ChangingCommands>.
 ///
-/// - 2: a node that is given up while it drains goes on with that when it is back.
+/// - 2: a node that is marked lost while draining resumes the drain when it rejoins.
 /// - 3: the hold, timelines, backup records, garbage pins, users, documents, versions, locks, tags.
 package struct CatalogueRules: Equatable, Sendable {
-    /// Those of this program.
+    /// The versions that this binary supports.
     package static let current = CatalogueRules(newest: FeatureVersion.current)
-    /// Those of the release after it, for simulations that run both side by side: it does the same,
-    /// and counts the entries since its version is in force.
+    /// A stand-in for the next release, for simulations of mixed versions. It behaves the same, and
+    /// also counts the entries applied since its version became active.
     package static let simulatedNext = CatalogueRules(newest: current.newest + 1)
 
-    /// The newest version that a program knows. It knows all before it, too.
+    /// The newest version that the binary supports. It also supports all earlier ones.
     package let newest: Int
 }
 
 extension StoreWriter {
-    /// The version in force: asked by each change that does something else since a version.
+    /// The active feature version. Commands whose behaviour depends on the version branch on it.
     var rules: Int { max(1, Int(registers[.rules])) }
 
     /// Raises the version and runs the schema changes of each version that it passes.
@@ -36,7 +37,7 @@ extension StoreWriter {
         registers[.rules] = Int64(version)
     }
 
-    /// After each entry; outside of simulations no program knows a version above its own.
+    /// Called after each entry. Only a simulation can activate a version above the binary's own.
     func countIfSimulated() {
         if rules > CatalogueRules.current.newest { registers[.simulatedCount] += 1 }
     }

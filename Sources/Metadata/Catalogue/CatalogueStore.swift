@@ -13,26 +13,26 @@ import Messages
 ///   stops, and replays its log after the restart, or the content is replaced with `replace`.
 /// - The log keeps every entry above ``durableIndex``.
 package protocol CatalogueStore: AnyObject, Sendable {
-    /// The last applied log index; 0 where nothing was applied yet. What `answer` reads is never
-    /// older than this was when the question came.
+    /// The last applied log index; 0 if nothing has been applied. A query sees a state that is at
+    /// least as new as this was when the query arrived.
     var appliedIndex: UInt64 { get }
 
-    /// What a power cut leaves at least: the log may be truncated up to here.
+    /// The last index that survives a power cut. The log may be truncated up to here.
     var durableIndex: UInt64 { get }
 
-    /// The version of the ``CatalogueRules`` in force, by what is applied; 1 at first.
+    /// The active feature version (``CatalogueRules``) in the applied state; 1 at first.
     var rules: Int { get }
 
-    /// Of the change log, by what is applied; 0 without one.
+    /// The change log's revision in the applied state; 0 without a change log.
     var changeRevision: UInt64 { get }
 
     /// Whether every page is verified when it is read.
     var hasChecksums: Bool { get }
 
-    /// Bytes of the store's files: about what a snapshot takes. Looks at the disk.
+    /// The size of the store's files, which is about that of a snapshot. Accesses the disk.
     var byteCount: Int { get }
 
-    /// Bytes within the files that removed rows have left, and new ones take before the files grow.
+    /// Free space within the files, left by deleted rows. New rows use it before the files grow.
     var reusableBytes: Int { get throws(CatalogueError) }
 
     /// The note of the last `apply` that gave one, or of the installed snapshot; empty at first.
@@ -43,14 +43,14 @@ package protocol CatalogueStore: AnyObject, Sendable {
     /// - Parameters:
     ///   - entries: Without gaps, beginning at ``appliedIndex`` + 1. An empty payload (Raft's own
     ///     entries) only moves the index.
-    ///   - note: What the caller wants back with this state, also on the replica that installs a
-    ///     snapshot of it (the term and the members of the group); `nil` keeps the last one.
+    ///   - note: Opaque bytes to store with this state (the term and the members of the group). A
+    ///     replica that installs a snapshot gets them too. `nil` keeps the last note.
     /// - Returns: One serialized result for each entry, in order; empty for an empty payload. A
-    ///   payload that cannot be decoded answers `INVALID_COMMAND`.
+    ///   payload that cannot be decoded gets `INVALID_COMMAND`.
     func apply(_ entries: [CatalogueEntry], note: [UInt8]?) throws(CatalogueError) -> [[UInt8]]
 
-    /// Answers a serialized question with a serialized answer, from one consistent state. A
-    /// question that cannot be decoded answers `INVALID_COMMAND`.
+    /// Runs a serialized query against one consistent state, and returns the serialized response. A
+    /// query that cannot be decoded gets `INVALID_COMMAND`.
     func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8]
 
     /// The same for several queries, which may share a transaction and its file locks.
@@ -69,8 +69,8 @@ package protocol CatalogueStore: AnyObject, Sendable {
     func writeUncheckedSnapshot(to path: String) throws(CatalogueError) -> CatalogueSnapshot
 
     /// Replaces all content by a snapshot, durably, or leaves everything as it was. The file at
-    /// `path` is taken (it is gone afterwards) and must be on the same file system. Questions that
-    /// come meanwhile wait.
+    /// `path` is moved into place, so it must be on the same file system. Queries that arrive
+    /// meanwhile wait.
     func install(snapshot path: String) throws(CatalogueError) -> CatalogueSnapshot
 
     /// As ``install(snapshot:)``, for content that may be damaged. A crash may leave no file.
@@ -83,7 +83,7 @@ package protocol CatalogueStore: AnyObject, Sendable {
     /// The digest taken for a recent `DigestSpan` command.
     func digest(token: UInt64) -> ProtoSpanDigest?
 
-    /// Throws `damaged` if the file has been deleted while open. Looks at the disk.
+    /// Throws `damaged` if the file has been deleted while open. Accesses the disk.
     func checkFileExists() throws(CatalogueError)
 
     /// Closes the files after a last checkpoint. The store is not used afterwards.
@@ -147,13 +147,13 @@ package enum CatalogueError: Error, Equatable {
     /// The file's content contradicts itself. The replica's data is removed and fetched again from
     /// the other members.
     case damaged(path: String, detail: String)
-    /// Written by another version of the program. Nothing was touched; the process refuses to
-    /// start and says so.
+    /// Another release wrote the file. Nothing was changed; the process reports it and refuses to
+    /// start.
     case unknownSchema(path: String, found: Int, known: Int)
-    /// A newer program's rules are in force, or come into force by an entry that was to be applied.
-    /// Nothing was touched; the process ends and says that it is to be upgraded.
+    /// A feature version that this binary does not support is active, or an entry would activate
+    /// it. Nothing was changed; the process exits and reports that it needs an upgrade.
     case unknownRules(path: String, found: Int, known: Int)
-    /// The file belongs to another range, or is none of ours. The process refuses to start.
+    /// The file belongs to another range, or is not a catalogue file. The process refuses to start.
     case foreign(path: String, detail: String)
     /// The log does not continue where the file ends. The replica's data is removed and fetched
     /// again from the other members.

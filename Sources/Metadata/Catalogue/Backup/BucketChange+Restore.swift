@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// A version from a backup, at the position that it had there.
+/// Inserts a version from a backup, at the position that it had there.
 extension BucketChange {
     func refusal(of version: ProtoRestoredVersion, key: Data) throws(SQLiteError) -> RangeResult? {
         let current = try table.find(bucket, key, version: nil)

@@ -3,7 +3,7 @@ import Messages
 import SQLite
 
 /// Garbage pins. A pin keeps the rows that are queued after it out of the garbage list, so the
-/// chunks that a backup names stay on the storage nodes.
+/// chunks that a backup references stay on the storage nodes.
 extension RangeChange {
     var isGarbagePinned: Bool { writer.registers[.firstPinnedRow] > 0 }
 

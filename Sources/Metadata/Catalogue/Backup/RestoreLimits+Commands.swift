@@ -1,8 +1,8 @@
 import Core
 import Messages
 
-/// What the commands of a restore may not be, whatever the state. A row or record has the limits
-/// of the command that usually writes it.
+/// Stateless validation of the commands of a restore. A row or record has the limits of the command
+/// that usually writes it. Each check returns the problem, or `nil`.
 extension RestoreLimits {
     private static let rules = FeatureVersion.interoperability
 
@@ -21,7 +21,7 @@ extension RestoreLimits {
     }
 
     private static func broken(by restored: ProtoRestoredSettings) -> String? {
-        // Leaves room for the sequences of later versions.
+        // Leaves enough sequence numbers for later versions.
         guard (0..<Int64.max - (1 << 48)).contains(restored.lastSequence),
             min(restored.bytesMax, restored.objectsMax) >= 0
         else { return "the sequence or the quota is out of range" }
@@ -48,7 +48,8 @@ extension RestoreLimits {
         }
     }
 
-    /// Before feature version 5, as on a binary that cannot decode these rows.
+    /// Refuses replication rows before feature version 5, exactly as a binary that cannot decode
+    /// them does.
     static func replicationRow(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
         guard case .restoreBucket(let command) = kind else { return nil }
         for row in command.append.rows {

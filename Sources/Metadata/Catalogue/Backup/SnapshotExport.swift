@@ -75,7 +75,7 @@ package struct SystemExport {
     }
 }
 
-/// The same for a data range.
+/// Reads a backup's snapshot of a data range for a restore, like ``SystemExport``.
 package struct RangeExport {
     package struct Bucket {
         package var settings = ProtoRestoredSettings()

@@ -134,7 +134,7 @@ extension SystemChange {
     }
 }
 
-/// Only from ``FeatureVersion/recovery`` on, which creates the table.
+/// Reads the table of backup records, which exists from ``FeatureVersion/recovery`` on.
 enum StoredBackups {
     /// In the order in which they began.
     static func read(on connection: SQLiteConnection) throws(SQLiteError) -> [ProtoBackupRecord] {

@@ -108,7 +108,7 @@ extension SystemChange {
             change.ifRevision = UInt64(writer.registers[.revision])
             return try changeIAM(change)
         case .target(var target):
-            // A drill must not write to the receivers of production.
+            // Restored paused, so that a test restore does not write to production targets.
             (target.revision, target.isPaused) = (0, true)
             return try SystemChange(writer: writer, time: target.createdMs)
                 .perform(.putTarget(.with { $0.target = target }))
@@ -134,7 +134,7 @@ extension SystemChange {
         }
     }
 
-    /// Creates the bucket with its mark. No effect if the same restore has created it.
+    /// Creates the bucket, marked as being restored. No effect if the same restore has created it.
     private func reserve(
         _ source: ProtoBucket, from backup: String, isWhole: Bool
     ) throws(SQLiteError) -> [UInt8] {

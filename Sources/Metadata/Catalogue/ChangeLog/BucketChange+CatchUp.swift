@@ -159,7 +159,7 @@ extension BucketChange {
         return try range.queues.append(record, to: queue) != nil
     }
 
-    /// The refusal of a version ends with it.
+    /// Removes a deleted version from the queue's list of refused records.
     private func dropFailure(
         of version: StoredVersion, in queue: ConsumerQueue
     ) throws(SQLiteError) {
@@ -170,7 +170,8 @@ extension BucketChange {
         range.queues.announce(queue)
     }
 
-    /// A deletion that is still owed becomes a gap: at once, or when its rule is put back.
+    /// Handles a deletion that drops out of the table before it was sent. It counts as a gap: at
+    /// once, or when its rule is put back.
     private func countLoss(
         of deleted: ProtoDeletedVersion, in tables: ReplicationTables
     ) throws(SQLiteError) {
@@ -205,7 +206,8 @@ extension ChangeQueues {
         announce(queue)
     }
 
-    /// A scan that is in progress has yet to reach the newest deletion.
+    /// Makes sure that a scan sends the deletion. A scan in progress is enough, because it has yet
+    /// to reach the newest deletion.
     fileprivate func scanForDeletions(_ queue: ConsumerQueue) {
         guard !queue.state.progress.scan.isOverflow else { return }
         if !queue.state.progress.hasScan {

@@ -109,7 +109,8 @@ extension BucketChange {
         try appendOrCountGap(record, to: queue)
     }
 
-    /// It never falls, and is not behind any version that the bucket has received from a peer.
+    /// Advances the clock that orders events. It never decreases, and is not behind any version
+    /// that the bucket has received from a peer.
     private func tickEventClock() -> UInt64 {
         let time = max(range.writer.registers[.eventClock], HybridClock.reading(at: range.clocks))
         range.writer.registers[.eventClock] = time

@@ -75,7 +75,7 @@ extension BucketChange {
         guard queue.state.progress.hasScan else { return 0 }
         var scan = queue.state.progress.scan
         var count = 0
-        // The scan notes again what it has to leave out.
+        // A new scan sets the flag again for any version that it has to skip.
         if !scan.hasBegun { queue.state.progress.hasSkipped_p = false }
         while count < Self.scanRowsMax, queue.state.backlog < Self.scanBacklogMax {
             if !scan.isPastVersions, let version = try version(at: scan) {
@@ -126,7 +126,8 @@ extension BucketChange {
         return true
     }
 
-    /// None in an operator's resync, which makes the replica equal.
+    /// The edits that date from before a restore, as bits. None in an operator's resync, which
+    /// makes the replica equal.
     private func restoredEdits(of version: StoredVersion, for queue: ConsumerQueue) -> UInt32 {
         guard settings.restoredMs != 0, queue.state.progress.scan.isRecheck else { return 0 }
         return version.state.replication.edits(until: settings.restoredMs)
@@ -137,7 +138,7 @@ extension BucketChange {
     ) throws(SQLiteError) -> Bool {
         let all = version.state.replication
         let state = all[queue.spec.id]
-        // An earlier consumer with this id took its records with it.
+        // The version's record was lost when an earlier consumer with this id was removed.
         let lacksRecord = state.map { $0.status != .completed && $0.sequence < queue.state.created }
         if lacksRecord == true, replicationTables == nil { return true }
         guard isResync || (lacksRecord ?? !all.isReplica),
@@ -147,7 +148,8 @@ extension BucketChange {
             || rule.expects(all, at: queue.spec.id)
     }
 
-    /// What no rule selects now waits for one that does.
+    /// Marks a version that no current rule selects as skipped, so that it waits for a rule that
+    /// does.
     private func leaveOut(
         _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
     ) throws(SQLiteError) {

@@ -1,6 +1,6 @@
 import Messages
 
-/// What a command of the change log may not be, whatever the state.
+/// Stateless validation of the change log's commands. Each check returns the problem, or `nil`.
 extension ChangeLogLimits {
     static func broken(by command: ProtoSetConsumers) -> String? {
         let specs = command.consumers

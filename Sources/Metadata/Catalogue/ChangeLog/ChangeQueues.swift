@@ -2,7 +2,8 @@ import Core
 import Messages
 import SQLite
 
-/// One command at work on the consumers' queues. It keeps their counters in step with the rows.
+/// Applies one command's changes to the consumers' queues, and keeps their counters in step with
+/// the rows.
 struct ChangeQueues {
     /// A queue shorter than this may use the last eighth of its target's limit, so that a bucket
     /// whose deliveries fail does not stop the others of that target.
@@ -28,14 +29,16 @@ struct ChangeQueues {
         writer.consumers.markChanged(queue)
     }
 
-    /// - Parameter ignoresLimit: For a record that has just left the refused ones.
+    /// - Parameter ignoresLimit: For the retry of a record that was just removed from the list of
+    ///   refused records.
     /// - Returns: The record's sequence; `nil` if the queue is full.
     func append(
         _ record: consuming ProtoChangeRecord, to queue: ConsumerQueue, ignoresLimit: Bool = false
     ) throws(SQLiteError) -> UInt64? {
         record.sequence = UInt64(writer.registers[.changeRevision] + 1)
         if record.nonce == 0 { record.nonce = range.random }
-        // What a scan can find again leaves space for deletions, which it cannot.
+        // Records that a scan can recreate get a smaller share, which leaves space for deletions,
+        // which it cannot.
         let isRecoverable = queue.isReplication && record.kind != .delete
         let eighths: UInt64 = queue.state.backlog < Self.shortQueue ? 8 : isRecoverable ? 4 : 7
         let row = QueuedRecord(record)

@@ -1,7 +1,7 @@
 import Foundation
 import Messages
 
-// Which changes and versions a consumer takes. Pure.
+// Decides which changes and versions a consumer receives. Pure.
 
 extension ProtoConsumerSpec {
     func notificationRule(for kind: ProtoChangeKind, key: Data) -> ProtoChangeRule? {
@@ -88,7 +88,8 @@ extension ProtoReplicationHistory {
         entry.rules = (old + entry.rules).filter { filters.insert($0.filter).inserted }
         for index in entry.rules.indices { entry.rules[index].id = "" }
         if encode(entry).count > Self.rulesBytesMax {
-            // Too wide a rule only marks more changes, and a later rule still decides what is sent.
+            // A rule that is too broad only marks more changes; a later rule still decides what is
+            // sent.
             var all = ProtoChangeRule()
             all.kinds = entry.rules.reduce(0) { $0 | $1.kinds }
             all.includesReplicaEdits = entry.rules.contains { $0.includesReplicaEdits }

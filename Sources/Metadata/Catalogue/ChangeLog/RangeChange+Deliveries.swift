@@ -2,7 +2,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// What the gateway that delivers a queue reports, and what operators ask of it.
+/// Acknowledgements from the gateway that delivers a queue, and operators' commands for that queue.
 extension RangeChange {
     func acknowledge(_ command: ProtoAckChanges) throws(SQLiteError) -> RangeResult {
         guard let queue = try queues.find(command.consumer) else {

@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// Keeps the replication state of a bucket true when its rules or its destinations change.
+/// Keeps the replication state of a bucket correct when its rules or its destinations change.
 extension RangeChange {
     /// Call it before the consumers are reloaded. Does nothing before feature version 5.
     ///

@@ -69,7 +69,7 @@ struct ReplicationTables {
         return (row.integer(0), try decode(ProtoDeletedVersion.self, row.bytes(1)))
     }
 
-    /// - Returns: The oldest deletion, if it had to make way.
+    /// - Returns: The oldest deletion, if it was evicted to stay within ``deletionsMax``.
     @discardableResult
     func append(_ deleted: ProtoDeletedVersion) throws(SQLiteError) -> ProtoDeletedVersion? {
         let last = try statement(

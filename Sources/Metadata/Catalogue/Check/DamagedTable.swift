@@ -93,7 +93,9 @@ extension ProtoBodyAddress {
         (self.bucket, self.key, self.upload, self.part) = (bucket, key, upload, part)
     }
 
-    /// Looks for the witness in the stored bytes of the body: it is too long to match by chance.
+    /// Checks that the stored body still contains `witness`, a chunk's id or an inline body's
+    /// nonce. A search of the raw bytes is enough, because the value is too long to match by
+    /// chance.
     ///
     /// - Returns: The part that contains it, or 0 for an object that is not in parts; `nil` if the
     ///   body was deleted or replaced.

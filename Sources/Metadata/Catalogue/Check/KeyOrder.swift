@@ -1,7 +1,8 @@
 import CSQLite
 import SQLite
 
-/// The primary key of the last row of a scan. It reuses its memory from row to row.
+/// Checks that the primary keys of a scan ascend. It keeps the last row's key, and reuses its
+/// memory from row to row.
 struct KeyOrder {
     private struct Column {
         /// 0 before the first row.

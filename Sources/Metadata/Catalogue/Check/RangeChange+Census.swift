@@ -11,7 +11,9 @@ enum RepairOrigin: Int64 {
     case unreadable = 2
 }
 
-/// What a census, a deep check or a failed read has found.
+/// Records the findings of a census, a deep check or a failed read. A finding's `witness` is the
+/// chunk id or inline nonce that it concerns; it has no effect once the body no longer contains
+/// that.
 extension RangeChange {
     private var damaged: DamagedTable { DamagedTable(connection: connection) }
     private var hasDamage: Bool { writer.registers[.damagedCount] > 0 }
@@ -91,9 +93,10 @@ extension RangeChange {
         if hasDamage { try damaged.remove(address(), in: writer) }
     }
 
-    /// The upload has ended. A damaged part that became part of the current version marks that.
+    /// Removes the damage records of an upload that has ended. If a damaged part belongs to the
+    /// resulting version, that version is recorded as damaged.
     ///
-    /// - Parameter version: That the upload has become; `nil`: the current one.
+    /// - Parameter version: The version that the upload has become; `nil` for the current one.
     func moveDamage(
         ofUpload upload: ProtoBodyAddress, to version: Data? = nil
     ) throws(SQLiteError) {

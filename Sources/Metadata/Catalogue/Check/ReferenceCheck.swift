@@ -32,10 +32,10 @@ struct ReferenceCheck {
     var rowCounts: [Table: Int64] = [:]
     private var objects: (count: Int64, bytes: Int64) = (0, 0)
     private var chunkCount: Int64 = 0
-    /// The numbers of the rows of `bodies`, less those that objects name.
+    /// The sum of the row numbers of `bodies`, less those that objects reference. It must end at 0.
     private var bodyBalance: Int64 = 0
 
-    /// The hashes of the references, less those of the rows.
+    /// The sum of the hashes of the references, less those of the rows. Both must end at 0.
     private var inlineBalance: UInt64 = 0
     private var chunkBalance: UInt64 = 0
     private var listing = ProtoWriter()

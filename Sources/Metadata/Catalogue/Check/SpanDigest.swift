@@ -40,7 +40,7 @@ struct SpanDigest {
 
     private func schema() throws(SQLiteError) -> ProtoSpanDigest {
         guard !connection.hasMoved else { throw .damage("the file was deleted or replaced") }
-        // The pass is to read what the disk has, not what the cache remembers.
+        // Empties the cache, so that the comparison reads the pages from disk.
         try connection.execute("PRAGMA shrink_memory")
         var result = ProtoSpanDigest()
         var content: [UInt8] = []

@@ -19,7 +19,8 @@ struct TableCheck {
         }
     }
 
-    /// - Returns: Whether it has come to a result.
+    /// - Returns: `false` if the check by sums lost its snapshot, and must be repeated with
+    ///   look-ups.
     private func run(
         by method: ReferenceCheck.Method, _ keepsSnapshot: () throws -> Bool,
         _ afterStep: () -> Void

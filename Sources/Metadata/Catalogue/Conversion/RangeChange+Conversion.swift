@@ -31,7 +31,7 @@ extension RangeChange {
         try queueGarbage(chunks: Array(command.oldChunk))
         try queueRepairs(
             command.lacking.map { node in .with { ($0.chunk, $0.node) = (chunk.id, node) } })
-        // No later finding could clear a record whose witness has left the body.
+        // No later finding could clear a damage record that refers to the replaced chunk.
         if try DamagedTable(connection: connection).find(address)?.witness == command.oldChunk {
             try forgetDamage(of: address)
         }
@@ -66,7 +66,7 @@ extension RangeChange {
         return (.part(upload: upload, number: number), try decode(ProtoBody.self, row.bytes(0)))
     }
 
-    /// The body keeps its length, and so its place.
+    /// The body keeps its length, so it stays in the same row.
     private func write(_ body: ProtoBody, to row: BodyRow) throws(SQLiteError) {
         switch row {
         case .part(let upload, let number):

@@ -7,7 +7,8 @@ import SQLite
 extension BucketChange {
     var isMigrating: Bool { settings.migration != 0 }
 
-    /// Also after a migration was interrupted, so that another can take it up again.
+    /// Whether clients' changes are recorded. They also are after a migration was interrupted, so
+    /// that another can resume it.
     var recordsChanges: Bool { isMigrating || settings.pastMigration.changesLeft > 0 }
 
     /// A new version or delete marker replaces the null version, unless it gets an id.

@@ -2,7 +2,8 @@ import Core
 import Foundation
 import Messages
 
-/// What an import command may not be, whatever the state.
+/// The limits of import commands, and their stateless validation. Each check returns the problem,
+/// or `nil`.
 enum ImportLimits {
     static let overridesPerQueryMax = 500
     /// Changes that are still recorded after a migration was interrupted.

@@ -96,7 +96,7 @@ extension BucketChange {
             ? RangeResult(.lockNotEnabled) : nil
     }
 
-    /// - Parameter missing: What `If-Match` answers for a key that is not there.
+    /// - Parameter missing: The failure that `If-Match` gives for a key that does not exist.
     static func refusal(
         _ precondition: ProtoPrecondition, _ old: StoredVersion?, missing: ProtoCatalogueFailure
     ) -> RangeResult? {

@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// One command at work on the versions of one bucket. It reads the bucket's row once, and keeps
+/// Applies one command to the versions of one bucket. It reads the bucket's row once, and keeps
 /// usage, tags and the garbage queue in step with each row that it adds, moves or removes.
 ///
 /// Before feature version 3 a head is stored as it was proposed, so an old one may claim any id or
@@ -41,7 +41,8 @@ struct BucketChange {
         isChanged = true
     }
 
-    /// Only where there are locks: elsewhere a leader whose clock is behind must not stop writes.
+    /// Refuses a proposer whose clock is far ahead, but only in a bucket with object lock:
+    /// elsewhere a leader whose clock is behind must not stop writes.
     var clockRefusal: RangeResult? {
         guard settings.isLockEnabled, range.clocks.isProposerFarAhead else { return nil }
         let seconds = (range.clocks.proposer - range.clocks.leader) / 1000
@@ -107,7 +108,8 @@ struct BucketChange {
         isChanged = true
     }
 
-    /// Makes way for a new current version. The caller then replaces or deletes the row of `heads`.
+    /// Makes the current version noncurrent, and discards `replaced`, before a new version is
+    /// added. The caller then replaces or deletes the row of `heads`.
     mutating func supersede(
         _ current: StoredVersion?, replacing replaced: LockRules.Removable?
     ) throws(SQLiteError) {

@@ -1,10 +1,10 @@
 import Core
 import SQLite
 
-/// Byte strings in their order.
+/// Lexicographic comparison of byte strings.
 enum ByteOrder {
-    /// The least byte string above all that begin with `prefix`; `nil` where there is none (nothing
-    /// but 0xFF).
+    /// The least byte string above all that begin with `prefix`; `nil` if there is none, because
+    /// the prefix consists only of 0xFF.
     static func end(ofPrefix prefix: [UInt8]) -> [UInt8]? {
         var end = prefix
         while let last = end.popLast() {
@@ -35,7 +35,7 @@ enum ByteOrder {
     }
 }
 
-/// Walks keys in byte order for a listing, and jumps over what a common prefix stands for.
+/// Walks keys in byte order for a listing, and skips the keys under a common prefix.
 ///
 /// ```
 /// prefix "a/"  delimiter "/"     a/1   a/b/1 a/b/2 … a/b/9   a/c
@@ -100,7 +100,7 @@ struct KeyScan {
     ///
     /// - Parameters:
     ///   - isHidden: Whether a row is treated as absent.
-    ///   - seek: Binds and answers the statement for keys from the given one on; its first column
+    ///   - seek: Binds and returns the statement for keys from the given one on; its first column
     ///     is the key.
     ///   - entry: Takes a row that is an entry of its own.
     ///   - commonPrefix: Takes a common prefix.

@@ -42,7 +42,7 @@ enum LockRules {
     /// For a version of a cancelled restore. No client has seen it, and the backup still has it.
     static func removable(unpublished version: StoredVersion) -> Removable { Removable(version) }
 
-    /// A retention that still binds can only be extended, in the same mode.
+    /// A retention that is still in effect can only be extended, in the same mode.
     static func allows(
         _ new: ProtoRetention, after old: ProtoRetention, at clocks: CommandClocks, bypassing: Bool
     ) -> Bool {

@@ -3,18 +3,18 @@ import Foundation
 import Messages
 import SQLite
 
-/// The table of all chunks that a row of the range names: an object's, a part's, or the garbage
-/// queue's. It answers whether a chunk that a storage node holds is anybody's.
+/// The table `named`, which lists every chunk that an object, a part or the garbage queue of the
+/// range references. The sweep uses it to decide whether a chunk on a storage node is still in use.
 ///
-/// A chunk comes in with the command that names it and goes out with the command that says that it
-/// is gone from every holder; what happens to it between these (overwritten, completed, queued)
-/// does not touch the table. So it costs one insert and one delete in a chunk's life, and objects
-/// in the catalogue itself cost none.
+/// A chunk is added by the command that first references it, and removed by the command that
+/// reports it deleted from every replica node. Overwriting, completing or queueing in between does
+/// not touch the table. So a chunk costs one insert and one delete in its life, and inline objects
+/// cost none.
 struct NamedChunks {
     let connection: SQLiteConnection
 
-    /// The id with `born` first: new chunks are inserted side by side, into pages that are in
-    /// memory anyhow.
+    /// The id with the creation time (`born`) first, so that new chunks are inserted side by side,
+    /// into pages that are already cached.
     static func key(_ id: some Collection<UInt8>) -> [UInt8] {
         let bytes = Array(id)
         return Array(bytes[2..<6] + bytes[..<2] + bytes[6...])
@@ -50,7 +50,7 @@ struct NamedChunks {
         return try row.step()
     }
 
-    /// Makes the table of a file that has none from all that its rows name.
+    /// Creates the table in a file that has none, from all chunks that its rows reference.
     func makeFromRows() throws(SQLiteError) {
         try connection.execute(RangeSchema.named)
         let bodies = try connection.prepare(

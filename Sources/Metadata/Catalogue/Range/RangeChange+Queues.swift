@@ -3,7 +3,8 @@ import Foundation
 import Messages
 import SQLite
 
-/// Fences, and what the workers report done.
+/// Bucket fences, the sweep fence, and the commands by which background workers report finished
+/// garbage collection and repairs.
 extension RangeChange {
     func isFenced(_ bucket: UInt64) throws(SQLiteError) -> Bool {
         let row = try connection.statement("SELECT 1 FROM fences WHERE bucket = ?1")
@@ -75,7 +76,7 @@ extension RangeChange {
         return .done
     }
 
-    /// What the row names: an upload, or chunks; `nil` where there is no such row.
+    /// The upload or the chunks that the row references; `nil` if there is no such row.
     private func garbageRow(
         _ number: UInt64
     ) throws(SQLiteError) -> (upload: Data, chunks: [UInt8])? {
@@ -101,14 +102,15 @@ extension RangeChange {
             .bind(1, upload).bind(2, number).run()
     }
 
-    /// Repeating it, or an older one, changes nothing.
+    /// The fence only rises, so a repeated or older command changes nothing.
     func raiseSweepFence(_ command: ProtoRaiseSweepFence) -> RangeResult {
         let fence = max(writer.registers[.sweepFence], Int64(command.beforeS))
         if fence != writer.registers[.sweepFence] { writer.registers[.sweepFence] = fence }
         return .done
     }
 
-    /// Refuses a body with a chunk that may have been swept: see decision 7.
+    /// Refuses a body with a chunk that was created before the sweep fence, because the sweep may
+    /// have deleted it (decision 7).
     func tooOld(_ body: ProtoBody) -> RangeResult? {
         let fence = writer.registers[.sweepFence]
         guard fence > 0 else { return nil }

@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// Uploads in parts.
+/// The commands of multipart uploads.
 extension RangeChange {
     func createUpload(_ command: ProtoCreateUpload) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
@@ -236,7 +236,7 @@ extension RangeChange {
     }
 }
 
-/// The chunks that a part's stored body names.
+/// Extracts the ids of the chunks that a part's stored body references.
 enum PartChunks {
     static func append(_ body: [UInt8], to chunks: inout [UInt8]) throws(SQLiteError) {
         guard let body = try? ProtoBody(serializedBytes: body) else {

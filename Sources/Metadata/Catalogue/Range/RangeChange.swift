@@ -3,8 +3,9 @@ import Foundation
 import Messages
 import SQLite
 
-/// One command at work: objects, and the queues that every change feeds. Everything is checked
-/// before anything is written.
+/// Applies one command to a data range: its objects, and the garbage and repair queues. Everything
+/// is checked before anything is written. Extensions in other files add the commands of each
+/// feature.
 struct RangeChange {
     let writer: StoreWriter
     let clocks: CommandClocks
@@ -66,7 +67,7 @@ struct RangeChange {
         }
     }
 
-    /// All parts that the upload has, now that nothing names it.
+    /// Queues all parts of an upload that is no longer referenced.
     func queueGarbage(upload: Data) throws(SQLiteError) {
         try countPinned(partsOf: upload, 0...Int64(Limits.partCountMax))
         try connection.statement("INSERT INTO garbage (row, queued, upload) VALUES (?1, ?2, ?3)")

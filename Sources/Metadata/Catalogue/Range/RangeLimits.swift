@@ -2,9 +2,9 @@ import Core
 import Foundation
 import Messages
 
-/// What a command may not be, whatever the state: these checks see the command alone.
+/// Stateless validation of a data range's commands: these checks see the command alone.
 enum RangeLimits {
-    /// - Returns: What is wrong, for people; `nil` where nothing is.
+    /// - Returns: A description of the problem; `nil` if the command is valid.
     static func broken(by kind: ProtoRangeCommand.OneOf_Kind, rules: Int) -> String? {
         // Release 0.1.0 knows no owners, grants, tags or locks, so no replica may check them before
         // feature version 3.

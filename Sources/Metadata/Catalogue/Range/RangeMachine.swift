@@ -3,8 +3,8 @@ import Foundation
 import Messages
 import SQLite
 
-/// The rules of a range of the object index: decodes, checks limits, remembers commands; what each
-/// command does is in the files beside this one.
+/// The state machine of a data range. It decodes and validates each command, consults the ledger of
+/// recent commands, and passes a new one to ``RangeChange``.
 struct RangeMachine: StoreMachine {
     let applicationID: Int64 = 0x4453_5452  // "DSTR"
     let schemaVersion: Int64 = 2
@@ -16,7 +16,7 @@ struct RangeMachine: StoreMachine {
         "consumer_documents", "replication_history", "deleted_versions",
     ]
 
-    /// Version 1 had no table of the chunks that are named.
+    /// Schema version 1 had no table of referenced chunks.
     func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
         guard version == 1 else { return false }
         try NamedChunks(connection: connection).makeFromRows()
@@ -132,7 +132,8 @@ extension ProtoRangeCommand {
     }
 }
 
-/// A result, in the form that goes back and the shorter one that the ledger keeps.
+/// A command's result, in the form that the proposer receives and the shorter one that the ledger
+/// keeps.
 struct RangeResult {
     private let message: ProtoRangeResult
     /// Serialized ObjectHead.
@@ -179,10 +180,11 @@ struct RangeResult {
         return writer.bytes + remembered
     }
 
-    /// Without the head: it is made from the command again. Empty for most commands.
+    /// The form that the ledger keeps. It omits the head, which is rebuilt from the command. Empty
+    /// for most commands.
     var remembered: [UInt8] { encode(message) }
 
-    /// The first result of a command that comes again.
+    /// The original result, for a command that is repeated.
     static func repeated(
         _ remembered: [UInt8], of command: ProtoRangeCommand, rules: Int
     ) throws(SQLiteError) -> RangeResult {

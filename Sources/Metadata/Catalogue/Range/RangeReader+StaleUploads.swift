@@ -3,10 +3,10 @@ import Foundation
 import Messages
 import SQLite
 
-/// Uploads that were begun and left alone.
+/// Finds multipart uploads that have been abandoned.
 extension RangeReader {
-    /// Looks at the next uploads in the order of their rows, and at the parts of those alone that
-    /// were begun long enough ago.
+    /// Examines the next uploads in the order of their rows. It reads the parts of only those that
+    /// began long enough ago.
     func staleUploads(_ query: ProtoListStaleUploads) throws(SQLiteError) -> [UInt8] {
         let limit = Self.limit(query.limit)
         let rows = try connection.statement(
@@ -41,10 +41,10 @@ extension RangeReader {
         return Self.bytes { $0.staleUploads = list }
     }
 
-    /// From the last part on: most clients send them in order, so that one look finds out about an
-    /// upload that goes on.
+    /// Reads from the last part backwards. Most clients send parts in order, so one row usually
+    /// shows that an upload is still active.
     ///
-    /// - Parameter count: Of parts looked at; added to.
+    /// - Parameter count: Incremented for each part that is examined.
     private func hasPart(
         _ upload: Data, since time: Int64, _ count: inout Int
     ) throws(SQLiteError) -> Bool {

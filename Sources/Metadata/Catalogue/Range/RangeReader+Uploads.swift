@@ -29,7 +29,8 @@ extension RangeReader {
             limit: min(Int(query.limit), CatalogueLimits.entriesPerAnswerMax))
         let afterKey = Array(query.afterKey)
         var start = scan.start(after: afterKey)
-        // Within a key: the first search begins behind the upload named, not behind the key.
+        // To resume within a key, the first search starts after the given upload, not after the
+        // key.
         var afterUpload = Array(query.afterUpload)
         if !afterUpload.isEmpty, !ByteOrder.isLess(afterKey, scan.prefix),
             scan.commonPrefixEnd(of: afterKey) == nil
@@ -39,7 +40,8 @@ extension RangeReader {
         var list = ProtoUploadList()
         var lastKey = Data()
         var lastUpload = Data()
-        // What a migration has left behind is listed, so that it can be aborted.
+        // Import uploads that an ended migration has left behind are listed, so that they can be
+        // aborted.
         let isFiltered = try settings(of: query.bucket).migration != 0 || query.listsImports
         func isHidden(_ row: SQLiteStatement) throws(SQLiteError) -> Bool {
             guard isFiltered else { return false }

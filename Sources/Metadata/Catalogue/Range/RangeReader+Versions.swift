@@ -7,7 +7,7 @@ import SQLite
 extension RangeReader {
     /// The common GET or HEAD, in one statement and so without a transaction.
     ///
-    /// - Returns: `nil` if it is another, or there is no current object.
+    /// - Returns: `nil` if the query needs the general path, or there is no current object.
     func currentObject(_ query: ProtoGetObject) throws(SQLiteError) -> [UInt8]? {
         guard !query.hasVersion, !query.withTags, try connection.hasVersions() else { return nil }
         let sql: StaticString =
@@ -192,7 +192,7 @@ extension RangeReader {
 }
 
 extension SQLiteConnection {
-    /// Whether the tables of feature version 3 exist. They never go away, so it stops asking.
+    /// Whether the tables of feature version 3 exist. They are never dropped, so `true` is cached.
     func hasVersions() throws(SQLiteError) -> Bool {
         if knownRules < FeatureVersion.recovery {
             knownRules = try Registers.read(.rules, on: self)

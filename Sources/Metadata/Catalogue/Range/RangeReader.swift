@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// Answers questions about a range from one committed state.
+/// Serves queries about a data range from one committed state.
 struct RangeReader {
     let connection: SQLiteConnection
 
@@ -60,11 +60,11 @@ struct RangeReader {
     }
 
     static func bytes(_ fill: (inout ProtoRangeAnswer) -> Void) -> [UInt8] {
-        // Encoding to memory fails for text that is no UTF-8 only, which decoding refused.
+        // Encoding fails only for text that is not UTF-8, which decoding has refused.
         (try? ProtoRangeAnswer.with(fill).serializedBytes()) ?? []
     }
 
-    /// A fenced bucket is empty, so only answers that found nothing need to look.
+    /// A fenced bucket is empty, so only a query that found nothing needs to check for the fence.
     func missing(
         _ failure: ProtoCatalogueFailure, in bucket: UInt64
     ) throws(SQLiteError) -> [UInt8] {
@@ -191,7 +191,7 @@ struct RangeReader {
         return Self.bytes { $0.usage = usage }
     }
 
-    /// What is asked for, within bounds; 0 asks for as much as an answer holds.
+    /// The requested page size, capped; 0 requests the maximum.
     static func limit(_ limit: UInt32) -> Int {
         limit == 0
             ? CatalogueLimits.entriesPerAnswerMax

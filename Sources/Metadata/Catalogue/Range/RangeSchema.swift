@@ -6,7 +6,7 @@ import Core
 /// then a short description of the body; inline and long bodies have rows of their own in
 /// `bodies`.
 enum RangeSchema {
-    /// Every chunk that a row of `heads`, `parts` or `garbage` names, under
+    /// Every chunk that a row of `heads`, `parts` or `garbage` references, under
     /// ``NamedChunks/key(_:)``.
     static let named = "CREATE TABLE named (chunk BLOB PRIMARY KEY) WITHOUT ROWID"
 
@@ -30,8 +30,8 @@ enum RangeSchema {
             PRIMARY KEY (bucket, key, upload)
         ) WITHOUT ROWID
         """,
-        // Of uploads under way, of completed objects, and of removed ones until their chunks are
-        // gone. value: Part without body and offset.
+        // The parts of uploads in progress, of completed objects, and of removed ones until their
+        // chunks are deleted. value: Part without body and offset.
         """
         CREATE TABLE parts (
             upload BLOB NOT NULL, number INTEGER NOT NULL,

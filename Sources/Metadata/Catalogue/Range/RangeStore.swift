@@ -10,9 +10,10 @@ package final class RangeStore: SQLiteStore, @unchecked Sendable {
         super.init(file: file)
     }
 
-    /// Opens the range's file, or makes a new one where there is none.
+    /// Opens the range's file, or creates it.
     ///
-    /// - Parameter rules: What the program knows: another's, in simulations.
+    /// - Parameter rules: The feature versions that the binary supports. Simulations pass those of
+    ///   another release.
     /// - Throws: ``CatalogueError`` of each kind but `gap`.
     package static func open(
         path: String, range: RangeID, rules: CatalogueRules = .current, space: FileSpace = .kept,

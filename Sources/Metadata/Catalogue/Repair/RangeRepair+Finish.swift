@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// Making the tables and counters agree with the rows that there are.
+/// The last step of a repair, which makes the tables and counters agree with the recovered rows.
 extension RangeRepair {
     /// Tables whose lost rows are reported in another way, are derived, or do not matter.
     private static let accountedFor: Set<String> = [
@@ -67,7 +67,7 @@ extension RangeRepair {
         }
     }
 
-    /// The body that was read, if all that it needs is there by now.
+    /// The body that was read, if all rows that it refers to have been recovered.
     private func usableBody(of waiting: Bodiless) throws -> ProtoBody? {
         guard let body = waiting.body else { return nil }
         if case .multipart(let multipart) = body.kind {
@@ -113,7 +113,8 @@ extension RangeRepair {
         }
     }
 
-    /// Their chunks stay on the storage nodes, where salvage finds them.
+    /// Drops the parts that no object claims. Their chunks stay on the storage nodes, where salvage
+    /// finds them.
     private func releaseUnclaimed() throws {
         var count = Int(try connection.integer("SELECT count(*) FROM unclaimed") ?? 0)
         let parts = try connection.prepare(

@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// Taking rows from the log, a backup and owner records.
+/// Recovers lost rows from the Raft log, a backup and the chunks' owner records.
 extension RangeRepair {
     /// A command that the damaged file had applied. It may have been refused, or undone since.
     package func offer(command bytes: [UInt8]) throws {
@@ -153,7 +153,7 @@ extension RangeRepair {
                 try table.find(name.bucket, name.key, version: version.head.version) == nil
             else { return false }
             (version.position, version.noncurrentMs) = (position, change.time)
-            // They may be those of another lost version.
+            // The tags may be those of another lost version.
             if candidate.position == nil, !tagged.isEmpty { lostTags.insert(name) }
         }
         version.tags = try table.tags(name.bucket, name.key, id: tagged)

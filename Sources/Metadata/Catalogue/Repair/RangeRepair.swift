@@ -6,7 +6,7 @@ import SQLite
 /// Builds a consistent range from the readable rows of a damaged one. Blocks.
 ///
 /// A lost row leaves its body or its chunk references behind. An older source's row is taken only
-/// if it names such an *unclaimed* body, so no deleted or replaced content returns.
+/// if it references such an *unclaimed* body, so no deleted or replaced content returns.
 ///
 /// 1. ``init(of:from:into:rules:now:)``
 /// 2. ``offer(backupAt:)``; ``offer(command:)``, newest first; ``offer(_:)``
@@ -77,7 +77,7 @@ package final class RangeRepair {
         try findUnclaimed(buckets: rescue.incomplete.contains("bucket_usage") ? buckets : [])
     }
 
-    /// Whether anything is left for another source to explain.
+    /// Whether anything is missing that the log, a backup or owner records could supply.
     package var needsSources: Bool { !rescue.incomplete.isEmpty || !bodiless.isEmpty }
 
     /// The chunks whose owner records could name an object: the unclaimed ones, and the first of
@@ -193,7 +193,7 @@ package final class RangeRepair {
         }
     }
 
-    /// - Returns: Whether the object is whole.
+    /// - Returns: Whether the object is intact.
     private func claim(_ version: StoredVersion, head: ProtoObjectHead, body: ProtoBody?) throws
         -> Bool
     {
@@ -214,7 +214,7 @@ package final class RangeRepair {
         return true
     }
 
-    /// A row that names a chunk of an object is dropped. The sweep finds its other chunks.
+    /// Drops a garbage row that lists a chunk of a live object. The sweep finds its other chunks.
     private func claimGarbage() throws {
         let rows = try connection.prepare("SELECT row, chunks FROM garbage WHERE upload IS NULL")
         while try rows.step() {
@@ -249,7 +249,7 @@ package final class RangeRepair {
 }
 
 extension BucketUsage {
-    /// The settings that keep the most, for a bucket that has this version.
+    /// Infers from one of its versions the bucket settings that preserve the most data.
     fileprivate mutating func infer(from version: StoredVersion) {
         if !version.id.isEmpty || !version.isInHeads { settings.versioning = .enabled }
         if version.state.hasRetention || version.state.legalHold == .on {

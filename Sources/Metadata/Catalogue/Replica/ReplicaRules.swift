@@ -4,7 +4,8 @@ import Messages
 
 // The rules by which sites reach the same state, whatever the order in which changes arrive. Pure.
 
-/// Draws the sequences of a replicated bucket: by the time, but above all that the bucket has seen.
+/// Assigns the sequences of a replicated bucket. They follow the clock, but exceed every sequence
+/// that the bucket has seen.
 enum HybridClock {
     private static let timeShift: Int64 = 19
     /// In the year 2179. Its sequence is still well below ``VersionID/replicaSequenceEnd``.

@@ -42,7 +42,7 @@ package final class ChecksumConversion: Sendable {
             path: path, machine: file.machine, identity: file.identity, space: file.space,
             opening: .unchecked)
         copy.withLock { $0 = opened }
-        // Waits for a snapshot here, where that stops no write.
+        // Waits here for a snapshot in progress, because waiting here blocks no write.
         file.snapshots.withLock { _ in }
         for _ in 0..<Self.batchesMax {
             guard !interruption.isRequested, try advance(opened) else { break }
@@ -50,7 +50,8 @@ package final class ChecksumConversion: Sendable {
         _ = try opened.checkpoint()
     }
 
-    /// To be called where `apply` is. After an error, the store is usable if it is still open.
+    /// Swaps the files. Call it on the thread that calls `apply`. After an error, the store is
+    /// usable if it is still open.
     package func finish() throws(CatalogueError) {
         guard file.snapshots.withLockIfAvailable({ _ in true }) == true else {
             throw .failed(path: file.path, detail: "a snapshot is being written")

@@ -4,14 +4,16 @@ import SQLite
 
 /// Remembers commands and their first results, so that a repeated command is applied once.
 ///
-/// A repeat is the same bytes: same id, same time. Rows lie in the order of the proposers' times,
-/// so that new ones are appended and old ones cut off in front; a lookup touches the last pages.
+/// A repeat is the same bytes: same id, same time. Rows are ordered by the proposers' times, so new
+/// ones are appended, old ones are pruned from the front, and a lookup touches the last pages.
 ///
-/// Old commands are forgotten by counted commands, never by a clock of this machine: after every
-/// `ledgerBlock` commands the least time among them counts as the present, so that one proposer
-/// whose clock is ahead makes nobody forget. What may have been forgotten is refused: what is not
-/// newer than the newest command that was deleted. The window itself is no measure of that: should
-/// a clock that is a day ahead move it, nobody else could write for a day.
+/// Pruning is driven by the count of commands, never by this machine's clock. After every
+/// `ledgerBlock` commands, the earliest time among them counts as the present, so one proposer
+/// whose clock is ahead cannot cause early pruning.
+///
+/// A command that may have been pruned is refused: one that is not newer than the newest pruned
+/// command. Refusing by the time window instead would be wrong: if a clock that is a day ahead
+/// moved the window, no other proposer could write for a day.
 enum CommandLedger {
     static let schema = [
         """
@@ -55,7 +57,7 @@ enum CommandLedger {
         if count % CatalogueLimits.ledgerBlock == 0 { try prune(in: writer) }
     }
 
-    /// Deletes what lies before the window, or is too much.
+    /// Deletes the commands that are older than the window, or beyond the limit on their number.
     private static func prune(in writer: StoreWriter) throws(SQLiteError) {
         let connection = writer.connection
         var horizon = writer.registers[.blockTime] - CatalogueLimits.ledgerMilliseconds

@@ -21,7 +21,7 @@ package enum FileSpace: Hashable, Sendable {
         if case .returned(let bytes) = self { bytes } else { CatalogueLimits.writeAheadBytesKept }
     }
 
-    /// Whether the writer itself copies back a write-ahead log of this length.
+    /// Whether the writer itself checkpoints a write-ahead log of this length.
     func isCheckpointDue(writeAheadPages pages: Int) -> Bool {
         // A reader may hold the log (a snapshot is being written): do not try at every commit.
         if pages > CatalogueLimits.writeAheadPagesMax { return pages % 64 == 0 }

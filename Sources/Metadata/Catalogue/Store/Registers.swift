@@ -1,8 +1,9 @@
 import SQLite
 
-/// Small numbers that most commands change: kept in memory, written once per batch.
+/// A store's counters and other small numbers. Most commands change some, so they are kept in
+/// memory, and written to the table `registers` once per batch.
 struct Registers {
-    /// Position of a number in the table; positions are never used again.
+    /// The slot of each number in the table. A slot is never reused.
     enum Name: Int, CaseIterable {
         case applied = 1
         // The ledger of commands.
@@ -10,7 +11,7 @@ struct Registers {
         case ledgerRows = 3
         case blockTime = 4
         case forgottenBefore = 5
-        // The rules in force, and what simulations of the next ones count.
+        // The active feature version, and the count of entries that a simulated next release keeps.
         case rules = 6
         case simulatedCount = 7
         // A range of the object index.

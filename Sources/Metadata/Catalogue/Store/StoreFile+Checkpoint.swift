@@ -1,8 +1,8 @@
 import Core
 import SQLite
 
-/// Who copies back the write-ahead log of a large file. With random keys each row dirties a page of
-/// its own, and writing those would keep `apply` waiting for seconds.
+/// The state of checkpoints on another thread, which a large file needs. With random keys each row
+/// dirties a page of its own, and writing those would keep `apply` waiting for seconds.
 struct BackgroundCheckpoints: Sendable {
     /// Starts a checkpoint on another thread. `nil`: the writer does it.
     var start: (@Sendable () -> Void)?
@@ -11,7 +11,7 @@ struct BackgroundCheckpoints: Sendable {
     var startedAtPages: Int = 0
 }
 
-/// Copying the write-ahead log back.
+/// Checkpoints: copying the write-ahead log into the file.
 extension StoreFile {
     var checkpointsInBackground: Bool { background.withLock { $0.isLarge && $0.start != nil } }
 
@@ -40,8 +40,9 @@ extension StoreFile {
         start?()
     }
 
-    /// Copies the write-ahead log back in passes: the long ones beside `apply`, then, with `apply`
-    /// kept out, the little that came meanwhile; only so the log ever begins anew.
+    /// Checkpoints in passes. The long ones run concurrently with `apply`. The last one blocks
+    /// `apply` and copies the few pages written meanwhile; without it, the log would never be
+    /// reset.
     func checkpoint() throws(CatalogueError) -> UInt64 {
         if Mutation.isOn(.checkpointWithoutCopy) {
             return try finishCheckpoint(index: appliedIndex, isComplete: true)
@@ -64,7 +65,8 @@ extension StoreFile {
         }
     }
 
-    /// Where a reader kept the log from being copied, the log itself is synced: as durable.
+    /// If a reader kept the log from being copied completely, the log itself is synced, which is
+    /// equally durable.
     private func finishCheckpoint(
         index: UInt64, isComplete: Bool
     ) throws(CatalogueError) -> UInt64 {

@@ -35,15 +35,15 @@ extension StoreFile {
             } else {
                 try StoreSchema.upgrade(connection, path: path, machine: machine)
             }
-            // A new file or a snapshot had a rollback journal until now. Were it back after a power
-            // cut, it would be played over what a checkpoint has brought meanwhile.
+            // A new file or a snapshot had a rollback journal until now. If a power cut brought
+            // that journal back, it would be replayed over the pages of a later checkpoint.
             try FileSync.syncDirectory(of: path)
             return (try StoreWriter(connection: connection), try StoreSchema.note(on: connection))
         }
     }
 
     func close() {
-        // What cannot be copied back now is recovered from the log at the next start.
+        // If the checkpoint fails, the next start recovers from the log.
         if isOpen.exchange(false, ordering: .relaxed) { _ = try? checkpoint() }
         writer.withLock { $0 = nil }
         checkpointer.withLock { $0 = nil }

@@ -22,7 +22,7 @@ package enum CatalogueFiles {
         return try StoreFile.describe(file, bytes: FileSync.size(path) ?? 0)
     }
 
-    /// Takes the files of a closed store away, durably.
+    /// Removes the files of a closed store, durably.
     ///
     /// - Parameter target: Replaced by them, in the same file system; `nil` deletes them.
     package static func discard(_ path: String, keepingAt target: String?) throws(CatalogueError) {
@@ -39,7 +39,7 @@ package enum CatalogueFiles {
     }
 }
 
-/// Snapshots: a copy of the file's pages, and taking one in.
+/// Writing a snapshot, which is a copy of the file's pages, and installing one.
 extension StoreFile {
     /// Whether page checksums stand in for SQLite's own check, which reads in random order.
     static func isCheckedByPages(_ connection: SQLiteConnection, at path: String) -> Bool {
@@ -176,7 +176,7 @@ extension StoreFile {
             note: try StoreSchema.note(on: file), bytes: bytes)
     }
 
-    /// Removes a store's files, for a replica that begins anew.
+    /// Removes a store's files, for a replica that is rebuilt.
     static func removeFiles(at path: String) throws(CatalogueError) {
         try CatalogueError.at(path) { try FileSync.removeDatabase(path) }
     }

@@ -1,16 +1,16 @@
 import SQLite
 import Synchronization
 
-/// The part that all stores share: one SQLite file in WAL mode, one connection that writes, a few
-/// that read, one that copies the write-ahead log back.
+/// The part that all stores share: one SQLite file in WAL mode, with one connection that writes, a
+/// few that read, and one that runs checkpoints.
 ///
 /// ```
 /// apply ──▶ writer ──▶ file-wal ──checkpoint──▶ file
-/// answer ─▶ reader 0…3 (a free one)   each answer from one committed state
+/// answer ─▶ reader 0…3 (a free one)   each response from one committed state
 /// ```
 ///
-/// A commit is not synced (`synchronous = NORMAL`): what a power cut takes is replayed from the
-/// Raft log, which is kept from ``durableIndex`` on.
+/// A commit is not synced (`synchronous = NORMAL`). Commits that a power cut loses are replayed
+/// from the Raft log, which is kept from ``durableIndex`` on.
 final class StoreFile: Sendable {
     /// One reading connection, opened when first needed.
     final class ReaderSlot: Sendable {
@@ -26,7 +26,7 @@ final class StoreFile: Sendable {
     let writer = Mutex<StoreWriter?>(nil)
     let checkpointer = Mutex<SQLiteConnection?>(nil)
     let readers: [ReaderSlot]
-    /// Held while a snapshot is written or taken in: one after the other.
+    /// Held while a snapshot is written or installed, so that these never overlap.
     let snapshots = Mutex(())
     private let turn = Atomic<Int>(0)
     let applied = Atomic<UInt64>(0)
@@ -138,7 +138,7 @@ final class StoreFile: Sendable {
         }
     }
 
-    /// A digest that cannot read its span spoils the transaction, but must not stop the store: the
+    /// A digest that cannot read its span aborts the transaction, but must not stop the store: the
     /// batch is applied again, at most once for each digest in it.
     private func commitDespiteDigests(
         _ entries: [CatalogueEntry], note: [UInt8]?, by writer: StoreWriter
@@ -159,8 +159,8 @@ final class StoreFile: Sendable {
         }
     }
 
-    /// - Returns: `nil`, and nothing is applied, where an entry brings rules into force that the
-    ///   program doesn't know.
+    /// - Returns: `nil`, with nothing applied, if an entry activates a feature version that this
+    ///   binary does not support.
     private func commit(
         _ entries: [CatalogueEntry], note: [UInt8]?, by writer: StoreWriter
     ) throws(SQLiteError) -> [[UInt8]]? {
@@ -193,7 +193,7 @@ final class StoreFile: Sendable {
         }
     }
 
-    // MARK: Answering
+    // MARK: Queries
 
     func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] {
         try withReader { (connection) throws(SQLiteError) -> [UInt8] in

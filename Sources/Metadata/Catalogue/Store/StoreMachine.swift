@@ -2,10 +2,10 @@ import Core
 import Messages
 import SQLite
 
-/// The rules of one kind of store: what a command does and what a question finds. Stateless; all
-/// state is in the file.
+/// The logic of one kind of store: how it applies commands and serves queries. Stateless; all state
+/// is in the file.
 protocol StoreMachine: Sendable {
-    /// In the file's header, so that a file tells what it is.
+    /// Stored in the file's header, to identify the kind of store.
     var applicationID: Int64 { get }
     /// Of the tables below. Another version in a file is refused.
     var schemaVersion: Int64 { get }
@@ -14,12 +14,13 @@ protocol StoreMachine: Sendable {
     /// - Returns: `false` for a version that it does not know; then nothing was changed.
     func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool
     var schema: [String] { get }
-    /// What the program knows. A store, a snapshot or an entry that is beyond it is refused.
+    /// The feature versions that the binary supports. A store, a snapshot or an entry with a newer
+    /// one is refused.
     var rules: CatalogueRules { get }
     /// Tables that grow with the content; not read through at open in large files.
     var largeTables: Set<String> { get }
 
-    /// Applies one command and answers its result.
+    /// Applies one command and returns its result.
     ///
     /// The rule that makes a command atomic: everything is checked before anything is written. An
     /// error thrown stops the store.

@@ -1,6 +1,7 @@
 import SQLite
 
-/// Tables that every store has, and what tells one store's file from another's.
+/// Creates, verifies and upgrades a store's file: the tables that every store has, and the fields
+/// that identify its kind and range.
 enum StoreSchema {
     static let pageBytes = SQLiteConnection.pageBytes
 
@@ -32,14 +33,14 @@ enum StoreSchema {
         try connection.execute("COMMIT")
     }
 
-    /// Whether the file holds nothing yet (also: creating it was cut short).
+    /// Whether the file holds nothing yet, as is also the case after an interrupted creation.
     static func isEmpty(_ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
         let application = try connection.integer("PRAGMA application_id")
         let tables = try connection.integer("SELECT count(*) FROM sqlite_schema")
         return application == 0 && tables == 0
     }
 
-    /// Refuses a file that is not what it should be.
+    /// Refuses a file of another kind or range, one with an unknown version, and a damaged one.
     static func verify(
         _ connection: SQLiteConnection, path: String, machine: any StoreMachine, identity: Int64,
         check: Check

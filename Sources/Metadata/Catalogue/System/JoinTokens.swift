@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// The rows of join tokens: few, so that going through all of them costs nothing.
+/// The table of join tokens. It is small, so reading all of it is cheap.
 struct JoinTokens {
     let connection: SQLiteConnection
 
@@ -40,7 +40,8 @@ extension SystemChange {
         if all.contains(where: { $0.id == token.id }) {
             return result(.invalidCommand, "the token's id is taken")
         }
-        // By the proposer's clock, which all replicas see: they stay the same.
+        // Uses the proposer's clock, which is in the command, so all replicas remove the same
+        // tokens.
         let old = all.filter { $0.expiresMs < time - CatalogueLimits.joinTokenKeptMilliseconds }
         guard all.count - old.count < CatalogueLimits.joinTokensMax else {
             return result(.tooMany, "join tokens")

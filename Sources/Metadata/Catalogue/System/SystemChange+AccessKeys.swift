@@ -22,8 +22,8 @@ extension SystemChange {
         ).bind(1, key.id).bind(2, (try? key.serializedBytes()) ?? []).bind(3, revision).run()
     }
 
-    /// A new key, or a new seal for one that is there. Whoever seals a key anew has read it before,
-    /// and others may have disabled or deleted it since: neither is undone.
+    /// Adds a key, or replaces the encrypted secret of an existing one. A caller that re-encrypts a
+    /// key read it earlier, and the key may have been disabled or deleted since. Neither is undone.
     func putAccessKey(_ new: ProtoAccessKey) throws(SQLiteError) -> [UInt8] {
         if var key = try accessKey(new.id) {
             if key.sealedSecret != new.sealedSecret {
@@ -37,7 +37,8 @@ extension SystemChange {
             return result(.noSuchAccessKey)
         }
         if hasIAM, !new.iamUser.isEmpty { return result(.noSuchAccessKey) }
-        // A key that says when it was made was there already.
+        // A key with a creation time is being re-encrypted, so it must not be recreated after its
+        // deletion.
         if new.createdMs != 0, try wasDeleted(new.id) { return result(.noSuchAccessKey) }
         if writer.registers[.accessKeyCount] >= CatalogueLimits.accessKeysMax {
             return result(.tooMany, "access keys")
@@ -72,7 +73,7 @@ extension SystemChange {
         return result(.none)
     }
 
-    /// By the last deletions, which is long enough for a command on its way.
+    /// Searches only the change feed's recent deletions, which outlast any command in flight.
     private func wasDeleted(_ key: String) throws(SQLiteError) -> Bool {
         let row = try connection.statement("SELECT 1 FROM deletions WHERE kind = ?1 AND id = ?2")
         row.bind(1, SystemDeletion.accessKey.rawValue).bind(2, Data(key.utf8))

@@ -3,7 +3,8 @@ import Foundation
 import Messages
 import SQLite
 
-/// The hold, and the timelines that begin with one.
+/// The hold, which pauses all background deletion, and the start of a timeline, which sets the hold
+/// when the cluster continues from an older catalogue.
 extension SystemChange {
     func setHold(_ command: ProtoSetHold) throws(SQLiteError) -> [UInt8] {
         if try !StoredHold.read(on: connection).isSet {
@@ -29,7 +30,7 @@ extension SystemChange {
         writer.registers[.timeline] = timeline
         writer.registers[.revision] = max(writer.registers[.revision] + 1, timeline)
         writer.registers[.epoch] = max(writer.registers[.epoch] + 1, timeline)
-        // No follower of an earlier timeline may be answered with differences.
+        // A follower of an earlier timeline must get the whole state, not the differences.
         writer.registers[.deletionsFrom] = writer.registers[.revision]
         for var node in try coordinators()
         where command.hasSoleCoordinator || command.remove.contains(node.id) {
@@ -45,7 +46,7 @@ extension SystemChange {
         return requestCensus()
     }
 
-    /// Past the limit on nodes, if need be: a restore must not fail for it.
+    /// May exceed the limit on nodes, because a restore must not fail for that.
     private func add(coordinator: ProtoNode) throws(SQLiteError) {
         var node = coordinator
         node.membership = .member

@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// Nodes and what they are to the cluster.
+/// Registration of nodes, and changes to their membership.
 extension SystemChange {
     func node(_ id: Data) throws(SQLiteError) -> ProtoNode? {
         let row = try connection.statement("SELECT value FROM nodes WHERE id = ?1")
@@ -31,7 +31,7 @@ extension SystemChange {
                 return result(.noSuchNode, "the node was removed from the cluster")
             }
             if old.role != new.role { return result(.invalidCommand, "a node keeps its role") }
-            // How a node is to the cluster is decided by SetMembership alone.
+            // Only SetMembership changes the membership of an existing node.
             node.membership = Mutation.isOn(.returnEndsDrain) ? new.membership : old.membership
             node.joinedMs = old.joinedMs
             if writer.rules >= 2 { node.wasDraining = old.wasDraining }
@@ -75,7 +75,7 @@ extension SystemChange {
         return try row.step() ? Int(row.integer(0)) : 0
     }
 
-    /// Two living nodes may not share a label. One that is lost may be replaced under its label.
+    /// Two live nodes may not share a name. A lost node may be replaced by one of the same name.
     private func isLabelTaken(_ node: ProtoNode) throws(SQLiteError) -> Bool {
         guard isLiving(node.membership), !node.label.isEmpty else { return false }
         let rows = try connection.statement(
@@ -90,9 +90,11 @@ extension SystemChange {
         membership == .member || membership == .draining
     }
 
-    /// Room for one more node: of the removed ones, the one removed first is forgotten; where there
-    /// is none, the gateway lost first, which kept nothing. What other lost nodes keep may still be
-    /// needed (decision 14).
+    /// Makes sure that one more node fits. A full table drops the node that was removed first; if
+    /// there is none, the gateway that was lost first, which stored nothing. The data on other lost
+    /// nodes may still be needed (decision 14).
+    ///
+    /// - Returns: `false` if the node does not fit.
     private func makeRoom() throws(SQLiteError) -> Bool {
         let count = try connection.statement(
             "SELECT count(*) FROM nodes WHERE membership IN (1, 2)")

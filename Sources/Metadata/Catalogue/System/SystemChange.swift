@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// One command of the system range at work. Everything is checked before anything is written; each
+/// Applies one command to the system range. Everything is checked before anything is written; each
 /// command that changes something takes the next revision.
 struct SystemChange {
     let writer: StoreWriter
@@ -94,7 +94,7 @@ struct SystemChange {
                 $0.forgottenBeforeMs = writer.registers[.forgottenBefore]
             }
         }
-        // Encoding to memory fails for text that is no UTF-8 only, which decoding refused.
+        // Encoding fails only for text that is not UTF-8, which decoding has refused.
         return (try? result.serializedBytes()) ?? []
     }
 
@@ -144,7 +144,7 @@ struct SystemChange {
 
     // MARK: The change feed
 
-    /// Remembers a deletion for those who follow, and forgets the oldest.
+    /// Records a deletion for the change feed, and drops the oldest one beyond the limit.
     func addDeletion(_ kind: SystemDeletion, _ id: Data) throws(SQLiteError) {
         try connection.statement("INSERT INTO deletions (revision, kind, id) VALUES (?1, ?2, ?3)")
             .bind(1, nextRevision()).bind(2, kind.rawValue).bind(3, id).run()
@@ -158,7 +158,8 @@ struct SystemChange {
         let key = isKey ? oldest.text(2) : nil
         oldest.reset()
         if let key { try revocations?.add(.accessKey, key) }
-        // A new timeline has moved it past all deletions of the one before.
+        // A new timeline may already have raised this register past all deletions of the previous
+        // one.
         writer.registers[.deletionsFrom] = max(writer.registers[.deletionsFrom], revision)
         try connection.statement("DELETE FROM deletions WHERE revision = ?1")
             .bind(1, revision).run()

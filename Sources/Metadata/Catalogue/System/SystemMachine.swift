@@ -3,7 +3,8 @@ import Foundation
 import Messages
 import SQLite
 
-/// The rules of the system range; what each command does is in the files beside this one.
+/// The state machine of the system range. It decodes and validates each command, consults the
+/// ledger of recent commands, and passes a new one to ``SystemChange``.
 struct SystemMachine: StoreMachine {
     let applicationID: Int64 = 0x4453_5453  // "DSTS"
     let schemaVersion: Int64 = 2
@@ -47,7 +48,7 @@ struct SystemMachine: StoreMachine {
     }
 }
 
-/// What a command may not be, whatever the state.
+/// Stateless validation of the system range's commands. Each check returns the problem, or `nil`.
 enum SystemLimits {
     static func broken(by kind: ProtoSystemCommand.OneOf_Kind, version: Int) -> String? {
         switch kind {

@@ -4,7 +4,7 @@ import Messages
 import SQLite
 import SwiftProtobuf
 
-/// Answers questions about the system range from one committed state.
+/// Serves queries about the system range from one committed state.
 struct SystemReader {
     let connection: SQLiteConnection
 
@@ -67,7 +67,7 @@ struct SystemReader {
     }
 
     private func bytes(_ fill: (inout ProtoSystemAnswer) -> Void) -> [UInt8] {
-        // Encoding to memory fails for text that is no UTF-8 only, which decoding refused.
+        // Encoding fails only for text that is not UTF-8, which decoding has refused.
         (try? ProtoSystemAnswer.with(fill).serializedBytes()) ?? []
     }
 
@@ -197,7 +197,7 @@ struct SystemReader {
         let revision = try Registers.read(.revision, on: connection)
         let forgotten = try Registers.read(.deletionsFrom, on: connection)
         let asked = Int64(clamping: since)
-        // Ahead of us: what the asker has is of another history.
+        // A caller that is ahead of this range has its state from another history.
         let isFull = since == 0 || asked < forgotten || asked > revision
         let from = isFull ? 0 : asked
         var changes = ProtoChanges()
@@ -218,7 +218,7 @@ struct SystemReader {
         changes.iamRevision = UInt64(try Registers.read(.iamRevision, on: connection))
         changes.targetsRevision = UInt64(try Registers.read(.targetsRevision, on: connection))
         changes.migrationRevision = UInt64(try Registers.read(.migrationRevision, on: connection))
-        // Every node asks every second, and no row is newer than the range.
+        // Fast path: every node polls every second, and no row is newer than the range's revision.
         if from == revision, !isFull { return changes }
         if try Registers.read(.rangesRevision, on: connection) > from {
             let rows = try connection.statement("SELECT value FROM ranges ORDER BY range")
@@ -286,7 +286,7 @@ struct SystemReader {
         let rows = try connection.statement(
             "SELECT kind, id FROM deletions WHERE revision > ?1 ORDER BY revision")
         rows.bind(1, from)
-        // One that was made again after it was deleted is there.
+        // A key or user that was created again after its deletion is not reported as deleted.
         let present = Set(changes.accessKeys.map(\.id))
         let presentUsers = Set(changes.users.map(\.name))
         var (buckets, keys, users): ([UInt64], [String], [String]) = ([], [], [])

@@ -90,7 +90,7 @@ enum SystemSchema {
     ]
 }
 
-/// What a row of the deletions was.
+/// The kind of item that a row of `deletions` refers to.
 enum SystemDeletion: Int64 {
     /// id: the bucket's, eight bytes, big-endian.
     case bucket = 1

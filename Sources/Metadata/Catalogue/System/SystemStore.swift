@@ -4,9 +4,10 @@ import Messages
 /// The system range (nodes, the cluster map, buckets, access keys): a deterministic state machine
 /// in one SQLite file. See <doc:Catalogue>.
 package final class SystemStore: SQLiteStore, @unchecked Sendable {
-    /// Opens the range's file, or makes a new one where there is none.
+    /// Opens the range's file, or creates it.
     ///
-    /// - Parameter rules: What the program knows: another's, in simulations.
+    /// - Parameter rules: The feature versions that the binary supports. Simulations pass those of
+    ///   another release.
     /// - Throws: ``CatalogueError`` of each kind but `gap`.
     package static func open(
         path: String, rules: CatalogueRules = .current, opening: StoreOpening = .checked
@@ -17,8 +18,8 @@ package final class SystemStore: SQLiteStore, @unchecked Sendable {
         return SystemStore(file: file)
     }
 
-    /// Everything with a revision above `since`; all there is for 0, or where the deletions since
-    /// then are forgotten. What `answer` says to `GetChanges`, without the wire.
+    /// Everything with a revision above `since`; the whole state for 0, or if the deletions since
+    /// then are no longer kept. It is the decoded response to `GetChanges`.
     package func changes(since revision: UInt64) throws(CatalogueError) -> ProtoChanges {
         let query = ProtoSystemQuery.with { $0.getChanges.since = revision }
         let bytes = try file.answer((try? query.serializedBytes()) ?? [])

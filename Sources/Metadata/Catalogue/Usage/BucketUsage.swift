@@ -5,7 +5,7 @@ import Messages
 /// What one bucket holds, its quota and its settings: a row of `bucket_usage`. Pure.
 ///
 /// Objects and uploads from before feature version 3 are counted in key order, a page at a time.
-/// Until then a change to one of them is left out, because the count will find its result.
+/// Until then a change to an uncounted one is left out, because the count will find its result.
 struct BucketUsage {
     struct Amount {
         var objects: Int64 = 0
