@@ -29,7 +29,8 @@ extension ProtoChangeRule {
 }
 
 extension ProtoConsumerSpec {
-    /// A version that replication has taken stays with it when its tags no longer match.
+    /// The rule that applies to a version. Once replication has selected a version, it stays
+    /// selected even if its tags no longer match.
     package func decidingRule(
         key: Data, tags: [ProtoTag], state: ProtoReplicationState
     ) -> ProtoChangeRule? {

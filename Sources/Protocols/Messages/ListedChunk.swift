@@ -38,7 +38,7 @@ package struct ListedChunk: Sendable {
     package var row: [UInt8] { id.bytes + UInt32(plainBytes).bigEndianBytes + locator }
     package var position: Int { Int(Self.number(locator[..<4])) }
 
-    /// Its check of a customer's key is present or not, but empty.
+    /// The wrapped data key. Its `customerKey` is empty: only its presence is stored.
     package var key: ProtoWrappedKey {
         var key = ProtoWrappedKey()
         key.kek = Self.number(locator[4..<12])
