@@ -2,31 +2,31 @@ import Core
 import Messages
 import Wire
 
-/// A fault that waits for a call, and strikes one of its two nodes in the middle of it.
+/// An RPC-triggered fault: it waits for a call, and hits the caller or the callee during it.
 ///
-/// A snapshot, a vote or the commit of a move takes milliseconds of a world's minutes: faults that
-/// go by the clock hardly ever meet one.
+/// A snapshot, a vote or the commit of a move takes milliseconds in a run of minutes, so faults
+/// that are scheduled by time hardly ever hit one.
 package struct Ambush: Sendable {
     enum Blow: CaseIterable {
         case reset, cutLink, cutOff, kill, stop, powerCut, freeze, slowDisk, fullDisk, failingDisk
     }
 
-    /// What those of a scenario are like.
+    /// A scenario's parameters for these faults.
     struct Settings {
-        /// Resets are over at once, so a world bears more of them.
+        /// Resets are over at once, so a run tolerates more of them.
         var blows = Blow.allCases + [.reset, .reset, .reset]
-        /// What they wait for; `nil`: any call.
+        /// The methods that trigger a fault; `nil`: any.
         var methods: Set<Method>?
-        /// Whether they strike only who has just answered, and has yet to act on what it was sent.
+        /// Whether to hit only a callee that has just responded, and has yet to act on the request.
         var followAnswers = false
     }
 
     let blow: Blow
-    /// Milliseconds, where the blow lasts.
+    /// The duration in milliseconds, for the kinds that have one.
     let lasts: UInt64
-    /// Sorts of calls that the world has seen more often than this pass.
+    /// Kinds of calls that the run has seen more often than this do not trigger it.
     let sightingsMax: Int
-    /// Nanoseconds after the sighting: at once, within a trip or a sync, or within a few of them.
+    /// Nanoseconds after the trigger: zero, or up to one or a few round trips or syncs.
     let delay: UInt64
     let isForCaller: Bool
 
@@ -56,12 +56,12 @@ package struct Ambush: Sendable {
     }
 }
 
-/// The ambushes of a world that have yet to strike.
+/// Holds a run's armed RPC-triggered faults, and decides which calls trigger them.
 ///
-/// The n-th call of a sort is struck with a chance of 1 in n + 1: so each sort gets about as many
-/// blows as any other, however rare it is, and a new method or command gets them unasked.
+/// The n-th call of a kind triggers one with a probability of 1 in n + 1. Rare kinds therefore get
+/// about as many faults as common ones, and a new method or command is covered automatically.
 final class Ambushes {
-    /// Given the blow, and what it has met.
+    /// Injects a fault. The string describes the call that triggered it.
     typealias Strike = @Sendable (Disaster.Kind, String) -> Void
 
     private struct Sighting: Hashable {
@@ -73,7 +73,7 @@ final class Ambushes {
     private let time: SimulatedTime
     private let settings: Ambush.Settings
     private var counts: [Sighting: Int] = [:]
-    /// No more than the plan has.
+    /// Bounded by the size of the fault plan.
     private var waiting: [(ambush: Ambush, strike: Strike)] = []
     private var isOver = false
 
@@ -87,7 +87,7 @@ final class Ambushes {
     func end() { (isOver, waiting) = (true, []) }
 
     func saw(_ call: SeenCall, _ moment: SeenCall.Moment) {
-        // No network is between a node and itself.
+        // A node's calls to itself do not cross the network.
         guard !isOver, call.caller != call.callee, settings.methods?.contains(call.method) != false,
             moment == .answered || !settings.followAnswers
         else { return }
@@ -106,7 +106,7 @@ final class Ambushes {
 }
 
 extension SeenCall {
-    /// Where one method carries many sorts of things, which this is: " (fenceBucket)".
+    /// The kind of command or message, for methods that carry many: " (fenceBucket)".
     fileprivate var subject: String {
         switch method {
         case .propose:
@@ -118,7 +118,7 @@ extension SeenCall {
             guard let message = request.decoded(as: ProtoRaftBatch.self)?.messages.first else {
                 return ""
             }
-            // What the leader proposes by itself, such as a move, shows in its entries alone.
+            // The leader's own proposals, such as moves, appear only in its log entries.
             switch message.append.entries.first?.payload {
             case .command(let bytes) where RangeID(rawValue: message.range) == .system:
                 return Self.name(of: try? ProtoSystemCommand(serializedBytes: bytes).kind)

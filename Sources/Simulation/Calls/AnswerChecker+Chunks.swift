@@ -4,9 +4,9 @@ import ClusterView
 import Messages
 import StorageNode
 
-/// What storage nodes promise by their answers: see chunk.proto.
+/// Checks the guarantees that storage nodes give in their responses; see chunk.proto.
 extension AnswerChecker {
-    /// Who acknowledges a chunk has it, and is one of those where readers will look for it.
+    /// A node that acknowledges a chunk must have it, and must be one of its replica nodes.
     func write(
         _ request: ProtoWriteChunkRequest, to node: SimulatedNode
     ) -> ((ProtoWriteChunkReply) -> Void)? {
@@ -43,7 +43,7 @@ extension AnswerChecker {
         }
     }
 
-    /// A list for a move is final: by an older map the node would go on taking chunks.
+    /// A listing for a move must be final: with an older map, the node would still accept chunks.
     func list(
         _ request: ProtoListChunksRequest, on node: SimulatedNode
     ) -> ((ProtoListChunksReply) -> Void)? {
@@ -55,7 +55,8 @@ extension AnswerChecker {
         }
     }
 
-    /// What is not told as failed is there, and so is what was there before, good or bad.
+    /// The node must have every chunk that it does not report as failed, and every copy that it had
+    /// before, even a corrupt one.
     func pull(
         _ request: ProtoPullChunksRequest, by node: SimulatedNode
     ) -> ((ProtoPullChunksReply) -> Void)? {
@@ -72,8 +73,8 @@ extension AnswerChecker {
         }
     }
 
-    /// The sources drop their copies on the strength of this answer: the taker has all of them.
-    /// With fragments, that is true only of the source that it replaces.
+    /// The sources drop their copies because of this response, so the destination must have all of
+    /// them. With fragments, that holds only for the source that it replaces.
     func move(
         _ request: ProtoPullPartitionRequest, to node: SimulatedNode
     ) -> ((ProtoPullPartitionReply) -> Void)? {
@@ -96,7 +97,8 @@ extension AnswerChecker {
         }
     }
 
-    /// Whether no node has a tombstone of it, for certain: one is reason enough to copy nothing.
+    /// Whether it is certain that no node has a tombstone for the chunk. A single tombstone is a
+    /// valid reason not to copy it.
     private func isWanted(_ chunk: ChunkID) -> Bool {
         nodes.filter { $0.role == .storage }.allSatisfy {
             let copy = Holder($0)?.copy(of: chunk)
@@ -104,17 +106,17 @@ extension AnswerChecker {
         }
     }
 
-    /// By the newest map that any storage node has.
+    /// Whether the node is no replica node of the partition, by the newest map of any storage node.
     private func isStranger(_ node: NodeID, to partition: PartitionID) -> Bool {
         let maps = nodes.compactMap { $0.process?.storage?.map }
         return maps.max { $0.revision < $1.revision }?[partition].nodes.contains(node) == false
     }
 }
 
-/// A storage node's process, from the arrival of a request on.
+/// A view of one storage node's process, taken when a request arrives.
 private struct Holder {
     enum Copy {
-        /// Good or bad.
+        /// Intact or corrupt.
         case there
         case deleted
         case absent
@@ -137,7 +139,7 @@ private struct Holder {
         formerMap = storage.map
     }
 
-    /// Who is told to stop closes its store soon.
+    /// False during a shutdown, since the store is about to close.
     var isRunning: Bool { node.isAtWork && node.process?.storage === storage }
 
     func copy(of chunk: ChunkID) -> Copy {
@@ -164,7 +166,7 @@ private struct Holder {
         zip(formerMap[partition].nodes, formerMap[partition].next).contains { $0 == (node, id) }
     }
 
-    /// Not where it may have been dropped since, as a stray.
+    /// Whether the copy is missing. False if it may have been dropped as a stray since the request.
     func lacks(_ chunk: ChunkID) -> Bool {
         let (map, partition) = (storage.map, chunk.partition)
         return map.epoch(of: partition) == formerMap.epoch(of: partition)
@@ -172,7 +174,7 @@ private struct Holder {
             && copy(of: chunk) == .absent
     }
 
-    /// None where the store can't say.
+    /// Empty if the store cannot be listed.
     func chunks(of partition: PartitionID) -> [ChunkID] {
         guard isRunning else { return [] }
         return (try? store.list(partition, limit: .max).chunks) ?? []

@@ -5,34 +5,36 @@ import NIOCore
 import SwiftProtobuf
 import Wire
 
-/// Compares what a node answers with what its disk holds, at the moment in which the answer leaves.
+/// Compares each RPC response with the node's disk at the moment when the response is sent.
 ///
-/// Clients seldom notice a false answer: there are other copies, and later repairs. It takes a
-/// second fault at the right time, which few worlds have. Here the first one is enough.
+/// Clients seldom detect a false response, because of other copies and later repairs. That takes a
+/// second fault at the right time, which few runs have. This check needs only the first.
 final class AnswerChecker {
-    /// Given the answer.
+    /// Checks the bytes of a response.
     typealias Check = (ByteBuffer) -> Void
 
-    /// A look at a ledger takes long. A refusal that comes sooner was given at the door…
+    /// Reading the ledger of applied commands is slow, so fast responses are not checked. A refusal
+    /// within this time came before the command was proposed.
     private static let doorNanoseconds = SimulatedTime.milliseconds(50)
-    /// …and a command that is done sooner has seen no other leader meanwhile.
+    /// A command that completes within this time has seen no change of leader.
     private static let electionNanoseconds = SimulatedTime.milliseconds(1_000)
 
     let nodes: [SimulatedNode]
     let watch: ClusterWatch
     private let time: SimulatedTime
-    /// By command: how often it has reached a coordinator that did not say "nothing was done".
+    /// By command id: the attempts that reached a coordinator and were not refused as "not
+    /// executed".
     private var attempts: [Data: Int] = [:]
-    /// By command: who has held it for a while, and then said so.
+    /// By command id: the coordinator that held it for a while and then refused it.
     private var refusers: [Data: String] = [:]
 
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch) {
         (self.time, self.nodes, self.watch) = (time, nodes, watch)
     }
 
-    /// To be called where the request arrives.
+    /// Call this when the request arrives.
     ///
-    /// - Returns: `nil` where the answer promises nothing that could be looked at.
+    /// - Returns: `nil` if the response guarantees nothing that can be checked.
     func check(for call: SeenCall) -> Check? {
         switch call.method {
         case .propose: check(call, by: proposal)
@@ -65,8 +67,8 @@ final class AnswerChecker {
         return nil
     }
 
-    /// Who is told that nothing was done may undo all that the command needs. So when it comes
-    /// again, no ledger has it; and what is told as done is in the ledger.
+    /// After a refusal, the caller may discard all that the command needs, so the ledger must not
+    /// have the command when it is retried. A command reported as done must be in the ledger.
     private func proposal(
         _ request: ProtoProposeRequest, to node: SimulatedNode
     ) -> ((ProtoProposeReply) -> Void)? {
@@ -91,8 +93,8 @@ final class AnswerChecker {
         }
     }
 
-    /// Who answers has applied all that any leader had when the question came, whichever keys the
-    /// question is about.
+    /// The responding node must have applied all that any leader had when the query arrived,
+    /// whichever keys it reads.
     private func query(
         _ request: ProtoQueryRequest, to node: SimulatedNode
     ) -> ((ProtoQueryReply) -> Void)? {

@@ -1,25 +1,25 @@
 import NIOCore
 import Wire
 
-/// What one node asks of another, or tells it, as the network sees it.
+/// A request or one-way message between two nodes, as observed on the network.
 struct SeenCall {
     enum Moment {
         /// The request arrives; the node has yet to read it.
         case asked
-        /// Raw bytes pass, either way.
+        /// Stream data passes, in either direction.
         case streamed
-        /// The answer, or its head, leaves.
+        /// The response, or its head, is sent.
         case answered
     }
 
-    /// Names of nodes.
+    /// The nodes' names.
     let caller: String
     let callee: String
     let method: Method
     let request: ByteBuffer
 }
 
-/// Who listens in on all connections of a world.
+/// The observers of all connections in a run.
 struct CallListeners {
     let checker: AnswerChecker
     let drill: PowerDrill
@@ -27,9 +27,9 @@ struct CallListeners {
     let ambushes: Ambushes?
 }
 
-/// Follows the calls of one connection.
+/// Decodes the calls on one connection and passes them to the ``CallListeners``.
 final class CallTap {
-    /// Behind the method, in front of the message.
+    /// The header bytes between the method and the message.
     private static let requestRestBytes = 6
     private static let messageRestBytes = 2
 

@@ -1,9 +1,9 @@
 import NIOCore
 
-/// Finds the frames in one direction of a connection, by the format on Wire's page and without its
-/// code. Raw bytes of streams are passed over, not kept.
+/// Parses the frames in one direction of a connection. It follows the format on Wire's module page
+/// and shares no code with Wire. Stream data is skipped, not kept.
 struct FrameReader {
-    /// Those that tell of calls; all others are passed over.
+    /// The frame types that concern calls. All others are skipped.
     enum Kind: UInt8 {
         case request = 2
         case reply = 3
@@ -16,16 +16,16 @@ struct FrameReader {
     struct Frame: Equatable {
         var kind: Kind
         var stream: UInt32
-        /// The sender's last one on the stream.
+        /// Whether it is the sender's last frame on the stream.
         var isEnd: Bool
-        /// Empty for `data`, which is told of where it begins.
+        /// Empty for a `data` frame, which is reported as soon as its header is read.
         var payload: ByteBuffer
     }
 
     private static let prefaceBytes = 8
     private static let headerBytes = 12
 
-    /// The beginning of a frame whose end is yet to come.
+    /// The start of an incomplete frame.
     private var rest = ByteBuffer()
     private var bytesToPass = prefaceBytes
 

@@ -5,13 +5,13 @@ import NIOCore
 import Raft
 import RaftLog
 
-/// Looks at what a coordinator would have if its power went just as a promise leaves it: a vote,
-/// or the acknowledgement of entries (Raft, figure 2: "before responding to RPCs").
+/// Checks that a coordinator's vote or acknowledgement of entries would survive a power cut at the
+/// moment when it is sent (Raft paper, figure 2: "before responding to RPCs").
 ///
-/// A forgotten promise does harm only where a power cut, a rival and an election meet. Here none
-/// of them is needed. Copies of the disks are looked at, so the node notices nothing.
+/// A lost vote or entry does harm only if a power cut, a rival candidate and an election coincide.
+/// This check needs none of them. It reads copies of the disks, so the node is not affected.
 final class PowerDrill {
-    /// What a node has said in the last term in which it said anything.
+    /// What a node has acknowledged in the latest term in which it voted or acknowledged entries.
     private struct Promise {
         var term: UInt64
         var vote: NodeID?
@@ -20,12 +20,13 @@ final class PowerDrill {
 
     private struct Record {
         var promises: [RangeID: Promise] = [:]
-        /// What the catalogue had for good when it was looked at last.
+        /// The catalogue's durable applied index at the last check.
         var applied: [RangeID: UInt64] = [:]
         var nextDrill: UInt64 = 0
     }
 
-    /// Between two drills of a node, but for votes: each reads all of its log.
+    /// The interval between two checks of a node, since each reads its whole log. Votes are always
+    /// checked.
     private static let pauseNanoseconds = SimulatedTime.milliseconds(3_000)
 
     private let time: SimulatedTime
@@ -37,9 +38,9 @@ final class PowerDrill {
         coordinators = nodes.filter { $0.role == .coordinator }
     }
 
-    /// Who is to be given the batches of Raft's messages that leave by a new connection.
+    /// Returns the observer for the batches of Raft messages that a new connection sends.
     ///
-    /// - Returns: `nil` unless it is between coordinators.
+    /// - Returns: `nil` unless the connection is between coordinators.
     func listener(from caller: String, to callee: String) -> ((ByteBuffer) -> Void)? {
         guard let node = coordinators.first(where: { $0.name == caller }),
             let peer = coordinators.first(where: { $0.name == callee })?.process?.identity.node
@@ -53,8 +54,9 @@ final class PowerDrill {
         }
     }
 
-    /// Whether a batch is heartbeats and their answers alone, as most are: these promise nothing,
-    /// and need not be decoded. By the tags of raft.proto; in doubt it is not.
+    /// Whether a batch has only heartbeats and their replies, as most do. Those acknowledge nothing
+    /// and need not be decoded. It goes by the field tags of raft.proto, and returns `false` if
+    /// unsure.
     static func areHeartbeats(_ batch: ByteBuffer) -> Bool {
         let (envelope, range, term, heartbeat, reply): (UInt8, UInt8, UInt8, UInt8, UInt8) =
             (1 << 3 | 2, 1 << 3, 2 << 3, 7 << 3 | 2, 8 << 3 | 2)
@@ -126,7 +128,7 @@ final class PowerDrill {
         return try gap(before: groups.mapValues(\.mark.position.index.rawValue), node, &record)
     }
 
-    /// What a log has let go of, the catalogue has.
+    /// Checks that the catalogue durably has every entry that the log has compacted away.
     private func gap(
         before marks: [RangeID: UInt64], _ node: SimulatedNode, _ record: inout Record
     ) throws -> String? {

@@ -1,7 +1,8 @@
-/// One thing that goes wrong in a world, planned before the world begins, so that a failing plan
-/// can be played again with some of its disasters left out.
+/// One fault to inject. Faults are planned before the run starts, so that a failing plan can be
+/// replayed with some of them omitted.
 package struct Disaster: Sendable, CustomStringConvertible {
-    /// What a scenario names and weighs.
+    /// The categories of faults that a scenario lists with weights. ``ScenarioPlan`` turns each
+    /// into a ``Kind``.
     package enum Sort: Sendable {
         case kill, powerCut, everything, cut, mend, clockJump, slowDisk, slowNode, fullDisk
         case failingDisk, rot, wipe, wipeCoordinator, replaceNext, drain, depart
@@ -12,45 +13,50 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case corrupt
     }
 
+    /// A fault with its target nodes and its durations in milliseconds.
     package enum Kind: Sendable {
-        /// The process ends; what it wrote is on its disk, synced or not.
+        /// The process is killed. Its disk keeps all writes, synced or not.
         case kill(String, down: UInt64)
-        /// The process is told to end, and does so in good order.
+        /// The process shuts down gracefully.
         case stop(String, down: UInt64)
-        /// The machine ends: what was not synced is lost, torn or there.
+        /// The machine loses power. Unsynced writes are lost, torn or kept.
         case powerCut(String, down: UInt64)
+        /// All nodes crash at once.
         case everything(losesPower: Bool, downs: [UInt64])
+        /// A network partition between these nodes and all others.
         case cut([String], isOneWay: Bool)
-        /// All links are whole but those of one node.
+        /// All links are healed, and then one node is isolated.
         case cutOffAlone(String)
-        /// Two nodes lose sight of each other.
+        /// The link between two nodes is cut in both directions.
         case cutLink(String, String)
-        /// A coordinator loses sight of the other ones for a while. All other nodes reach it, and
-        /// it is back while they still wait for its answers.
+        /// A coordinator is cut off from the other coordinators for a while. All other nodes still
+        /// reach it, and it is reconnected while they are waiting for its responses.
         case depose(String, lasts: UInt64)
-        /// The connections that one node has made to another break.
+        /// The connections that one node has opened to another are reset.
         case reset(String, String)
+        /// All links are healed.
         case mend
-        /// What coordinators send to a node does not arrive, though they hear it.
+        /// The links from the coordinators to a node are cut, but not those in the other direction.
         case mute(String, lasts: UInt64)
         case clockJump(String, milliseconds: Int64)
-        /// The wall clock is ahead, or behind, for a while, and no other is.
+        /// One node's wall clock is ahead or behind for a while. All others are correct.
         case ahead(String, milliseconds: Int64, lasts: UInt64)
-        /// Each job of the disk takes up to so many milliseconds longer.
+        /// Each disk job takes up to `milliseconds` longer.
         case slowDisk(String, milliseconds: UInt64, lasts: UInt64)
-        /// All syncs take so long, and the system range's leader loses power. Both last until the
-        /// other coordinators serve.
+        /// All syncs take `milliseconds`, and the system range's leader loses power. Both last
+        /// until the other coordinators serve.
         case slowSyncs(milliseconds: UInt64)
-        /// The disk answers nothing; in the end the process is restarted.
+        /// The disk completes no I/O. At the end the process is restarted.
         case stuckDisk(String, lasts: UInt64)
-        /// The process does nothing, and goes on afterwards as if no time had passed.
+        /// The process is paused, and then resumes as if no time had passed.
         case freeze(String, lasts: UInt64)
-        /// All that leaves the node is late by up to so many milliseconds.
+        /// Everything that the node sends is late by up to `milliseconds`.
         case slowNode(String, milliseconds: UInt64, lasts: UInt64)
         case fullDisk(String, lasts: UInt64)
-        /// Syncs fail; after a while the disk is replugged, without what was not synced.
+        /// Syncs fail. After a while the disk is healed and the node restarts, without its unsynced
+        /// writes.
         case failingDisk(String, down: UInt64)
-        /// Bits of so many pages of chunks turn.
+        /// Bits flip in this many pages of chunks.
         case rot(String, pages: Int, seed: UInt64)
         /// A coordinator is killed, and one page of its catalogue or its Raft log is damaged.
         case corrupt(String, down: UInt64, seed: UInt64)
@@ -60,34 +66,35 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case wipe(String, down: UInt64)
         /// The next storage node in turn is replaced, if every chunk has all its copies.
         case replaceNext(down: UInt64)
-        /// The next coordinator in turn is told to go, if all are ready, and replaced once it says
-        /// that it may; otherwise it stays.
+        /// If all coordinators are ready, the next in turn gets a termination notice. It is
+        /// replaced if it reports in time that it may leave, and otherwise stays.
         case refreshNext(lasts: UInt64, down: UInt64)
         /// An instance refresh that starts new coordinators before it stops the old ones.
         case surge(SurgeRefresh)
-        /// A coordinator is away for so long that it is given up; when it is back, another goes.
+        /// A coordinator is down until it is marked lost. When it returns, another is killed.
         case relieve(String, by: String, away: UInt64)
-        /// The machine is gone for good, and nobody replaces it. It may have been stopped before.
+        /// The machine is permanently lost and not replaced. With `isStopped`, it shuts down first.
         case lose(String, isStopped: Bool)
-        /// An operator drains the node, and its machine is gone for good before that is done.
+        /// An operator drains the node, and its machine is permanently lost before the drain ends.
         case loseDrained(String, after: UInt64)
-        /// An operator drains the node, and takes it back later.
+        /// An operator drains the node, and cancels the drain later.
         case drain(String, lasts: UInt64)
-        /// An operator drains the node, which is away for a while meanwhile, and nothing else is
-        /// wrong: so it must be possible to remove it in the end. It is taken back then.
+        /// An operator drains the node, which is down for part of that time. There is no other
+        /// fault, so it must become removable. The drain is then cancelled.
         case retire(String, away: UInt64, lasts: UInt64)
-        /// The node is told that its machine is about to go, and asks to be drained; the machine
-        /// stays after all, and is taken back after a restart.
+        /// The node gets a termination notice and asks to be drained. The machine stays after all,
+        /// and the drain is cancelled after a restart.
         case depart(String, lasts: UInt64)
-        /// Storage nodes are away, and another's disk may be full, until the others have done all
-        /// that they can about it.
+        /// Storage nodes are down, and another's disk may be full, until the cluster has repaired
+        /// all that it can.
         case outage([String], full: String?)
+        /// A fault that is triggered by an RPC.
         case ambush(Ambush)
     }
 
-    /// Its place in the plan.
+    /// Its index in the plan.
     package var number: Int
-    /// Milliseconds since trouble began.
+    /// Milliseconds since the start of the fault phase.
     package var at: UInt64
     package var kind: Kind
 

@@ -2,7 +2,7 @@ import Core
 
 #if DST_MUTATIONS
     extension Mutation {
-        /// Where it is known to be noticed; all scenarios, in turn, where that is not known.
+        /// The scenario that is known to detect it, or all scenarios if none is.
         package var scenarios: [String] {
             KnownMutation.all.first { $0.mutation == self }.map { [$0.scenario] }
                 ?? Scenario.all.map(\.name)

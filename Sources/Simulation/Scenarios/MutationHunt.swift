@@ -3,11 +3,11 @@ import Core
 #if DST_MUTATIONS
     import Synchronization
 
-    /// Builds a bug in and plays worlds until one of them notices. That world is then played
-    /// without the bug as well: it must be well, or it has noticed something else.
+    /// Enables a mutation (a deliberate bug) and runs seeds until one fails. That seed must pass
+    /// without the mutation; otherwise it has detected some other bug.
     package struct MutationHunt {
         package struct Found: CustomStringConvertible {
-            /// Worlds that were played, this one included.
+            /// The number of runs, including this one.
             package var worlds: Int
             package var scenario: String
             package var seed: UInt64
@@ -19,7 +19,8 @@ import Core
             }
         }
 
-        /// A world that says nothing of the bug: play it by itself, and see what is wrong with it.
+        /// A run that neither detects nor misses the mutation. Replay it alone to see what is
+        /// wrong.
         package struct Inconclusive: Error, CustomStringConvertible {
             package let description: String
 
@@ -30,11 +31,11 @@ import Core
             }
         }
 
-        /// Plays a whole cluster with this bug built in, or with none.
+        /// Runs a cluster simulation with this mutation, or with none.
         package typealias Play = (WorldTrial, Mutation?) throws -> WorldOutcome
 
-        /// What is no scenario of whole clusters: worlds of one core alone, which are so short that
-        /// there are ``coreFactor`` of them for one of the others.
+        /// The single-component simulation of this name; `nil` for a cluster scenario. Such runs
+        /// are so short that ``coreFactor`` of them count as one cluster run.
         package static func core(_ name: String) -> (any CoreWorld.Type)? {
             switch name {
             case "raft": RaftWorld.self
@@ -58,10 +59,10 @@ import Core
             self.scenarios = names.compactMap { Scenario.named($0) }
         }
 
-        /// - Parameter worlds: At most so many are played, the scenarios in turn.
-        /// - Returns: `nil`: nobody noticed.
-        /// - Throws: What `play` throws; ``Inconclusive``, or a core's violation, for a world that
-        ///   is not well without the bug either, or has no verdict.
+        /// - Parameter worlds: The maximum number of runs, which take the scenarios in turn.
+        /// - Returns: `nil` if no run detected the mutation.
+        /// - Throws: What `play` throws; ``Inconclusive``, or a component's violation, for a run
+        ///   that also fails without the mutation or has no verdict.
         package func run(from first: UInt64, worlds: Int, play: Play) throws -> Found? {
             if let core, let world = Self.core(core) {
                 return try hunt(
@@ -99,7 +100,7 @@ import Core
             return nil
         }
 
-        /// Worlds that this process has found to be well: many bugs share one.
+        /// Runs that have passed without a mutation in this process. Many mutations share one.
         private static let sound = Mutex<Set<String>>([])
 
         private static func expectSound(_ trial: WorldTrial, play: Play) throws {

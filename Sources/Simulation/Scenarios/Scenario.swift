@@ -1,57 +1,57 @@
 import Core
 import ObjectStore
 
-/// A kind of bad time, and the work that goes on meanwhile.
+/// The definition of a cluster simulation: the faults that may be injected, the workload and the
+/// cluster's settings.
 package struct Scenario: Sendable {
     package var name: String
     /// What it is for, in a line.
     package var purpose: String
-    /// How often each sort strikes, among all.
+    /// The kinds of faults, with their relative frequencies.
     package var disasters: [(sort: Disaster.Sort, weight: Int)]
-    /// Milliseconds between two disasters, at most; drawn for each world from the range.
+    /// Each run draws from this range its maximum milliseconds between two faults.
     package var pauses: ClosedRange<UInt64> = 1_000...10_000
-    /// Milliseconds that a node is down, at most; drawn likewise.
+    /// Each run draws from this range its maximum milliseconds that a node is down.
     package var downs: ClosedRange<UInt64> = 1_000...20_000
     package var coordinatorsDownMax = 1
     package var storageDownMax = 1
-    /// Pieces on the network that are late, one in so many; drawn, in half of the worlds; `nil` for
-    /// none.
+    /// Half of the runs delay one network write in n, with n drawn from this range; `nil`: none do.
     package var lateOneIn: ClosedRange<Int>? = 20...500
-    /// Milliseconds that a job of any disk takes, at most; drawn, in a third of the worlds. Then
-    /// much waits for the same sync.
+    /// A third of the runs draw from this range the maximum milliseconds of a disk job. Many writes
+    /// then wait for the same sync.
     package var busyDisks: ClosedRange<UInt64>? = 1...20
-    /// One in so many worlds, of those with late pieces, has disk threads that fall behind others.
+    /// Unless ``lateOneIn`` is `nil`, one run in this many has disk threads that lag behind others.
     package var lagOneIn = 3
-    /// Nobody is cut off or down for long, so nobody may be given up.
+    /// Whether no node may be marked lost, because none is cut off or down for long.
     package var keepsNodes = false
-    /// Every read must be answered, whatever goes wrong: enough copies are there all the time.
+    /// Whether every read must succeed, because the faults always leave enough copies.
     package var demandsReads = false
-    /// Nodes begin their life with trouble already there, so that forming is part of it.
+    /// Whether faults begin when the nodes start, so that they hit cluster formation.
     package var troublesFormation = false
-    /// In an outage a disk is not full from the start, but once partitions move to it.
+    /// Whether an outage fills a disk only once partitions move to it, instead of at the start.
     package var fillsLate = false
-    /// Seconds of trouble.
+    /// The length of the fault phase.
     package var seconds: UInt64 = 60
     package var clients = ClientSettings()
     /// The cluster's size and timers.
     package var settings = ClusterWorld.Settings()
-    /// Played instead of random faults.
+    /// A recovery drill, which runs instead of random faults.
     var recovery: RecoveryProcedure?
     /// `nil` without erasure coding.
     var erasure: ErasureScript?
     /// The only node that `wrongClock` faults hit: two wrong clocks may end a retention early.
     var wrongClock = "gateway-1"
     var ambushes = Ambush.Settings()
-    /// Draws whatever of all this each seed has of its own.
+    /// Changes the scenario at random for each seed.
     var variation: (@Sendable (inout Scenario, inout SeededRandom) -> Void)?
 
     var hasAmbushes: Bool { disasters.contains { $0.sort == .ambush } }
 
-    /// Whether connections break and servers refuse calls by chance, which whoever calls must get
-    /// over: in half of the worlds each.
+    /// Whether connections may be reset and servers may refuse calls at random, which callers must
+    /// tolerate. Each happens in half of the runs.
     var isFrail: Bool { !demandsReads && !clients.demandsAnswers }
 
-    /// Whether copies may be missing before anybody notices: a disk is lost, or rots.
+    /// Whether copies may be missing undetected, because a disk is lost or corrupted.
     var losesCopies: Bool {
         disasters.contains { sort, _ in
             switch sort {
@@ -61,14 +61,14 @@ package struct Scenario: Sendable {
         }
     }
 
-    /// What clients do.
+    /// The workload.
     package struct ClientSettings: Sendable {
         package var count = 6
         package var keys = 6
-        /// Milliseconds of one client between two operations, at most.
+        /// The maximum milliseconds between two operations of one client.
         package var pauseMax = 400
         package var sizes = [40, 3_000, 20_000, 200_000]
-        /// Whether most of what they do looks first, and writes afterwards.
+        /// Whether most operations read first and then write conditionally, so that they race.
         package var duels = false
         /// Whether their bucket is versioned, and a ``VersionWorkload`` runs beside them.
         package var usesVersions = false
@@ -77,31 +77,32 @@ package struct Scenario: Sendable {
         package var migrates = false
         /// The source of that migration is stopped, and its verified keys are deleted.
         package var reclaims = false
-        /// Whether one more has a bucket alone.
+        /// Whether a ``SoleClient`` runs too, which has a bucket to itself.
         package var hasSole = true
-        /// Whether it asks at once what has become of new metadata, and of an upload that was not
-        /// completed, and begins uploads in buckets that it is deleting.
+        /// Whether that client verifies new metadata and refused completions at once, and starts
+        /// uploads in buckets that it is deleting.
         package var isThorough = false
-        /// How many of its steps are about the bucket itself: that it goes, and another comes.
+        /// The percentage of its steps that delete the bucket and create another.
         package var bucketPercent = 9
-        /// Whether an operator changes access keys, so that nodes hear news every few seconds.
+        /// Whether an operator changes access keys, so that nodes receive a new cluster state every
+        /// few seconds.
         package var changesKeys = true
-        /// Nothing goes wrong, so whatever is asked must be done.
+        /// Whether every request must succeed, because no fault could explain a failure.
         package var demandsAnswers = false
-        /// Whatever stands still, a client is told so within this time.
+        /// A write must get a response within this time, whatever is stalled.
         package var putMillisecondsMax: UInt64 = 120_000
-        /// Of what it writes; blocks end at multiples of 65,536.
+        /// The sizes of the ``SoleClient``'s objects. Blocks end at multiples of 65,536.
         package var soleSizes = [0, 40, 3_000, 65_536, 70_000, 131_072, 200_000]
-        /// How many of its steps are uploads in parts.
+        /// The percentage of its steps that are multipart uploads.
         package var uploadPercent = 8
-        /// Of parts that others follow. S3 wants 5 MiB of those; smaller ones are left out in the
-        /// end.
+        /// The sizes of all parts but the last. S3 requires 5 MiB for those, so smaller ones are
+        /// omitted from the completion.
         package var partSizes = [40, 3_000]
-        /// A size whose writer is slow, and its pause before each 64 KiB.
+        /// Objects of this size are written slowly, with the pause below before each 64 KiB.
         package var slowSize = 200_000
         package var slowPauseMilliseconds = 800
 
-        /// With which a gateway copies the largest object, and does hardly anything beside it.
+        /// Just enough memory for a gateway to copy the largest object, and hardly more.
         var leanMemoryBytes: Int {
             let largest = (sizes + soleSizes + partSizes).max() ?? 0
             let copy = 2 * min(ObjectStoreLimits.putStreamBytes, 2 * largest)
@@ -122,7 +123,7 @@ package struct Scenario: Sendable {
 
     // MARK: Planning
 
-    /// As it is in the world of `seed`.
+    /// The scenario with its ``variation`` for `seed` applied.
     func varied(seed: UInt64) -> Scenario {
         var scenario = self
         var random = SeededRandom(seed: seed ^ 0x73_7761_726d)
@@ -130,8 +131,8 @@ package struct Scenario: Sendable {
         return scenario
     }
 
-    /// What happens in the world of `seed`, in order. Drawn from random numbers of its own, so that
-    /// leaving out a disaster changes none of the others.
+    /// The faults of `seed`, in order. They come from a separate random generator, so that omitting
+    /// one changes none of the others.
     package func plan(seed: UInt64, milliseconds: UInt64) -> [Disaster] {
         var random = SeededRandom(seed: seed ^ 0x6469_7361_7374_6572)
         var plan = ScenarioPlan(self, using: &random)

@@ -1,14 +1,14 @@
 import Core
 
-/// Draws the disasters of one world.
+/// Draws the faults of one run from its scenario's weights.
 struct ScenarioPlan {
     private let scenario: Scenario
     private let names: [NodeRole: [String]]
     private let pauseMax: UInt64
     private let downMax: UInt64
-    /// The one storage node, and the one coordinator, that may lose data in this world.
+    /// The one storage node, and the one coordinator, that may lose data in this run.
     ///
-    /// More than one could lose what is promised to survive the loss of one.
+    /// Losing more could exceed the guarantee, which covers the loss of one.
     private let victims: [NodeRole: String]
 
     init(_ scenario: Scenario, using random: inout SeededRandom) {
@@ -123,7 +123,7 @@ struct ScenarioPlan {
         }
     }
 
-    /// Links that carry nothing.
+    /// A network partition.
     private func partition(
         of sort: Disaster.Sort, _ lasts: (inout SeededRandom) -> UInt64,
         using random: inout SeededRandom
@@ -137,7 +137,7 @@ struct ScenarioPlan {
         case .estrange: .mute(any([.gateway], using: &random), lasts: away(using: &random))
         case .zone: .cut(zone(using: &random), isOneWay: false)
         case .isolateCoordinator: .cutOffAlone(any([.coordinator], using: &random))
-        // Longer than an election, shorter than a caller's patience.
+        // Longer than an election, shorter than a caller's timeout.
         case .depose:
             .depose(
                 any([.coordinator], using: &random),
@@ -147,7 +147,7 @@ struct ScenarioPlan {
         }
     }
 
-    /// Data that a disk has held, for a while or for good.
+    /// A fault that destroys data on a disk.
     private func loss(
         of sort: Disaster.Sort, _ down: (inout SeededRandom) -> UInt64,
         using random: inout SeededRandom
@@ -186,20 +186,20 @@ struct ScenarioPlan {
         .rot(node, pages: .random(in: 5...60, using: &random), seed: random.next())
     }
 
-    /// The process ends, and half of the time it is asked to.
+    /// Kills the process, or half of the time shuts it down gracefully.
     private func end(
         _ node: String, down: UInt64, using random: inout SeededRandom
     ) -> Disaster.Kind {
         .random(using: &random) ? .kill(node, down: down) : .stop(node, down: down)
     }
 
-    /// Milliseconds that a gateway hears nothing, or a coordinator's disk answers nothing: all
-    /// coordinators may be others afterwards.
+    /// Milliseconds that a gateway is cut off, or a coordinator's disk is stuck. All coordinators
+    /// may have been replaced by then.
     private func away(using random: inout SeededRandom) -> UInt64 {
         .random(in: 60_000...230_000, using: &random)
     }
 
-    /// Milliseconds that a disk answers nothing: up to longer than any client may have to wait.
+    /// Milliseconds that a disk is stuck, which may exceed any client's timeout.
     private static let stuck: ClosedRange<UInt64> = 1_000...250_000
 
     private func ahead(lasts: UInt64, using random: inout SeededRandom) -> Disaster.Kind {
@@ -215,7 +215,7 @@ struct ScenarioPlan {
             lasts: lasts)
     }
 
-    /// The first is away for longer than the repair delay.
+    /// The first coordinator is down for longer than the repair delay.
     private func relief(using random: inout SeededRandom) -> Disaster.Kind {
         let first = any([.coordinator], using: &random)
         let others = names[.coordinator]?.filter { $0 != first } ?? []
@@ -224,7 +224,7 @@ struct ScenarioPlan {
             away: .random(in: 25_000...45_000, using: &random))
     }
 
-    /// Of fewer nodes than there are copies.
+    /// Takes down fewer nodes than a chunk has copies.
     private func outage(using random: inout SeededRandom) -> Disaster.Kind {
         let nodes = names[.storage]?.shuffled(using: &random) ?? []
         let count = Int.random(in: 1..<scenario.settings.replicationFactor, using: &random)
@@ -232,7 +232,7 @@ struct ScenarioPlan {
         return .outage(Array(nodes.prefix(count)), full: fills ? nodes.last : nil)
     }
 
-    /// Both are there for all others.
+    /// Cuts the link between two nodes. All other nodes still reach both.
     private func pair(using random: inout SeededRandom) -> Disaster.Kind {
         let all = [NodeRole.coordinator, .storage, .gateway].flatMap { names[$0] ?? [] }
         let two = all.shuffled(using: &random).prefix(2)

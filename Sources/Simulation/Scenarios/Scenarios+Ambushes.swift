@@ -1,7 +1,8 @@
 import Wire
 
 extension Scenario {
-    /// Faults in the middle of calls (``Ambush``). All else is there so that rare calls are made.
+    /// Scenarios with RPC-triggered faults (``Ambush``). Their other faults only provoke rare
+    /// calls.
     static let ofAmbushes: [Scenario] = [
         ambush("ambush", "faults in the middle of what clients ask for", []) {
             $0.clients.bucketPercent = 25

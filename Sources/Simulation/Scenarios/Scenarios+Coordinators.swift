@@ -1,5 +1,5 @@
 extension Scenario {
-    /// Coordinators that found a cluster, lead it, end and are replaced.
+    /// Scenarios for coordinators: formation, elections, crashes and replacement.
     static let ofCoordinators: [Scenario] = [
         Scenario(
             "beginning", "nodes that form a cluster while links break and processes end",
@@ -104,7 +104,7 @@ extension Scenario {
             $0.pauses = 5_000...15_000
             $0.downs = 500...5_000
             $0.demandsReads = true
-            // Who hears late that a bucket was made anew may ask for patience.
+            // A gateway that learns late that a bucket was recreated may return `SlowDown`.
             $0.clients.bucketPercent = 0
             $0.clients.demandsAnswers = true
         },

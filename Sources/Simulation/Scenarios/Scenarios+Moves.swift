@@ -1,5 +1,5 @@
 extension Scenario {
-    /// Partitions that move, and storage nodes that come and go.
+    /// Scenarios for partition moves, and for storage nodes that join and leave.
     static let ofMoves: [Scenario] = [
         Scenario(
             "lost-disk", "one storage node comes back empty, again and again",

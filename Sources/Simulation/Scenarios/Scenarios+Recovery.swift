@@ -1,4 +1,5 @@
-/// A way back after coordinators were lost, which ``RecoveryDrill`` plays instead of random faults.
+/// A procedure after the loss of coordinators, which ``RecoveryDrill`` runs instead of random
+/// faults.
 enum RecoveryProcedure: Sendable {
     /// All coordinators' directories are replaced with older copies.
     case copies

@@ -1,8 +1,8 @@
 import Core
 
-/// Scenarios that nobody has thought of: each seed has a few sorts of disasters, a cluster and
-/// clients of its own (Groce et al., "Swarm Testing", 2012). A few, not all: each sort covers up
-/// what some other does, as a restart does with whatever is stuck.
+/// Random scenarios: each seed draws a few kinds of faults, a cluster and a workload (Groce et al.,
+/// "Swarm Testing", 2012). It draws only a few kinds because faults mask each other, as a restart
+/// masks anything that is stuck.
 extension Scenario {
     static let ofSwarms: [Scenario] = [
         Scenario("swarm", "any few disasters that lose no disk, in a cluster of any shape", []) {
@@ -16,7 +16,7 @@ extension Scenario {
         },
     ]
 
-    /// Those that expect nothing of a cluster while they last, and so go with any other.
+    /// The faults that check nothing while they last, and so can be combined with any other.
     private static let sociable: [Disaster.Sort] = [
         .kill, .killStorage, .killCoordinator, .stopCoordinator, .powerCut, .everything, .freeze,
         .cut, .cutLink, .cutPair, .zone, .isolate, .isolateCoordinator, .depose, .mute,
@@ -29,7 +29,7 @@ extension Scenario {
         func any<Value>(of values: [Value]) -> Value {
             values[.random(in: values.indices, using: &random)]
         }
-        // What is lost is mostly lost while it moves.
+        // Drains are added often, since most data loss happens during moves.
         let drawn = sorts.prefix(any(of: [2, 3, 4, 6])) + any(of: [[.mend], [.mend, .drain]])
         disasters = drawn.map { ($0, any(of: [1, 2, 6])) }
         pauses = 500...6_000

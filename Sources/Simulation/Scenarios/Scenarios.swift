@@ -1,12 +1,12 @@
 import StorageNode
 
 extension Scenario {
-    /// All of them; a world whose scenario is not said has the one of its seed, in turn.
+    /// The scenarios among which a seed chooses if none is named.
     package static let all =
         ofClusters + ofCoordinators + ofMoves + ofAmbushes + ofSwarms + ofRecovery + ofVersions
         + ofErasure + [migration, reclaim, delivery]
 
-    /// What clients ask for, and what may happen to any node, its disk and its clock.
+    /// The general scenarios: client workloads, and faults of any node, disk or clock.
     private static let ofClusters: [Scenario] = [
         Scenario(
             "mixed", "everything that may happen to a cluster that loses no disk",
@@ -114,7 +114,7 @@ extension Scenario {
         ) {
             $0.lateOneIn = nil
             $0.clients.count = 2
-            // The first chunk is there long before the second, and before any name.
+            // The first chunk is stored long before the second, and before any commit.
             $0.clients.soleSizes = [3_000, 9 << 20]
             $0.clients.slowSize = 9 << 20
             $0.clients.slowPauseMilliseconds = 250
@@ -184,7 +184,7 @@ extension Scenario {
             $0.lateOneIn = nil
             $0.clients.uploadPercent = 20
             $0.clients.partSizes = [40, 70_000]
-            // Some writes take longer than what lies beside them is kept.
+            // Some writes outlast the garbage grace period of the chunks beside them.
             $0.clients.soleSizes = [40, 3_000, 70_000, 600_000]
             $0.clients.slowSize = 600_000
             $0.clients.slowPauseMilliseconds = 1_500
@@ -260,7 +260,7 @@ extension Scenario {
             $0.clients.pauseMax = 20_000
             $0.clients.demandsAnswers = true
             $0.clients.putMillisecondsMax = 3_000
-            // Each entry needs both, whoever of them has it last.
+            // With two voters, each commit must wait for the slower one.
             $0.settings.coordinatorCount = 2
             $0.settings.founderCount = 2
         },
@@ -308,12 +308,12 @@ extension Scenario {
         (all + [large]).first { $0.name == name }
     }
 
-    /// Of a seed where none is named.
+    /// The default scenario of a seed.
     package static func of(seed: UInt64) -> Scenario { all[Int(seed % UInt64(all.count))] }
 }
 
 extension StorageNode.Care {
-    /// As often as in years of a node.
+    /// A schedule that runs as many checks as a real node does in years.
     static var often: Self {
         var care = Self()
         care.scrubInterval = .seconds(30)

@@ -1,17 +1,17 @@
-/// Looks for the smallest trial that still fails: halves, quarters and so on of its disasters are
-/// left out as long as that helps (delta debugging, Zeller and Hildebrandt 2002), and then the time
-/// behind the last of them.
+/// Searches for the smallest run that still fails. It omits halves, quarters and so on of the
+/// faults while the failure persists (delta debugging, Zeller and Hildebrandt 2002), and then
+/// shortens the time after the last fault.
 package struct TrialShrinking {
-    /// At fewer disasters; those at less time are as many as it can be halved.
+    /// Limits the attempts with fewer faults. Those with less time end when it cannot be halved.
     static let attemptsMax = 60
 
     package private(set) var smallest: WorldTrial
-    /// What breaks in it.
+    /// The failure of ``smallest``.
     package private(set) var failure: String
     private let play: (WorldTrial) throws -> String?
     private var attempts = 0
 
-    /// - Parameter play: Answers what breaks in a trial; `nil`: nothing.
+    /// - Parameter play: Performs a run, and returns its failure or `nil`.
     package init(
         _ trial: WorldTrial, failure: String, play: @escaping (WorldTrial) throws -> String?
     ) {

@@ -1,9 +1,9 @@
-/// How a ``WorldTrial`` has ended, as one process tells another.
+/// The result of a ``WorldTrial``, which its child process passes to the parent as JSON.
 package enum WorldOutcome: Codable, Sendable {
-    /// `passCount`: how often nodes came by the place of a bug that was built in.
+    /// The run passed. `passCount` is how often nodes reached the code of the enabled mutation.
     case well(WorldReport, passCount: Int = 0)
-    /// A promise did not hold, or the process crashed: look for a smaller world that fails.
+    /// An invariant was violated, or the process crashed. The run is worth shrinking.
     case broken(String)
-    /// No verdict, and another try would take as long to give none.
+    /// There is no verdict, and another attempt would take as long and give none either.
     case undecided(String)
 }

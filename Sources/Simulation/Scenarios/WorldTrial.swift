@@ -1,16 +1,16 @@
 import Core
 
-/// A seed, a scenario and the disasters of it that are to happen: all that a world depends on.
+/// Everything that determines one cluster simulation: a seed, a scenario and the faults to inject.
 package struct WorldTrial: Sendable {
     package let seed: UInt64
     package var scenario: Scenario
     package private(set) var plan: [Disaster]
-    /// Whether no disaster was left out.
+    /// Whether no fault was omitted.
     package private(set) var isWhole = true
-    /// Of trouble.
+    /// The length of the fault phase.
     package internal(set) var milliseconds: UInt64
 
-    /// - Parameter milliseconds: Of trouble; `nil`: as many as the scenario wants.
+    /// - Parameter milliseconds: The length of the fault phase; `nil` for the scenario's.
     package init(seed: UInt64, _ scenario: Scenario, milliseconds: UInt64? = nil) {
         let scenario = scenario.varied(seed: seed)
         self.seed = seed
@@ -19,14 +19,14 @@ package struct WorldTrial: Sendable {
         plan = scenario.plan(seed: seed, milliseconds: self.milliseconds)
     }
 
-    /// Leaves out all other disasters.
+    /// Omits all faults but those with these numbers.
     package mutating func keep(_ numbers: Set<Int>) {
         isWhole = false
         plan.removeAll { !numbers.contains($0.number) }
     }
 
-    /// - Parameter directory: Exists; the world's files are in it while it lives.
-    /// - Throws: ``WorldViolation``, or why the world could not be played.
+    /// - Parameter directory: Must exist. It holds the run's files until the run ends.
+    /// - Throws: ``WorldViolation``, or the error that prevented the run.
     package func play(in directory: String = ClusterWorld.defaultDirectory) throws -> WorldReport {
         let world = ClusterWorld(seed: seed, scenario, in: directory)
         defer { world.end() }

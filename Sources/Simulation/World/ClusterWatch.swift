@@ -1,43 +1,44 @@
 import Coordinator
 import Core
 
-/// What must never happen in a cluster, noticed as it happens: a second cluster, two leaders of one
-/// term, a node of another cluster.
+/// Checks a simulated cluster's safety invariants as events happen: only one cluster forms, each
+/// term has one leader, and every node belongs to that cluster. It also holds the state that the
+/// other checkers share, and they report their violations to it.
 ///
-/// `@unchecked Sendable`: confined to the world's thread.
+/// `@unchecked Sendable`: confined to the simulation's thread.
 final class ClusterWatch: @unchecked Sendable {
-    /// The first promise that was broken.
+    /// The first violation of an invariant.
     private(set) var violation: String?
     private var cluster: (id: ClusterID, node: String)?
     var isFormed: Bool { cluster != nil }
-    /// Copies that were missing at the last look, and at how many looks before.
+    /// Copies that were missing at the last inspection, and at how many inspections in a row.
     private var gaps: [String: Int] = [:]
     private static let looksMax = 4
     private var leaders: [RangeID: [UInt64: String]] = [:]
     /// By term: the last entry that its leader has applied while it led.
     private var appliedByLeaders: [RangeID: [UInt64: UInt64]] = [:]
-    /// By coordinator: the last entries that it has applied since it started.
+    /// By coordinator: the last entry of each range that it has applied since it started.
     fileprivate(set) var applied: [String: [RangeID: UInt64]] = [:]
-    /// Nodes whose copies may be damaged, or gone since: rot is noticed by whoever reads, and a
-    /// copy that is damaged where a node starts is dropped without anybody's knowing.
+    /// Nodes whose copies may be corrupt or missing: corruption is detected only on a read, and a
+    /// node silently drops a copy that it finds corrupt at startup.
     var rotten: Set<String> = []
-    /// Nodes that are gone for good, and spare coordinators that have not been started.
+    /// Nodes that are permanently gone, and spare coordinators that have not been started.
     var lost: Set<String> = []
     var checksLeaders = true
-    /// Whether a clock was far off.
+    /// Whether a fault has set a wall clock far ahead or behind.
     var wasAhead = false
-    /// Chunks that objects named when somebody looked.
+    /// Chunks that were referenced at some inspection.
     var named: Set<ChunkID> = []
-    /// Nodes that said that a chunk is on stable storage, for each.
+    /// For each chunk, the nodes that have acknowledged it as durable.
     private var acknowledged: [ChunkID: Set<NodeID>] = [:]
     private var acknowledgedSlots: [ChunkID: Set<Int>] = [:]
     private let quorum: Int
     /// By name.
     var targets: [String: SimulatedTarget] = [:]
     var fragments = FragmentHistory()
-    /// Copies that readers found missing or corrupt, since somebody began to count.
+    /// Copies that readers have found missing or corrupt since the set was last cleared.
     var badCopies: Set<String> = []
-    /// Copies of which their own nodes have told a reader so.
+    /// Copies that their own node has reported to a reader as missing or corrupt.
     var admittedCopies: Set<String> = []
 
     init(_ settings: ClusterWorld.Settings) { quorum = settings.replicationFactorMin / 2 + 1 }
@@ -49,7 +50,7 @@ final class ClusterWatch: @unchecked Sendable {
         fragments.count(.written)
     }
 
-    /// A gateway is about to have an object, or a part of one, name the chunk.
+    /// Checks that a chunk has its write quorum, just before a gateway commits a reference to it.
     func isNamed(_ chunk: ChunkID) {
         let count = acknowledged[chunk]?.count ?? 0
         if let profile = chunk.profile {
@@ -72,9 +73,11 @@ final class ClusterWatch: @unchecked Sendable {
         }
     }
 
-    /// The node answers questions about the range, from what it has applied.
+    /// Checks that `node` is the range's only leader in `term`, and has applied all that earlier
+    /// leaders had.
     ///
-    /// - Parameter applied: `nil`: nothing since it started, and what before is not known.
+    /// - Parameter applied: `nil` if it has applied nothing since it started, so that its position
+    ///   is unknown.
     func leads(_ range: RangeID, term: UInt64, applied: UInt64?, _ node: String) {
         guard checksLeaders else { return }
         if let other = leaders[range]?[term], other != node {
@@ -93,7 +96,8 @@ final class ClusterWatch: @unchecked Sendable {
         appliedByLeaders[range]?.values.max() ?? 0
     }
 
-    /// A gap that is still there at several looks is one: a single look may be by an old map.
+    /// Reports a copy that is missing at several inspections in a row. A single inspection may have
+    /// used a stale map.
     func saw(_ gaps: Set<String>) {
         self.gaps = Dictionary(uniqueKeysWithValues: gaps.map { ($0, (self.gaps[$0] ?? 0) + 1) })
         if let gap = self.gaps.filter({ $0.value >= Self.looksMax }).keys.min() { note(gap) }
@@ -109,9 +113,9 @@ extension ClusterWorld.Settings {
     var replicationFactorMin: Int { min(replicationFactor, raisedReplicationFactor ?? .max) }
 }
 
-/// Tells the watch who leads, and the coordinator as well.
+/// Forwards a coordinator's consensus events, and reports its leadership to the ``ClusterWatch``.
 ///
-/// `@unchecked Sendable`: confined to the world's thread.
+/// `@unchecked Sendable`: confined to the simulation's thread.
 final class ElectionObserver: ConsensusObserver, @unchecked Sendable {
     private let observer: any ConsensusObserver
     private let watch: ClusterWatch

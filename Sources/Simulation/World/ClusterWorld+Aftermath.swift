@@ -1,26 +1,28 @@
 import Core
 
-/// What must be so when nobody asks anything: nodes hold nothing for work that is over, end
-/// when they are told to, and have everything when they start again.
+/// The last checks of a run, on an idle cluster: nodes hold no resources for finished work, shut
+/// down on request, and have all their data after a restart.
 extension ClusterWorld {
+    /// In simulated milliseconds.
     private enum Patience {
-        /// For replicas that said nothing, and are waited for.
+        /// Long enough for the waits on unresponsive replica nodes to end.
         static let idle: UInt64 = 300_000
-        /// In which nodes would be taken for silent ones that have nothing new to say.
+        /// Long enough for an idle node to be mistaken for an unresponsive one.
         static let silence: UInt64 = 8_000
-        /// `NodeService` lets nodes stop for a second less.
+        /// One second more than `NodeService` allows for a shutdown.
         static let stop: UInt64 = 26_000
-        /// Until who is silent is given up, and replaced.
+        /// Until an unresponsive voter is marked lost and replaced.
         static let voters: UInt64 = 120_000
         static let ready: UInt64 = 60_000
-        /// Until gateways have heard where nodes are now.
+        /// Until gateways have learned the nodes' new addresses.
         static let heard: UInt64 = 5_000
     }
 
-    /// A group that keeps the oldest of more than three has its state written, and lets it go.
+    /// A Raft group that pins the oldest of more than three segments is checkpointed, which frees
+    /// that segment.
     private static let logSegmentsMax = 4
 
-    /// What a gateway has no memory for is refused.
+    /// Checks that a gateway refuses uploads for which it has no memory.
     func expectRefusals() throws(Broken) {
         let memory = scenario.settings.gatewayMemoryBytes
         for node in wanted {
@@ -36,10 +38,10 @@ extension ClusterWorld {
         }
     }
 
-    /// Whatever was taken for a request is given back when it ends, however it ends: nodes that
-    /// keep a little of it each time refuse everything in a year.
+    /// Checks that every request has released its resources, however it ended. A node that leaks a
+    /// little each time eventually refuses all requests.
     func expectIdleness() throws(Broken) {
-        // Timers go on, and hold something for a moment: not always the same.
+        // Periodic jobs hold resources briefly, so only what is held at every poll counts.
         var held = self.held
         let isIdle = runUntil(atMost: Patience.idle, asking: 50) {
             let now = self.held
@@ -51,7 +53,8 @@ extension ClusterWorld {
         }
     }
 
-    /// Who has nothing new to say is heard all the same, and logs keep nothing that is of no use.
+    /// Checks that idle nodes are still considered up, and that Raft logs keep no unneeded
+    /// segments.
     func expectQuiet() throws(Broken) {
         let door = OperatorDoor(nodes: wanted)
         var problem: String?
@@ -67,8 +70,8 @@ extension ClusterWorld {
         if scenario.disasters.isEmpty { try expectRoom() }
     }
 
-    /// What is deleted gives its room back. Not all of it where the power went in the middle of a
-    /// write.
+    /// Checks that the space of deleted chunks is freed. This holds only without faults, since a
+    /// power cut during a write can leak some.
     private func expectRoom() throws(Broken) {
         var waste: [String] = []
         _ = runUntil(atMost: Patience.silence, asking: 500) {
@@ -83,7 +86,7 @@ extension ClusterWorld {
         if let waste = waste.first { throw Broken(text: "nothing happens, and \(waste)") }
     }
 
-    /// Nobody votes who is gone: one more, and the group would stand still.
+    /// Checks that every voter is running. Otherwise one more failure could cost the quorum.
     private func expectVoters() throws(Broken) {
         let running = Set(wanted.compactMap { $0.process?.identity.node })
         var gone: String?
@@ -103,7 +106,7 @@ extension ClusterWorld {
         if let gone { throw Broken(text: "liveness: \(gone)") }
     }
 
-    /// Coordinators that have not applied what others have; `nil`: none.
+    /// Describes the ranges whose replicas have applied different entries; `nil` if there are none.
     var laggards: String? {
         var texts: [String] = []
         for number in 0...scenario.settings.rangeCount {
@@ -137,7 +140,8 @@ extension ClusterWorld {
         }
     }
 
-    /// Half of the worlds end in good order before the power goes everywhere.
+    /// Cuts the power of all nodes, restarts them and checks every copy. Half of the runs shut down
+    /// gracefully first.
     func startAgain() throws {
         if Bool.random(using: &time.random) {
             for role in [NodeRole.gateway, .storage, .coordinator] { try stop(role) }
@@ -176,7 +180,7 @@ extension ClusterWorld {
 }
 
 extension SimulatedProcess {
-    /// What is there for work that is not over. Zeros where nothing happens.
+    /// The resources held for work in flight. All counts are zero in an idle process.
     fileprivate var held: [(what: String, count: Int)] {
         var held = [
             ("bytes of messages that nobody sends", pool.queuedMessageBytes),

@@ -1,33 +1,32 @@
 import Core
 
-/// One life of a world: it forms, clients work while things go wrong, all is mended, and then
-/// everything must be well and what clients were told must be explained.
+/// The phases of one run: the cluster forms, clients work while faults are injected, and the faults
+/// are healed. Then the cluster must be healthy and the clients' history linearizable.
 extension ClusterWorld {
-    /// Milliseconds within which the world must do what it promises, once nothing stands in its
-    /// way.
+    /// Liveness deadlines in simulated milliseconds, which apply once no fault is in the way.
     private enum Patience {
-        /// Since the last node may have begun.
+        /// Counted from the latest time at which a node may start.
         static let ready: UInt64 = 60_000
         static let healed: UInt64 = 90_000
-        /// Who is slow on purpose included.
+        /// Includes clients that are slow on purpose.
         static let clients: UInt64 = 300_000
         static let repaired: UInt64 = 30_000
         static let replaced: UInt64 = 300_000
         static let heard: UInt64 = 3_000
-        /// Repair delay, moves, grace of garbage, two rounds of the sweep; a node that holds no
-        /// partition any more looks for what is left of 4,096 of them in eleven minutes.
+        /// Covers the repair delay, moves, the garbage grace period and two sweep rounds. A node
+        /// without partitions takes eleven minutes to search all 4,096 for strays.
         static let settled: UInt64 = 1_200_000
     }
 
-    /// Between two looks at all disks while trouble lasts, and how often that is at most.
+    /// The interval between inspections of all disks in the fault phase, and their maximum number.
     private static let lookMilliseconds: UInt64 = 2_000
     private static let looksMax: UInt64 = 60
     private static let rottenPages = 60
-    /// Rounds of reading everything after which nothing may be unreadable, and no copy bad that
-    /// readers meet.
+    /// After this many rounds of reading everything, every object must be readable and readers must
+    /// find no bad copy.
     private static let readingRounds = 3
 
-    /// - Parameter plan: What goes wrong.
+    /// - Parameter plan: The faults to inject.
     /// - Throws: ``WorldViolation``.
     package func live(_ plan: [Disaster], troubleFor milliseconds: UInt64) throws -> WorldReport {
         if let procedure = scenario.recovery {
@@ -54,6 +53,7 @@ extension ClusterWorld {
     }
 
     struct Broken: Error { var text: String }
+    /// A failed check. It is rethrown as a ``WorldViolation``, with the seed and the event log.
 
     private func live(
         _ plan: [Disaster], _ trouble: WorldTrouble, _ milliseconds: UInt64
@@ -130,7 +130,7 @@ extension ClusterWorld {
         }
         var took = runUntil(atMost: milliseconds, asking: 100, isReady)
         if took == nil, time.lag > 0 {
-            // A leader whose disk is always seconds late may not serve all at any one moment.
+            // While a leader's disk lags by seconds, all nodes may never be ready at the same time.
             time.lag = 0
             took = runUntil(atMost: Patience.ready, asking: 100, isReady)
         }
@@ -153,7 +153,7 @@ extension ClusterWorld {
         try checkLimits()
         time.perform { trouble.end() }
         if let failure = trouble.failure { throw Broken(text: failure) }
-        // Nodes that look for them find bad and missing copies by themselves.
+        // With scrub and replica comparison on, nodes must find bad and missing copies themselves.
         if scenario.settings.care != nil { watch.rotten = [] }
     }
 
@@ -167,7 +167,7 @@ extension ClusterWorld {
             watch.saw(inspection.gaps.union(inspection.nowhere))
             if let violation = inspection.violations.first { watch.failed(violation) }
         }
-        // Whose chunks must be gone later; with the sweep all must be that nobody names.
+        // Without the sweep, only chunks that were once referenced must be deleted in the end.
         if !scenario.settings.sweeps { watch.named.formUnion(inspection.referenced) }
     }
 
@@ -184,9 +184,9 @@ extension ClusterWorld {
         }
     }
 
-    /// Where a leader's clock and a storage node's were both ahead by more than SWEEP_AGE, the
-    /// sweep's fence refuses chunks until time has caught up (decision 7). Waits for the fence that
-    /// the ranges have, as far as such clocks explain it.
+    /// If a leader's clock and a storage node's were both ahead by more than `SWEEP_AGE`, the sweep
+    /// fence refuses new chunks until time has caught up (decision 7). Waits for the ranges' fence
+    /// to pass, but no longer than the injected clock jumps explain.
     private func waitForFence(after plan: [Disaster]) {
         let lead = min(largestJump(of: .coordinator, plan), largestJump(of: .storage, plan))
         let explained = lead - scenario.settings.effectiveSweepAge
@@ -196,7 +196,7 @@ extension ClusterWorld {
         time.run(until: time.now + SimulatedTime.milliseconds(wait))
     }
 
-    /// Milliseconds by which a wall clock of such a node has jumped ahead, at most.
+    /// The largest forward jump of a wall clock among the nodes of `role`, in milliseconds.
     private func largestJump(of role: NodeRole, _ plan: [Disaster]) -> Int64 {
         let names = nodes.filter { $0.role == role }.map(\.name)
         var largest: Int64 = 0
@@ -218,8 +218,8 @@ extension ClusterWorld {
         try checkLimits()
     }
 
-    /// A gateway may hear a moment late where a node is now. That shows where there is no other
-    /// copy: a client that tries again is served.
+    /// Reads everything. A gateway may learn a node's new address late, which fails a read if there
+    /// is no other copy, so with a replication factor of 1 the reads are retried.
     private func readSoon(_ clients: WorldClients) throws {
         let isLone = scenario.settings.replicationFactor == 1
         for _ in 0..<(isLone ? Self.readingRounds : 1) {
@@ -232,7 +232,7 @@ extension ClusterWorld {
         }
     }
 
-    /// What a node itself has found to be bad, it replaces without being told.
+    /// Checks that a node replaces the corrupt copies that it has found itself, without a report.
     private func expectReplacements() throws {
         let replaced = runUntil(atMost: Patience.replaced, asking: 1_000) {
             nodes.allSatisfy { $0.process?.storage?.openStore?.corruptChunks.isEmpty ?? true }
@@ -242,7 +242,7 @@ extension ClusterWorld {
         }
     }
 
-    /// Bad copies that readers find are replaced.
+    /// Checks that the bad copies that readers find are replaced.
     private func readUntilGood(_ clients: WorldClients) throws {
         for _ in 0..<Self.readingRounds {
             watch.badCopies = []
@@ -256,7 +256,7 @@ extension ClusterWorld {
             text: "liveness: bad copies stay: \(watch.badCopies.sorted().joined(separator: ", "))")
     }
 
-    /// Bad copies that no reader happened to find are replaced when somebody tells of them.
+    /// Checks that the bad copies that no reader found are replaced once they are reported.
     private func reportUntilGood() throws {
         var bad = inspect(isDeep: true).rotten
         for _ in 0..<Self.readingRounds where !bad.isEmpty {
@@ -298,7 +298,7 @@ extension ClusterWorld {
         stores.randomElement(using: &time.random)?.rot(pages: Self.rottenPages, using: &time.random)
     }
 
-    /// Runs until all copies are where they belong and nothing else is anywhere.
+    /// Runs until every copy is on its replica nodes, and no stray or unreferenced chunk remains.
     ///
     /// - Returns: Milliseconds it took.
     private func settle(_ keys: WorldKeys) throws -> UInt64 {
@@ -311,16 +311,17 @@ extension ClusterWorld {
         }
         try checkLimits()
         if let interval = scenario.settings.care?.scrubInterval, settled != nil {
-            // Not earlier: who looks at a bad copy has it replaced.
+            // This check comes only after settling, since an inspection that reads a bad copy
+            // triggers its repair.
             let soon = SimulatedTime.milliseconds(3 * interval.wholeMilliseconds)
             time.run(until: time.now + soon)
-            // What is bad since the trouble was read by many. Now nobody reads anything.
+            // Readers may have found the earlier corruption. Only the scrub can find this one.
             rot()
             time.run(until: time.now + soon)
-            // Not just while an entry is on its way.
+            // Allow for a log entry that is in flight.
             _ = runUntil(atMost: Patience.heard, asking: 100) { inspect().isFinished }
         }
-        // Now every copy is read as well.
+        // The deep inspection also reads every copy.
         last = inspect(isDeep: true)
         if let violation = last.violations.first ?? last.nowhere.min() {
             throw Broken(text: violation)

@@ -7,10 +7,12 @@ import ObjectStore
 import SQLite
 import StorageNode
 
-/// A whole cluster in one thread: real coordinators, storage nodes, and gateways up to their HTTP.
+/// Simulates a whole cluster in one thread, from one seed: real coordinators, storage nodes, and
+/// gateways without their HTTP layer.
 ///
-/// `@unchecked Sendable`: confined to the thread that made it.
+/// `@unchecked Sendable`: confined to the thread that created it.
 package final class ClusterWorld: @unchecked Sendable {
+    /// The cluster's size and configuration.
     package struct Settings: Sendable {
         package var coordinatorCount = 3
         /// Coordinators that form the cluster, which the others join.
@@ -27,29 +29,29 @@ package final class ClusterWorld: @unchecked Sendable {
         package var replicationFactor = 3
         /// What an operator raises the factor to during the fault phase.
         package var raisedReplicationFactor: Int?
-        /// ERASURE_CODING at formation.
+        /// `ERASURE_CODING` at formation.
         package var erasureProfile: ErasureProfile?
         package var repairDelayMilliseconds: Int64 = 20_000
         package var garbageGraceMilliseconds: Int64 = 10_000
         package var sweepAgeMilliseconds: Int64 = 60_000
-        /// Longer than any upload of a world lives, and shorter than a clock may be ahead: none is
-        /// ever stale.
+        /// Longer than any simulated upload lasts, so none is ever stale, and shorter than a clock
+        /// may be ahead.
         package var staleUploadsExpiryMilliseconds: Int64 = 1_800_000
-        /// Whether chunks that nothing names are looked for; garbage must go without it as well.
+        /// Whether the sweep runs. Garbage collection must also work without it.
         package var sweeps = true
         /// Whether storage nodes rewrite every mostly empty segment, as they do on btrfs.
         package var isCopyOnWrite: Bool = false
-        /// Whether nodes look for copies that went bad or missing unread, and how often. Elsewhere
-        /// nothing may be left to that.
+        /// The schedule of the scrub and the replica comparison. With `nil` they never come due, so
+        /// the cluster must not depend on them.
         package var care: StorageNode.Care?
-        /// Entries of a range that its log keeps for coordinators that were away.
+        /// The entries that a range's log retains for coordinators that were down.
         package var keptEntries = RaftHostLimits.entriesKeptMax
         package var capacityBytes = 1 << 30
-        /// For the streams of one gateway; more are told to slow down.
+        /// The memory for one gateway's streams. Further requests get `SlowDown`.
         package var gatewayMemoryBytes = ObjectStoreLimits.memoryBytesMax
-        /// Of files of chunks: small, so that writes often meet the border of two.
+        /// Small, so that writes often reach the end of a segment.
         package var chunkSegmentBytes = 1 << 20
-        /// How fast or slow clocks are, at most.
+        /// The maximum clock drift, in parts per million.
         package var driftMillionthsMax: Int64 = 200
         /// Whether machines that are replaced get the next release.
         package var upgrades = false
@@ -58,10 +60,10 @@ package final class ClusterWorld: @unchecked Sendable {
         package var logLevel = Logger.Level.critical
         package init() {}
 
-        /// For all copies or fragments of a chunk.
+        /// The storage nodes needed for all copies or fragments of a chunk.
         var storageCountMin: Int { max(replicationFactor, erasureProfile?.width ?? 0) }
 
-        /// Longer than any world lives where nothing is swept.
+        /// Without the sweep, longer than any run lasts.
         var effectiveSweepAge: Int64 { sweeps ? sweepAgeMilliseconds : 86_400_000 }
     }
 
@@ -74,22 +76,22 @@ package final class ClusterWorld: @unchecked Sendable {
     let home: String
     private var settings: Settings { scenario.settings }
 
-    /// A node begins so much after the first, at most.
+    /// The longest delay between the starts of the first node and of any other.
     private static let lateMilliseconds: UInt64 = 20_000
 
-    /// Where worlds are best kept: in memory, where the machine has such a place.
+    /// The default place for a run's files: in memory, if the machine has `/dev/shm`.
     package static var defaultDirectory: String {
         let memory = "/dev/shm"
         return access(memory, W_OK) == 0 ? memory : FileManager.default.temporaryDirectory.path
     }
 
-    /// By the number in its name, as in `storage-4`.
+    /// A node's zone, from the number in its name, as in `storage-4`.
     static func zone(of name: String) -> Int {
         (name.split(separator: "-").last.flatMap { Int($0) } ?? 0) % 3
     }
 
-    /// - Parameter directory: Exists; a directory in it is made for this world, and removed by
-    ///   ``end()``.
+    /// - Parameter directory: Must exist. The run creates a subdirectory in it, which ``end()``
+    ///   removes.
     package init(
         seed: UInt64, _ scenario: Scenario, in directory: String = defaultDirectory
     ) {
@@ -103,7 +105,8 @@ package final class ClusterWorld: @unchecked Sendable {
         let time = SimulatedTime(seed: seed, partitionCount: scenario.settings.partitionCount)
         if scenario.erasure != nil { time.tighten("codedBytesMin") }
         var scenario = scenario
-        // Who waits for memory knows already where to read: that must not go meanwhile.
+        // A reader that waits for memory has already looked up its chunks, so the garbage grace
+        // period must outlast that wait.
         let grace = scenario.settings.garbageGraceMilliseconds
         if time.isTight("gatewayMemoryBytes"), !scenario.demandsReads, scenario.erasure == nil,
             grace > Int64(ObjectStoreLimits.memoryWait)
@@ -136,8 +139,8 @@ package final class ClusterWorld: @unchecked Sendable {
         }
     }
 
-    /// What tasks of the world still hold when it ends is never freed, for they never go on: so
-    /// what is large is emptied.
+    /// Tears the cluster down. Suspended tasks never resume, so their memory is never freed; this
+    /// empties the large objects that they reference.
     package func end() {
         for node in nodes { time.perform { node.end() } }
         time.clear()
@@ -150,10 +153,10 @@ package final class ClusterWorld: @unchecked Sendable {
         try time.perform { for node in wanted { try node.start() } }
     }
 
-    /// In half of the worlds the nodes of a role, or all, begin one after the other, in any order,
-    /// as machines of a group do.
+    /// Starts the nodes. In half of the runs, those of one role or all of them start at random
+    /// times, as the machines of an instance group do.
     ///
-    /// - Returns: Milliseconds until the last of them begins, at most.
+    /// - Returns: Milliseconds by which all nodes will have been started.
     func startInTurn() throws -> UInt64 {
         let choices: [[NodeRole]] = [
             [], [], [], [.storage], [.coordinator], [.coordinator, .storage, .gateway],
@@ -183,15 +186,15 @@ package final class ClusterWorld: @unchecked Sendable {
         }
     }
 
-    /// Runs until all nodes say that they are ready.
+    /// Runs until all nodes report that they are ready.
     ///
-    /// - Returns: Milliseconds it took; `nil`: not within `milliseconds`.
+    /// - Returns: The milliseconds that it took; `nil` on a timeout.
     package func runUntilReady(atMost milliseconds: UInt64) -> UInt64? {
         runUntil(atMost: milliseconds, asking: 100) { self.areAllReady() }
     }
 
-    /// - Parameter pause: Milliseconds between two looks.
-    /// - Returns: Milliseconds until the condition held; `nil`: it did not.
+    /// - Parameter pause: Milliseconds between two polls.
+    /// - Returns: Milliseconds until the condition held; `nil` on a timeout.
     func runUntil(
         atMost milliseconds: UInt64, asking pause: UInt64, _ condition: () -> Bool
     ) -> UInt64? {
@@ -204,7 +207,7 @@ package final class ClusterWorld: @unchecked Sendable {
         return nil
     }
 
-    /// Nodes that are meant to be there.
+    /// The nodes that should be running: all but the lost ones and unused spares.
     var wanted: [SimulatedNode] { nodes.filter { !watch.lost.contains($0.name) } }
 
     func areAllReady() -> Bool {
@@ -236,9 +239,9 @@ package final class ClusterWorld: @unchecked Sendable {
         }
     }
 
-    /// Runs a question in the world until it is answered.
+    /// Runs the simulation until an async closure has returned.
     ///
-    /// - Returns: `nil` where there is no answer within a simulated minute.
+    /// - Returns: `nil` if it does not return within a simulated minute.
     func answer<Value: Sendable>(_ question: @escaping @Sendable () async -> Value) -> Value? {
         let box = Box<Value>()
         time.perform { _ = Task { box.value = await question() } }
@@ -247,6 +250,6 @@ package final class ClusterWorld: @unchecked Sendable {
         return box.value
     }
 
-    /// Confined to the world's thread.
+    /// `@unchecked Sendable`: confined to the simulation's thread.
     private final class Box<Value>: @unchecked Sendable { var value: Value? }
 }

@@ -2,9 +2,10 @@ import ClusterView
 import Core
 import ObjectStore
 
-/// Looks at each state of the cluster that one gateway's process hears of.
+/// Checks each cluster state that one gateway process receives: revisions never go back, the map
+/// changes only with its epoch, and no move drops a copy or changes a node's slot.
 ///
-/// `@unchecked Sendable`: confined to the world's thread.
+/// `@unchecked Sendable`: confined to the simulation's thread.
 final class MapWatch: @unchecked Sendable {
     private let node: String
     private let watch: ClusterWatch
@@ -12,7 +13,7 @@ final class MapWatch: @unchecked Sendable {
 
     init(of node: String, _ watch: ClusterWatch) { (self.node, self.watch) = (node, watch) }
 
-    /// - Parameter snapshot: What its operations go by from now on.
+    /// - Parameter snapshot: The view that the gateway's requests use from this update on.
     func saw(_ state: ClusterState, as snapshot: ClusterSnapshot) {
         if let problem = problem(state, snapshot) { watch.failed("\(node): \(problem)") }
         last = state

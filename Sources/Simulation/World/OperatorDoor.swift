@@ -3,7 +3,8 @@ import Core
 import Foundation
 import Messages
 
-/// How an operator changes the cluster: through whatever gateway is up.
+/// A simulated operator's access to the cluster: reads its state and proposes commands through any
+/// gateway that is up.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 struct OperatorDoor: @unchecked Sendable {
@@ -15,12 +16,13 @@ struct OperatorDoor: @unchecked Sendable {
         nodes.filter { $0.role == .gateway }.compactMap(\.process)
     }
 
-    /// As gateways know it that hear the leader.
+    /// The states of the gateways that are in contact with the leader.
     var states: [ClusterState] { gateways.compactMap(\.follower).filter(\.isFresh).map(\.state) }
 
     var newestState: ClusterState? { states.max { $0.revision < $1.revision } }
 
-    /// A storage node that runs, and that a gateway gives no new chunks; `nil`: none is.
+    /// Describes a running storage node to which a gateway sends no new chunks; `nil` if there is
+    /// none.
     var avoidance: String? {
         for node in nodes where node.role == .storage {
             guard let id = node.process?.identity.node else { continue }
@@ -36,7 +38,7 @@ struct OperatorDoor: @unchecked Sendable {
         return nil
     }
 
-    /// Partitions that were given to too few nodes for their copies; `nil`: none.
+    /// Describes partitions with fewer nodes than the replication factor; `nil` if there are none.
     var thinPlace: String? {
         guard let state = newestState else { return nil }
         let count = state.partitions.count {
@@ -45,7 +47,7 @@ struct OperatorDoor: @unchecked Sendable {
         return count > 0 ? "\(count) partitions were given to too few nodes" : nil
     }
 
-    /// - Returns: `nil` where it is not known whether it was done.
+    /// - Returns: `nil` if the outcome is unknown.
     func propose(_ fill: (inout ProtoSystemCommand) -> Void) async -> ProtoCatalogueFailure? {
         guard let process = gateways.first, let catalogue = process.catalogue else { return nil }
         var random = Randomness.system

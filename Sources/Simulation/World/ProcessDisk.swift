@@ -2,8 +2,8 @@ import Core
 import Foundation
 import RaftLog
 
-/// A machine's disk as one process on it sees it: once the process is dead, what its threads still
-/// do fails.
+/// One process's handle on its machine's Raft log disk. After the process has crashed, the I/O of
+/// its leftover jobs fails, so that it cannot affect the next process.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class ProcessDisk: LogDisk, @unchecked Sendable {

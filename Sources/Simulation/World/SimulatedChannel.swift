@@ -1,8 +1,8 @@
 import DequeModule
 import NIOCore
 
-/// One end of a connection in the simulated network. What is flushed arrives at the other end, in
-/// order, when the network says so.
+/// One end of a connection in the simulated network, as a NIO channel. Flushed bytes arrive at the
+/// other end in order, after a delay that the network chooses.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SimulatedChannel: Channel, @unchecked Sendable {
@@ -15,9 +15,9 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     let allocator = ByteBufferAllocator()
     private(set) var isActive = false
     private(set) var isWritable = true
-    /// Takes what is flushed to the other end.
+    /// Hands flushed bytes to the network.
     var carry: ((ByteBuffer) -> Void)?
-    /// Told once, when this end closes.
+    /// Called once, when this end closes.
     var onClose: (() -> Void)?
 
     private let closePromise: EventLoopPromise<Void>
@@ -62,7 +62,7 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
 
     // MARK: The network's side, on the loop
 
-    /// Both ends are there.
+    /// Called when the connection is established.
     func activate() {
         isActive = true
         pipeline.fireChannelActive()
@@ -81,7 +81,7 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
         deliver()
     }
 
-    /// Bytes have left this end for good.
+    /// Called when `count` flushed bytes have arrived at the other end.
     func landed(_ count: Int) {
         travellingBytes -= count
         updateWritability()
@@ -139,7 +139,7 @@ extension SimulatedChannel: ChannelCore {
 
     func flush0() {
         guard isActive else { return }
-        // Who listens in may close this end meanwhile.
+        // A tap on the connection may close this end during the loop.
         while let (bytes, promise) = unflushed.popFirst() {
             unflushedBytes -= bytes.readableBytes
             travellingBytes += bytes.readableBytes
@@ -169,7 +169,7 @@ extension SimulatedChannel: ChannelCore {
         if wasActive { pipeline.fireChannelInactive() }
         onClose?()
         (carry, onClose) = (nil, nil)
-        // After what is going on in the pipeline.
+        // Deferred until the current pipeline event has finished.
         loop.execute {
             self.removeHandlers(pipeline: self.pipeline)
             self.closePromise.succeed()
@@ -177,7 +177,7 @@ extension SimulatedChannel: ChannelCore {
     }
 }
 
-/// What the node protocol asks of a socket.
+/// The socket options that the node protocol uses.
 private struct SimulatedOptions: NIOSynchronousChannelOptions {
     let channel: SimulatedChannel
 

@@ -4,16 +4,16 @@ import Core
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 package final class SimulatedClocks: Clocks, @unchecked Sendable {
-    /// 2026-01-01, where worlds begin.
+    /// 2026-01-01, the wall time at which every run starts.
     private static let beginning: Int64 = 1_767_225_600_000
 
     let time: SimulatedTime
-    /// Millionths by which the clock is fast.
+    /// Parts per million by which the clock is fast.
     private let drift: Int64
-    /// Nanoseconds that were shown when the world began.
+    /// The monotonic reading at the start of the run, in nanoseconds.
     private let start: UInt64
     package var wallOffset: Int64 = 0
-    /// Whose they are; `nil`: nobody's who may stand still.
+    /// The processor of the process that owns the clocks; `nil` if their owner is never paused.
     let processor: SimulatedProcessor?
 
     package convenience init(_ time: SimulatedTime) { self.init(time, driftMillionths: 0, on: nil) }
@@ -30,14 +30,14 @@ package final class SimulatedClocks: Clocks, @unchecked Sendable {
         start + UInt64(Int64(time.now) + Int64(time.now) / 1_000_000 * drift)
     }
 
-    /// How long the world takes for what this clock shows as `duration`.
+    /// The true time that passes while this clock advances by `duration`.
     package func worldDuration(_ duration: UInt64) -> UInt64 {
         UInt64(max(0, Int64(duration) - Int64(duration) / 1_000_000 * drift))
     }
 
     package var monotonic: MonotonicTime { MonotonicTime(milliseconds: nanoseconds / 1_000_000) }
 
-    /// What a clock shows that is neither fast nor slow.
+    /// The wall time without drift or jumps.
     static func trueWall(at time: SimulatedTime) -> WallTime {
         WallTime(milliseconds: beginning + Int64(time.now) / 1_000_000)
     }
@@ -65,12 +65,12 @@ package final class SimulatedClocks: Clocks, @unchecked Sendable {
         }
     }
 
-    /// Confined, as the clocks are.
+    /// `@unchecked Sendable`: confined to the simulation's thread.
     private final class Sleeper: SimulatedEvent, @unchecked Sendable {
         typealias Continuation = UnsafeContinuation<Void, any Error>
 
         private let clocks: SimulatedClocks
-        /// Until it is woken or cancelled.
+        /// Set until the sleep ends or is cancelled.
         var continuation: Continuation?
 
         init(_ clocks: SimulatedClocks) { self.clocks = clocks }

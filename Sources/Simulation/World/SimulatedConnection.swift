@@ -1,7 +1,7 @@
 import DequeModule
 import NIOCore
 
-/// Two ends in a ``SimulatedNetwork``, and what is under way between them.
+/// A connection in a ``SimulatedNetwork``: its two channels, and the bytes in flight between them.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SimulatedConnection: @unchecked Sendable {
@@ -29,7 +29,7 @@ final class SimulatedConnection: @unchecked Sendable {
 
     func joins(_ name: String) -> Bool { client.name == name || server.name == name }
 
-    /// What a cut link has held back sets out again.
+    /// Sends the bytes that a cut link has held back.
     func resume() { for way in ways { way.resume() } }
 
     private func closed(_ way: Way) {
@@ -38,7 +38,7 @@ final class SimulatedConnection: @unchecked Sendable {
         if closedEnds == 2 { onEnd?() }
     }
 
-    /// The process at one end is gone.
+    /// Closes the end at node `name`, and with `resets` the other end too.
     func lose(_ name: String, resets: Bool) {
         for end in [client, server] {
             end.channel.carry = nil
@@ -50,7 +50,7 @@ final class SimulatedConnection: @unchecked Sendable {
     }
 }
 
-/// One direction. None of its pieces overtakes another: each arrival is that of the first.
+/// One direction of a connection. Pieces stay in order: each arrival event delivers the oldest.
 private final class Way: SimulatedEvent, @unchecked Sendable {
     enum Piece {
         case bytes(ByteBuffer)
@@ -60,14 +60,14 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
     let sender: SimulatedChannel
     private let receiver: SimulatedChannel
     private let link: SimulatedNetwork.Link
-    /// From the client to the server; answers go the other way.
+    /// Whether it leads from the client to the server. Responses go the other way.
     private let isOfCalls: Bool
     private let tap: CallTap?
     private unowned let network: SimulatedNetwork
     private let time: SimulatedTime
     private var pieces = Deque<Piece>()
     private var lastArrival: UInt64 = 0
-    /// Arrivals that wait until the link is whole again.
+    /// Arrivals that wait for the link to be healed.
     private var heldCount = 0
 
     init(
@@ -112,7 +112,7 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
         time.after(lastArrival - time.now, self)
     }
 
-    /// The first piece arrives.
+    /// Delivers the oldest piece.
     func happen() {
         if isCut { return heldCount += 1 }
         switch pieces.popFirst() {

@@ -1,10 +1,11 @@
 import Foundation
 import Logging
 
-/// Lines of a simulated node, by its own clock, on standard error.
+/// Writes a simulated node's log to standard error, with timestamps from the node's own clock.
 struct SimulatedLog: LogHandler {
     private let name: String
-    /// Of the node. It is elsewhere in each run, and lines are to be the same.
+    /// The node's directory. It differs between runs, so it is replaced to keep the lines
+    /// identical.
     private let home: String
     private let clocks: SimulatedClocks
     var metadata: Logger.Metadata = [:]

@@ -8,9 +8,10 @@ import NIOCore
 package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     let time: SimulatedTime
     private let clocks: SimulatedClocks
-    /// Only inside its own work, as on a real loop: what others ask of it takes a turn.
+    /// True only while the loop runs its own work, as on a real loop, so that other callers must
+    /// schedule theirs.
     package private(set) var inEventLoop = false
-    /// Those that are neither due nor cancelled, by number.
+    /// The callbacks that are neither due nor cancelled, by id.
     private var callbacks: [UInt64: any NIOScheduledCallbackHandler & Sendable] = [:]
     private var nextCallback: UInt64 = 0
 
@@ -21,10 +22,10 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
 
     package var now: NIODeadline { .uptimeNanoseconds(clocks.nanoseconds) }
 
-    /// Whether its process stands still.
+    /// Whether its process is paused.
     var isStill: Bool { clocks.processor?.isStill ?? false }
 
-    /// Runs `body` as the loop's own work, once its process does not stand still.
+    /// Runs `body` on the loop, as soon as its process is not paused.
     func turn(_ body: @escaping @Sendable () -> Void) {
         if let processor = clocks.processor, processor.isStill {
             return processor.run { self.work(body) }
@@ -91,7 +92,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
         callbacks.removeValue(forKey: id)?.didCancelScheduledCallback(eventLoop: self)
     }
 
-    /// Nanoseconds of the world.
+    /// In nanoseconds of true time, without this node's drift.
     private func delay(until deadline: NIODeadline) -> UInt64 {
         let own = clocks.nanoseconds
         return clocks.worldDuration(max(deadline.uptimeNanoseconds, own) - own)
@@ -105,7 +106,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
 
     package func syncShutdownGracefully() throws {}
 
-    /// Confined, as the loop is.
+    /// `@unchecked Sendable`: confined to the simulation's thread.
     private final class TimerState: @unchecked Sendable { var isCancelled = false }
 }
 

@@ -2,28 +2,27 @@ import Core
 import NIOCore
 import Wire
 
-/// Connections between simulated nodes: streams of bytes that arrive in order and late, or not at
-/// all where a link is cut.
+/// The network between simulated nodes: byte streams that arrive in order, after a delay.
 ///
-/// What TCP does about loss is delay: a cut link holds bytes back until it is whole again, and the
-/// node protocol's own deadlines break the connection meanwhile, or the restart of a node does.
+/// As with TCP, loss shows as delay. A cut link holds bytes back until it is healed, unless the
+/// node protocol's timeouts or a node's restart break the connection first.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SimulatedNetwork: @unchecked Sendable {
-    /// How links behave; nanoseconds.
+    /// The background faults of all links. Times are in nanoseconds.
     struct Weather {
         var delayMax: UInt64 = 500_000
-        /// One in so many pieces is late by up to ``latenessMax``, as after a loss; 0: none.
+        /// One write in this many is late by up to ``latenessMax``, as after packet loss; 0: none.
         var lateOneIn = 0
         var latenessMax: UInt64 = 1_000_000_000
-        /// One in so many new connections is reset before it is as old as one of ``frailAges``, as
-        /// firewalls do that forget it; 0: none.
+        /// One new connection in this many is reset within one of the ``frailAges``, as by a
+        /// firewall that drops its state; 0: none.
         var frailOneIn = 0
-        /// One in so many calls is refused by its server, as if there were too many; 0: none.
+        /// One call in this many is refused by its server as overloaded; 0: none.
         var refusedOneIn = 0
-        /// Whether what is written at once may arrive in two parts, and so be lost by half.
+        /// Whether one write may arrive in two parts, so that a connection can break between them.
         var splitsPieces = false
-        /// By how much all that leaves a node is late, at most.
+        /// By node: the maximum extra delay of everything that it sends.
         var slow: [String: UInt64] = [:]
     }
 
@@ -36,7 +35,7 @@ final class SimulatedNetwork: @unchecked Sendable {
         let to: String
     }
 
-    /// Who listens at an address.
+    /// The process that listens at an address.
     struct Listener {
         var name: String
         var identity: PeerIdentity
@@ -46,10 +45,10 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     private let time: SimulatedTime
     var weather = Weather()
-    /// Of connections that are made from now on.
+    /// Applies to connections opened after it is set.
     var callListeners: CallListeners?
     private var listeners: [String: Listener] = [:]
-    /// What discovery finds, by name: where each coordinator was started last.
+    /// The result of discovery: each coordinator's latest address, by name.
     private var coordinators: [String: String] = [:]
     var seeds: [String] { coordinators.values.sorted() }
     private var connections: [UInt64: SimulatedConnection] = [:]
@@ -64,8 +63,8 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     func coordinator(_ name: String, isAt address: String) { coordinators[name] = address }
 
-    /// The process at `address` is gone: its connections break at once, as a kernel resets them,
-    /// or, where its machine is gone too, by silence.
+    /// Removes the process at `address`. With `resets` its connections break at once, as when a
+    /// kernel resets them. Otherwise its peers must time out, as when the machine is gone too.
     func silence(_ address: String, _ name: String, resets: Bool) {
         listeners[address] = nil
         for id in connections.keys.sorted() {
@@ -79,7 +78,7 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     func cut(from: String, to: String) { cuts.insert(Link(from: from, to: to)) }
 
-    /// All links are whole again; what they held back arrives.
+    /// Heals all links, which then deliver what they held back.
     func mend() {
         cuts = []
         for id in connections.keys.sorted() { connections[id]?.resume() }
@@ -118,7 +117,8 @@ final class SimulatedNetwork: @unchecked Sendable {
         return .random(in: 50_000...max(50_001, weather.delayMax), using: &time.random)
     }
 
-    /// Where a piece of so many bytes is split, the larger the more likely; `nil`: nowhere.
+    /// The offset at which a write of `count` bytes is split; `nil` if it is not. Larger writes are
+    /// split more often.
     func split(ofBytes count: Int) -> Int? {
         guard weather.splitsPieces,
             count > Int.random(in: 1...Self.packetBytes, using: &time.random)
@@ -133,15 +133,16 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     // MARK: Connecting
 
-    /// - Returns: Both ends joined, or a failure: refused at once, or late where nobody answers.
+    /// - Returns: The client's channel and the server's identity. The future fails at once if
+    ///   nothing listens at the address, and after `timeout` if the server is unreachable.
     func connect(
         from name: String, _ identity: PeerIdentity, _ loop: SimulatedLoop, to place: HostPort,
         timeout: UInt64
     ) -> EventLoopFuture<(any Channel, PeerIdentity)> {
         let promise = loop.makePromise(of: (any Channel, PeerIdentity).self)
         time.after(delay(from: name) * 2) { [self] in
-            // Every process listens. One that has ended finishes no handshake: what it had queued
-            // would pass for the words of the next one of its name.
+            // Every live process listens. A dead one must not finish a handshake: its queued
+            // messages would pass for those of its successor.
             let isAlive = listeners.values.contains { $0.loop === loop }
             guard isAlive, let listener = listeners["\(place)"],
                 !isCut(from: name, to: listener.name), !isCut(from: listener.name, to: name),

@@ -3,42 +3,43 @@ import Core
 import Foundation
 import RaftLog
 
-/// One node of a simulated world: its machine, which stays, and the process on it, which comes and
-/// goes.
+/// One node of a simulated cluster: a machine with its disks, and the process on it, which can
+/// crash and restart.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SimulatedNode: @unchecked Sendable {
     let name: String
     let role: NodeRole
     let zone: String
-    /// Where it listens: those whom nobody is told of in advance come back elsewhere at times.
+    /// The listen address. A restart sometimes changes it, for coordinators only after formation.
     private(set) var address: String
     let time: SimulatedTime
     let network: SimulatedNetwork
     let home: String
     let settings: ClusterWorld.Settings
     let watch: ClusterWatch
-    /// Of the Raft log; outlives the process.
+    /// The disk of the Raft log. It outlives the process.
     private(set) var logDisk: SimulatedDisk
-    /// Of a storage node's chunks, likewise.
+    /// The disk of a storage node's chunks. It outlives the process.
     private(set) var chunkDisk: SimulatedChunkDisk
-    /// Counts the directories that this machine's disk has been: a power cut leaves a new one.
+    /// Numbers the node's data directory. Each crash copies what survives into a new one.
     private(set) var generation = 0
     private(set) var process: SimulatedProcess?
     let driftMillionths: Int64
-    /// What the program on it knows of the catalogue's rules.
+    /// The feature versions that the node's binary supports.
     private(set) var rules = CatalogueRules.current
     /// Whether chunks on it were ever damaged.
     private(set) var hasRotted = false
-    /// Chunks that damage of the disk has hit: such a copy may be bad or gone, and nobody can know
-    /// before it is read.
+    /// Chunks that injected disk damage has hit. The cluster cannot know that such a copy is
+    /// corrupt or missing before it is read.
     private(set) var struckChunks: Set<ChunkID> = []
     /// Whether a coordinator's files may be damaged.
     var isCorrupted: Bool = false
-    /// What was read last of each range's file.
+    /// A cache of the content last read from each range's file.
     private var contents: [RangeID: (version: DatabaseVersion, content: RangeContent?)] = [:]
     private static let restartMilliseconds: UInt64 = 2_000
-    /// Segments that a small disk has room for: the log must free what it no longer needs.
+    /// The size of a small log disk in segments, which forces the log to free those that it no
+    /// longer needs.
     private static let logSegmentsMin = 4
 
     init(
@@ -77,18 +78,19 @@ final class SimulatedNode: @unchecked Sendable {
 
     var directory: String { home + "/\(generation)" }
     var isUp: Bool { process != nil }
-    /// Up, and not told to stop.
+    /// Whether the process is running and not shutting down.
     var isAtWork: Bool { process?.isStopping == false }
 
-    /// Snapshots that a coordinator sends, or was sent.
+    /// The number of snapshot files that a coordinator is sending or has received.
     var snapshotCount: Int {
         (try? FileManager.default.contentsOfDirectory(atPath: directory + "/snapshots").count) ?? 0
     }
 
-    /// What a coordinator's disk has of a range; read anew only where it was written to since.
+    /// The content of a range on a coordinator's disk. It is read again only if the file has
+    /// changed.
     ///
-    /// - Parameter other: Of another replica, which may be the same.
-    /// - Returns: `nil` where there is none yet.
+    /// - Parameter other: The content of another replica, which is reused if the rows are the same.
+    /// - Returns: `nil` if the range has no file yet.
     func content(of range: RangeID, like other: RangeContent? = nil) throws -> RangeContent? {
         guard isCorrupted else { return try read(range, like: other) }
         return process?.consensus?.store(of: range) == nil ? nil : try? read(range, like: other)
@@ -103,7 +105,7 @@ final class SimulatedNode: @unchecked Sendable {
         return content
     }
 
-    /// Every third read that might be cached is not.
+    /// A disk on which every third read misses the page cache.
     private static func emptyDisk(_ settings: ClusterWorld.Settings) -> SimulatedChunkDisk {
         let disk = SimulatedChunkDisk()
         disk.with { $0.uncachedOneIn = 3 }
@@ -124,8 +126,9 @@ final class SimulatedNode: @unchecked Sendable {
         process = try SimulatedProcess(self)
     }
 
-    /// A service manager starts what ended by itself, after a pause. Where the disk has no room for
-    /// another segment no log can be opened: an operator gives it some.
+    /// Restarts a process that exited by itself after a delay, as a service manager does. A log
+    /// cannot be opened without space for another segment, so a small disk first gets more, as from
+    /// an operator.
     func ended(_ ended: SimulatedProcess) {
         time.after(SimulatedTime.milliseconds(Self.restartMilliseconds)) { [self] in
             guard process === ended else { return }
@@ -139,7 +142,7 @@ final class SimulatedNode: @unchecked Sendable {
         }
     }
 
-    /// kill -9, or the power goes: the disk keeps what it had to.
+    /// Simulates `kill -9`, or a power cut, after which only synced data is sure to survive.
     func crash(losesPower: Bool) throws(PowerCutError) {
         guard let process else { return }
         self.process = nil
@@ -198,14 +201,14 @@ final class SimulatedNode: @unchecked Sendable {
         SimulatedFiles.setFaults(DiskFaults(bytesLeft: 0), under: home)
     }
 
-    /// One sync of chunks does not succeed, and all others do.
+    /// Makes a single sync of the chunk disk fail.
     func failSync() {
         let place = Int.random(in: 1...8, using: &time.random)
         chunkDisk.with { $0.syncsUntilFailure = place }
     }
 
-    /// From a moment on no sync succeeds; and half of the time SQLite can read nothing but what it
-    /// has in memory.
+    /// Makes syncs fail until the disk is healed. Half of the time, SQLite's uncached reads fail
+    /// too.
     func failDisk() {
         chunkDisk.with { $0.failsSyncs = true }
         logDisk.failSync(after: .random(in: 1...8, using: &time.random))
@@ -229,7 +232,7 @@ final class SimulatedNode: @unchecked Sendable {
         SimulatedFiles.liftFaults(under: home)
     }
 
-    /// The machine is gone, and with it what its disk held; another of its name takes its place.
+    /// Replaces the machine by one with the same name and empty disks.
     func wipe() {
         guard let process else { return }
         self.process = nil
@@ -245,7 +248,7 @@ final class SimulatedNode: @unchecked Sendable {
         try? FileManager.default.removeItem(atPath: before)
     }
 
-    /// The world ends.
+    /// Tears the node down at the end of the run.
     func end() {
         process?.end()
         process = nil

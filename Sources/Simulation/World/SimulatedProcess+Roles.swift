@@ -15,7 +15,8 @@ import ServiceLifecycle
 import StorageNode
 import Wire
 
-/// The roles as the program puts them together, on simulated ground.
+/// Assembles each role as the real binary does, but on simulated dependencies. Each method returns
+/// the role's main loop.
 extension SimulatedProcess {
     func coordinator(_ base: Base) throws -> @Sendable () async throws -> Void {
         let (node, directory) = (base.node, base.directory)
@@ -62,7 +63,8 @@ extension SimulatedProcess {
         }
     }
 
-    /// The program then starts again within its process, and the simulation in a new one.
+    /// Resets a damaged coordinator so that it can rejoin. The real binary then restarts within its
+    /// process, and the simulation starts a new one.
     private func prepareRejoin(_ base: Base) async throws {
         let (node, rejoin): (SimulatedNode, Rejoin) = (base.node, Rejoin(base.directory))
         let others: [String] = node.network.seeds.filter { $0 != node.address }
@@ -117,7 +119,7 @@ extension SimulatedProcess {
         return { try await storage.run() }
     }
 
-    /// A gateway without HTTP: what it knows of the cluster, its heartbeats and its objects.
+    /// A gateway without HTTP: its view of the cluster, its heartbeats and its object service.
     func gateway(_ base: Base) -> @Sendable () async throws -> Void {
         let (node, directory) = (base.node, base.directory)
         let follower = ClusterFollower(

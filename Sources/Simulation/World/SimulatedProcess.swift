@@ -12,7 +12,9 @@ import ServiceLifecycle
 import StorageNode
 import Wire
 
-/// A process: everything that a crash takes.
+/// A process on a ``SimulatedNode``: all the state that a crash loses.
+///
+/// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SimulatedProcess: @unchecked Sendable {
     let processor: SimulatedProcessor
     let clocks: SimulatedClocks
@@ -20,24 +22,24 @@ final class SimulatedProcess: @unchecked Sendable {
     let pool: WirePool
     let server: WireServer
     let identity: PeerIdentity
-    /// Of a gateway, and its way to chunks.
+    /// A gateway's object service and chunk client.
     var objects: ObjectService?
     var chunks: (any ChunkDoor)?
-    /// Of a gateway: for what operators ask for.
+    /// A gateway's catalogue client, which simulated operators use too.
     var catalogue: CatalogueOverWire?
     var follower: ClusterFollower?
     var storage: StorageNode?
     var coordinator: Coordinator?
-    /// Of a coordinator, once it is a member of the cluster.
+    /// Set on a coordinator once it is a member of the cluster.
     var consensus: RaftHost?
     private var task: Task<Void, Never>?
     private var life: ServiceGroup?
-    /// Told to end: it refuses what is new, and finishes what it does.
+    /// Whether a graceful shutdown has begun: the process refuses new work and finishes the rest.
     private(set) var isStopping = false
-    /// It has nothing to do any more, and ended without a fault.
+    /// Whether it has shut down without an error.
     private(set) var hasStopped = false
     let logDisk: ProcessDisk
-    /// Why the process ended by itself.
+    /// The error with which the process exited by itself.
     private(set) var failure: String?
     var unreadiness: @Sendable () async -> String? = { "starting" }
 
@@ -96,13 +98,13 @@ final class SimulatedProcess: @unchecked Sendable {
         }
     }
 
-    /// - Parameter ended: Told when the process ends by itself.
+    /// - Parameter ended: Called when the process exits with an error.
     private func live(
         _ run: @escaping @Sendable () async throws -> Void, _ logger: Logger,
         ended: @escaping @Sendable () -> Void
     ) -> Task<Void, Never> {
         var configuration = ServiceGroupConfiguration(services: [Life(body: run)], logger: logger)
-        // What it says is of no interest to who reads what nodes log.
+        // The service group's own messages would only clutter the node's log.
         configuration.logger.logLevel = .critical
         let life = ServiceGroup(configuration: configuration)
         self.life = life
@@ -120,7 +122,7 @@ final class SimulatedProcess: @unchecked Sendable {
         }
     }
 
-    /// SIGTERM.
+    /// Begins a graceful shutdown, as SIGTERM does.
     func stop() {
         isStopping = true
         processor.run { [life] in Task { await life?.triggerGracefulShutdown() } }
@@ -131,13 +133,14 @@ final class SimulatedProcess: @unchecked Sendable {
         func run() async throws { try await body() }
     }
 
-    /// Whatever it still does is of no effect.
+    /// Kills the process. Its leftover tasks have no further effect.
     func end() {
         logDisk.end()
         processor.goOn()
         task?.cancel()
     }
 
+    /// The dependencies that all roles share.
     struct Base {
         var node: SimulatedNode
         var directory: DataDirectory

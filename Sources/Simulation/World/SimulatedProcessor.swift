@@ -1,5 +1,5 @@
-/// What the code of a simulated process runs on. While it stands still, as where a process is
-/// stopped or its machine is moved, all that is due waits; time and the network go on.
+/// The CPU of a simulated process. While it is paused, as by SIGSTOP or a VM migration, all work
+/// that comes due waits; time and the network continue.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 package final class SimulatedProcessor: @unchecked Sendable {
@@ -15,7 +15,7 @@ package final class SimulatedProcessor: @unchecked Sendable {
 
     func stand() { isStill = true }
 
-    /// What has waited is done in its order, before anything else.
+    /// Resumes the process. The waiting work runs first, in its original order.
     func goOn() {
         isStill = false
         let waiting = self.waiting
@@ -23,7 +23,7 @@ package final class SimulatedProcessor: @unchecked Sendable {
         for body in waiting { time.soon { self.run(body) } }
     }
 
-    /// Runs `body` now, or once it does not stand still any more.
+    /// Runs `body` at once, or when the process resumes.
     func run(_ body: @escaping @Sendable () -> Void) {
         if isStill { waiting.append(body) } else { time.run(on: self, body) }
     }

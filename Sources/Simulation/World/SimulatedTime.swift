@@ -4,41 +4,42 @@ import Core
 import DequeModule
 import Synchronization
 
-/// The one thread of a simulated world: what is ready runs, and where nothing is, time jumps to
-/// what is planned next. Tasks of Swift run here, work of event loops, and jobs of disk threads.
+/// The single-threaded scheduler of a simulation. It runs whatever is ready, and then advances time
+/// to the next scheduled event. Swift tasks, event loops and disk threads all run on it.
 ///
-/// `@unchecked Sendable`: confined to the thread that calls ``run(until:)``; closures that are
-/// `Sendable` for the sake of real threads reach it there only.
+/// `@unchecked Sendable`: confined to the thread that calls ``run(until:)``. Closures that are
+/// `Sendable` for the sake of real threads are called only on that thread.
 package final class SimulatedTime: @unchecked Sendable {
-    /// Nanoseconds since the world began.
+    /// Nanoseconds since the start of the run.
     package private(set) var now: UInt64 = 0
     package var random: SeededRandom
-    /// Nanoseconds that each job of a node's disk takes longer, at most.
+    /// By node: the maximum extra latency of each disk job, in nanoseconds.
     var slowDisks: [String: UInt64] = [:]
     /// Added to each job of every node's threads that sync the Raft log or chunks.
     var syncDelay: UInt64 = 0
-    /// Nanoseconds that each job of any disk takes, at most.
+    /// The maximum base latency of a disk job, in nanoseconds.
     var diskMoment = usualDiskMoment
     static let usualDiskMoment: UInt64 = 200_000
-    /// Nanoseconds that jobs of some sorts of disk threads take longer, at most, on all nodes: what
-    /// follows one sort of work then overtakes another.
+    /// The maximum extra latency, in nanoseconds, of some kinds of disk threads on all nodes. It
+    /// lets one kind of work overtake another.
     var lag: UInt64 = 0
     private static let laggingOneIn: UInt64 = 3
-    /// Nanoseconds that some tasks of Swift are late, at most, in some worlds: threads promise no
-    /// order among them.
+    /// The maximum delay of some Swift tasks in nanoseconds, since real threads guarantee no order
+    /// among them. It is 0 in half of the runs.
     private let taskLag: UInt64
     private static let lateTasksOneIn = 8
-    /// Whose code runs now; `nil`: the world's own. It goes with tasks and disk threads' jobs.
+    /// The processor of the running code; `nil` for the simulator's own. Tasks and disk jobs
+    /// inherit it.
     private(set) var processor: SimulatedProcessor?
     /// For a check that must see every state of the disks.
     var afterDiskJob: (() -> Void)?
-    /// Jobs and events that ran.
+    /// The number of jobs and events that have run.
     package private(set) var stepCount = 0
-    /// Too much happened without time passing: something waits by asking again at once.
+    /// Whether too many steps ran without time advancing, which indicates a busy loop.
     package private(set) var isSpinning = false
     private var stepsAtOnce = 0
     private static let stepsAtOnceMax = 1_000_000
-    /// What is planned, or ready, at most: more of it piles up without a limit somewhere.
+    /// More scheduled events than this indicate that work piles up without a limit.
     private static let plannedMax = 500_000
     private(set) var isOverfull = false
     private var planned = EventQueue<Step>()
@@ -49,7 +50,7 @@ package final class SimulatedTime: @unchecked Sendable {
         var processor: SimulatedProcessor?
     }
 
-    /// What is planned. Closures would do for all, at an allocation or two for each step.
+    /// A scheduled event. Closures alone would do, but cost an allocation or two for each step.
     private enum Step {
         case body(@Sendable () -> Void)
         case turn(SimulatedLoop, @Sendable () -> Void)
@@ -60,7 +61,7 @@ package final class SimulatedTime: @unchecked Sendable {
     private let seed: UInt64
     /// Hashes of the limits that are tight whatever the seed.
     private var tightened: [UInt64] = []
-    /// Few hold much each, so that lists of them have many pages.
+    /// Small by default, so that each partition holds many chunks and its listing has many pages.
     private let partitionCount: UInt16
 
     package init(seed: UInt64, partitionCount: UInt16? = nil) {
@@ -72,7 +73,7 @@ package final class SimulatedTime: @unchecked Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// A task of Swift may go on.
+    /// Enqueues a Swift task that has become runnable.
     private func add(_ job: UnsafeMutableRawPointer) {
         let task = ReadyTask(job: job, processor: processor)
         guard taskLag > 0, Int.random(in: 0..<Self.lateTasksOneIn, using: &random) == 0 else {
@@ -90,7 +91,8 @@ package final class SimulatedTime: @unchecked Sendable {
         }
     }
 
-    /// What `body` begins is the work of a process, and stands still with it.
+    /// Runs `body` as part of a process, so that the work that it starts is paused with the
+    /// process.
     func run<Value>(on processor: SimulatedProcessor?, _ body: () throws -> Value) rethrows -> Value
     {
         let outer = self.processor
@@ -99,10 +101,10 @@ package final class SimulatedTime: @unchecked Sendable {
         return try body()
     }
 
-    /// Milliseconds, as nanoseconds.
+    /// Converts milliseconds to nanoseconds.
     package static func milliseconds(_ count: UInt64) -> UInt64 { count * 1_000_000 }
 
-    /// Runs `body` `delay` nanoseconds from now, after what was planned before for that time.
+    /// Runs `body` in `delay` nanoseconds, after the events already scheduled for that time.
     package func after(_ delay: UInt64, _ body: @escaping @Sendable () -> Void) {
         planned.add(.body(body), at: now + delay)
     }
@@ -117,13 +119,13 @@ package final class SimulatedTime: @unchecked Sendable {
 
     package func soon(_ body: @escaping @Sendable () -> Void) { after(0, body) }
 
-    /// A moment that work takes: drawn, so that the order of what happens at about the same time
+    /// A random duration for a piece of work, so that the order of nearly simultaneous events
     /// differs between seeds.
     package func moment(upTo nanoseconds: UInt64) -> UInt64 {
         .random(in: 1...nanoseconds, using: &random)
     }
 
-    /// Runs until `end`, or until `isDone` says so after a step.
+    /// Runs until `end`, or until `isDone` returns `true` after a step.
     ///
     /// - Returns: Whether `isDone` ended it.
     @discardableResult
@@ -164,15 +166,15 @@ package final class SimulatedTime: @unchecked Sendable {
         }
     }
 
-    /// Forgets all that is planned: nothing happens any more.
+    /// Discards all scheduled and runnable work.
     func clear() {
         planned = EventQueue()
         ready = []
         afterDiskJob = nil
     }
 
-    /// Whether a limit is tight in this world: an eighth to three quarters of them are, the same
-    /// for all nodes and as long as it lives.
+    /// Whether a limit (see `ProcessDoors.limit`) takes its tight value in this run. An eighth to
+    /// three quarters of the limits do, on all nodes and for the whole run.
     func isTight(_ limit: StaticString) -> Bool {
         let hash = limit.withUTF8Buffer { self.hash($0) }
         if tightened.contains(hash) { return true }
@@ -180,21 +182,21 @@ package final class SimulatedTime: @unchecked Sendable {
         return hash >> 40 & 7 < density[Int((seed &* 0x9e37_79b9_7f4a_7c15) >> 62)]
     }
 
-    /// Before any node starts.
+    /// Makes a limit tight for every seed. Call it before any node starts.
     func tighten(_ limit: String) { tightened.append(hash(limit.utf8)) }
 
-    /// Whether disk threads of this name may lag in this world.
+    /// Whether disk threads of this name may lag in this run.
     fileprivate func isLagging(_ thread: String) -> Bool {
         hash(thread.utf8) >> 40 % Self.laggingOneIn == 0
     }
 
-    /// FNV-1a, another one in each world.
+    /// FNV-1a, salted with the seed.
     private func hash(_ bytes: some Sequence<UInt8>) -> UInt64 {
         bytes.reduce(0xcbf2_9ce4_8422_2325 ^ seed) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
     }
 
-    /// Does something in the world from outside, without time passing: what starts tasks must be
-    /// here.
+    /// Runs `body` inside the simulation without advancing time. Outside code that starts tasks
+    /// must use it, so that they run on this scheduler.
     package func perform<Value>(_ body: () throws -> Value) rethrows -> Value {
         let (outer, partitions) = (dst_simulation(), dst_partitions())
         dst_set_simulation(Unmanaged.passUnretained(self).toOpaque(), partitionCount)
@@ -202,7 +204,7 @@ package final class SimulatedTime: @unchecked Sendable {
         return try body()
     }
 
-    // MARK: The process
+    // MARK: Process-wide hooks
 
     private static let isPrepared = Mutex(false)
 
@@ -230,12 +232,12 @@ package final class SimulatedTime: @unchecked Sendable {
     }
 }
 
-/// What can be planned, any number of times, without a closure.
+/// An event that can be scheduled any number of times without allocating a closure.
 protocol SimulatedEvent: AnyObject {
     func happen()
 }
 
-/// A disk thread's jobs, in order, each after a moment.
+/// A simulated disk thread: runs its jobs in order, each after a random delay.
 private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
     private let time: SimulatedTime?
     private let processor: SimulatedProcessor?

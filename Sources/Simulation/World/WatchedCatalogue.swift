@@ -2,7 +2,8 @@ import Core
 import Messages
 import ObjectStore
 
-/// The catalogue as a gateway sees it: what it is told of an object's chunks must be so.
+/// Wraps a gateway's catalogue client to check that every committed chunk has its write quorum. It
+/// can also drop commits, to leave orphaned fragments.
 struct WatchedCatalogue: CatalogueDoor {
     private let door: any CatalogueDoor
     private let watch: ClusterWatch

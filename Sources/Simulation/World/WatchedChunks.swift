@@ -1,7 +1,8 @@
 import Core
 import ObjectStore
 
-/// The chunks as a gateway sees them; what it says of bad copies is written down.
+/// Wraps a gateway's chunk client to record acknowledgements and reports of bad copies in the
+/// ``ClusterWatch``.
 struct WatchedChunks: ChunkDoor {
     private let door: any ChunkDoor
     private let watch: ClusterWatch
@@ -41,7 +42,7 @@ struct WatchedChunks: ChunkDoor {
     func report(badCopyOf chunk: ChunkID, on node: NodeID, goodSources sources: [NodeID]) {
         let copy = "\(chunk) on \(node)"
         watch.badCopies.insert(copy)
-        // The node looks at each block before it leaves, and no network here changes one.
+        // A node verifies each block before sending it, and the simulated network corrupts none.
         if !watch.admittedCopies.contains(copy) {
             watch.failed("a gateway takes \(copy) for bad, which that node gave as good")
         }

@@ -2,51 +2,55 @@ import ChunkStore
 import ClusterView
 @_spi(ChunkPartition) import Core
 
-/// Looks at all disks of a world at once, as nobody in it can: whether catalogues agree, whether
-/// every chunk that they name is where the map wants it, and whether nothing else is there.
+/// Inspects all disks of a simulated cluster at one instant, which no node can do. It checks that
+/// the catalogue replicas agree, that every referenced chunk is where the map says, and that no
+/// other chunk is stored.
 struct WorldInspection {
-    /// Never right, whatever is under way.
+    /// Broken invariants, which no work in flight can explain.
     private(set) var violations: [String] = []
-    /// Not right yet; must go away by itself once all is mended.
+    /// Differences from the settled state, which must disappear once the faults are healed.
     private(set) var unfinished: [String] = []
     /// Whether every chunk has all its copies, so that the loss of a disk loses nothing.
     private(set) var isProtected = false
 
-    /// Chunks of objects that no disk has, or with fewer than K slots. Wrong for good in the end;
-    /// while coordinators come and go, those that are up may not know yet that an object is gone.
+    /// Referenced chunks that no disk has, or that have fewer than K slots. This is a violation
+    /// only at the end: while coordinators restart, those that are up may not yet know that an
+    /// object was deleted.
     private(set) var nowhere: Set<String> = []
-    /// Copies that are missing and that nobody knows of: not of a partition that moves, not queued
-    /// for repair.
+    /// Missing copies that the cluster is unaware of: they are not queued for repair, and their
+    /// partition is not moving.
     private(set) var gaps: Set<String> = []
-    /// Names of nodes that run, and are taken for lost.
+    /// The names of running nodes that are marked lost.
     private(set) var givenUp: Set<String> = []
-    /// Copies that are corrupt on nodes whose disks rot, and where others are.
+    /// Corrupt copies on nodes with injected corruption, each with its other replica nodes.
     private(set) var rotten: [(chunk: ChunkID, node: NodeID, others: [NodeID])] = []
     /// Chunks of objects and of parts of uploads.
     private(set) var referenced: Set<ChunkID> = []
-    /// With their plaintext bytes; without those of parts.
+    /// The chunks of objects, without those of parts, and their plaintext sizes.
     private(set) var objectChunks: [ChunkID: Int] = [:]
-    /// The latest of the ranges' fences of the sweep, in seconds since 1970.
+    /// The latest sweep fence of any range, in seconds since 1970.
     private(set) var sweepFence: Int64 = 0
     private let settings: ClusterWorld.Settings
     private let watch: ClusterWatch
     private let now: WallTime
     /// Chunks that are queued for removal.
     private(set) var garbage: Set<ChunkID> = []
+    /// Chunks with a copy that is queued for repair.
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
     private var holders: [ChunkID: Set<NodeID>] = [:]
     private var fragments: [ChunkID: StoredFragments] = [:]
-    /// For each node that runs: copies that damage of its disk has hit.
+    /// For each running node, the copies that injected disk damage has hit.
     private var struck: [NodeID: Set<ChunkID>] = [:]
-    /// Nodes whose disks can't say just now whether they have a copy, for each chunk.
+    /// For each chunk, the nodes whose store has failed or is closed, so that the copy is unknown.
     private var doubts: [ChunkID: Set<NodeID>] = [:]
+    /// Whether the store of every storage node could be inspected.
     private var isComplete = false
     private var map: ClusterState?
 
     /// - Parameters:
-    ///   - nodes: That are meant to be there.
-    ///   - isDeep: Every copy is read and its checksums compared.
+    ///   - nodes: Those that should be running.
+    ///   - isDeep: Whether to read every copy and verify its checksums.
     init(
         _ nodes: [SimulatedNode], _ settings: ClusterWorld.Settings, _ watch: ClusterWatch,
         at now: WallTime, isDeep: Bool = false
@@ -96,7 +100,8 @@ struct WorldInspection {
                     "\(range): \(other.node) and \(node.name) have applied the same "
                     + "\(content.applied) entries and hold different rows in "
                     + tables.sorted().joined(separator: ", ")
-                // Who is no founder learns of the first members by the first change of them.
+                // A coordinator that joined later learns the initial members only from the first
+                // membership change.
                 if Set(tables) == ["facts"] {
                     unfinished.append(text)
                 } else {
@@ -128,7 +133,7 @@ struct WorldInspection {
     // MARK: Chunks
 
     private mutating func inspect(_ state: ClusterState, running nodes: [SimulatedNode]) {
-        // A replaced node is in the map until its silence is noticed.
+        // A replaced node stays in the map until its missing heartbeats are detected.
         let running = Set(nodes.compactMap { $0.process?.identity.node })
         for node in state.nodes.values where node.membership == .lost && running.contains(node.id) {
             givenUp.insert(node.label)
@@ -159,7 +164,7 @@ struct WorldInspection {
                 + "[\(holders.joined(separator: "; "))]")
     }
 
-    /// Copies are spread over zones as evenly as their nodes, which are alike, allow.
+    /// Checks that copies are spread over zones as evenly as the zones' equal-sized nodes allow.
     private mutating func inspectZones(_ state: ClusterState) {
         let zones = Dictionary(grouping: state.nodes(of: .storage).filter(\.isMember), by: \.zone)
         let total = zones.values.reduce(0) { $0 + $1.count }
@@ -174,8 +179,8 @@ struct WorldInspection {
         }
     }
 
-    /// Nodes are alike: whatever kept partitions from one, it gets them in the end. Half of an even
-    /// share leaves room for what zones demand.
+    /// Checks that each node eventually gets its share of partitions, since all are the same size.
+    /// Half of an even share is enough, which allows for zone constraints.
     private mutating func inspectShares(_ state: ClusterState) {
         let members = state.nodes(of: .storage).filter(\.isMember)
         let copies = state.partitions.count * min(state.replicationFactor, members.count)
@@ -190,7 +195,7 @@ struct WorldInspection {
     private mutating func inspectCopies(
         _ nodes: [SimulatedNode], _ state: ClusterState, isDeep: Bool
     ) {
-        // Who is told to stop closes its store soon.
+        // Skip nodes that are shutting down, since they are about to close their stores.
         let stores = nodes.filter(\.isAtWork).compactMap { node in
             node.process?.storage?.openStore.map { (node.process?.identity.node, $0, node.name) }
         }
@@ -267,7 +272,8 @@ struct WorldInspection {
         }
     }
 
-    /// A pool is in use, gives every node a share, and survives the loss of a zone if it can.
+    /// Checks that each pool is in use, gives every node a share, and survives the loss of a zone
+    /// if it can.
     private mutating func inspectPools(_ state: ClusterState) {
         let members = state.nodes(of: .storage).filter(\.isMember)
         let zones = Dictionary(grouping: members, by: \.zone).values.map { Set($0.map(\.id)) }
@@ -300,7 +306,7 @@ struct WorldInspection {
         in store: ChunkStore, _ name: String, _ wanted: Set<ChunkID>, isDeep: Bool
     ) {
         guard settings.sweeps else {
-            // Without the sweep, what no object ever named may stay.
+            // Without the sweep, a chunk that was never referenced may stay.
             for chunk in watch.named.subtracting(referenced).subtracting(garbage).sorted() {
                 if case .none = Self.look(at: chunk, in: store, isDeep: false) { continue }
                 unfinished.append("\(name) holds chunk \(chunk), which was deleted")
@@ -314,8 +320,8 @@ struct WorldInspection {
         unfinished.append("\(name) holds \(more) chunks that nobody wants\(which)")
     }
 
-    /// Chunks that nobody wants, by gateways whose clocks were ahead: they go when it is as late as
-    /// those said, and that may be tomorrow.
+    /// Counts unwanted chunks with a future timestamp, from gateways whose clocks were ahead. They
+    /// are swept only after that time, which may be hours away.
     private func datedAhead(in store: ChunkStore, _ wanted: Set<ChunkID>) -> Int {
         store.partitions.reduce(0) { count, partition in
             let listed = (try? store.list(partition, limit: 1_000).chunks) ?? []
@@ -326,15 +332,16 @@ struct WorldInspection {
         }
     }
 
-    /// What would be lost with these nodes, though nobody knows that it has too few copies.
+    /// Describes a chunk that would have too few copies without `nodes`, and is not queued for
+    /// repair.
     ///
-    /// - Returns: `nil` as well where not all disks can be looked at.
+    /// - Returns: `nil` if there is none, or if not all disks could be inspected.
     func loss(without nodes: Set<NodeID>, copies: Int? = nil) -> String? {
         guard isComplete, let map else { return nil }
         for chunk in referenced.subtracting(incomplete).sorted() {
             let all = holders[chunk] ?? []
             let place = map[chunk.partition]
-            // What rot has taken, or went with another machine or disk, is none of their doing.
+            // Exempt copies that were lost to corruption, or with another machine or disk.
             let excused = place.nodes.filter {
                 struck[$0]?.contains(chunk) ?? true || doubts[chunk]?.contains($0) == true
             }
@@ -352,7 +359,7 @@ struct WorldInspection {
         return nil
     }
 
-    /// The first few, and what the catalogues say of them.
+    /// The first few unwanted chunks, each with its state in the catalogue.
     private func describe(unwantedIn store: ChunkStore, _ wanted: Set<ChunkID>) -> String {
         var found: [String] = []
         for partition in store.partitions where found.count < 4 {
@@ -382,9 +389,9 @@ struct WorldInspection {
     }
 
     private struct WholeCopy: Equatable {
-        /// Whose it is.
+        /// The chunk's owner record.
         var owner: [UInt8]
-        /// Empty where they were not read.
+        /// Empty if they were not read.
         var bytes: [UInt8]
         var fragment: FragmentInfo?
 

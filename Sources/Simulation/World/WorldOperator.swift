@@ -3,7 +3,8 @@ import Core
 import Messages
 import StorageNode
 
-/// Who drains nodes and takes them back, through whatever gateway is up.
+/// A simulated operator, who drains, removes and reinstates nodes through any gateway that is up,
+/// and checks that a node reported as removable holds no needed copy.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class WorldOperator: @unchecked Sendable {
@@ -14,10 +15,10 @@ final class WorldOperator: @unchecked Sendable {
     private let door: OperatorDoor
     private let watch: ClusterWatch
     private let inspect: () -> WorldInspection
-    /// Nodes that could go, all of them at once, by their names.
+    /// The nodes reported as removable, by name. It must be safe to remove all of them at once.
     private var dispensable: [String: NodeID] = [:]
-    /// How often each was taken back: who waited for its drain waits no more, whatever a gateway
-    /// that hears nothing still says of it.
+    /// How often each node's drain was cancelled. A change ends the wait for that drain, whatever a
+    /// gateway with a stale state reports.
     private var returns: [NodeID: Int] = [:]
 
     init(
@@ -30,12 +31,12 @@ final class WorldOperator: @unchecked Sendable {
         self.inspect = inspect
     }
 
-    /// Drains the node if there are enough others, as `dstnode drain` would, and waits until it
-    /// could be removed: then nothing may be lost with it.
+    /// Drains the node if there are enough others, as `dstnode drain` would. Waits until it is
+    /// removable, and checks that removing it would lose no copy.
     ///
-    /// - Parameter isUndisturbed: Links are whole and nobody else drains or takes back: the node
-    ///   goes on draining, whatever happens to it.
-    /// - Returns: Whether it could.
+    /// - Parameter isUndisturbed: Whether no link is cut and no other drain starts or is cancelled.
+    ///   The node must then keep draining, whatever happens to it.
+    /// - Returns: Whether it became removable.
     @discardableResult
     func drain(
         _ node: SimulatedNode, copies: Int, atMost milliseconds: UInt64, isUndisturbed: Bool = false
@@ -51,7 +52,7 @@ final class WorldOperator: @unchecked Sendable {
         var newest: UInt64 = 0
         let end = clocks.monotonic.milliseconds + milliseconds
         while clocks.monotonic.milliseconds < end, returns[identity] == before {
-            // Another gateway may know less than the one that was asked last.
+            // This gateway's state may be older than the previous one's.
             let state = door.newestState.flatMap { $0.revision < newest ? nil : $0 }
             newest = state?.revision ?? newest
             let membership = state?.nodes[identity]?.membership
@@ -61,7 +62,8 @@ final class WorldOperator: @unchecked Sendable {
                     watch.failed("\(node.name) drains no more, though nobody has taken it back")
                     return false
                 }
-                // An answer that never came was one to an earlier wish to take it back.
+                // An earlier request to cancel the drain, whose response was lost, took effect
+                // late.
                 await set(identity, .draining)
             }
             if let state, membership == .draining, state.partitionCount(of: identity) == 0 {
@@ -77,8 +79,8 @@ final class WorldOperator: @unchecked Sendable {
         return false
     }
 
-    /// Tells the node that its machine is about to go, be there enough others or not, and waits
-    /// until it says that it may: then nothing may be lost with it.
+    /// Notifies the node that its machine is about to terminate, even if there are too few others.
+    /// Waits until it reports that it may leave, and checks that this would lose no copy.
     func depart(
         _ node: SimulatedNode, _ storage: StorageNode, atMost milliseconds: UInt64
     ) async {
@@ -114,10 +116,10 @@ final class WorldOperator: @unchecked Sendable {
         return door.newestState?.nodes[identity]?.membership == .left
     }
 
-    /// As `dstnode node remove` does with a node that is gone.
+    /// Removes a dead node, as `dstnode node remove` does.
     func remove(_ node: NodeID) async { await set(node, .left) }
 
-    /// What `dstnode health --ready` says of each.
+    /// Whether `dstnode health --ready` would succeed on each node.
     func areReady(_ nodes: [SimulatedNode]) async -> Bool {
         for node in nodes {
             guard let process = node.process, await process.unreadiness() == nil else {
@@ -127,7 +129,7 @@ final class WorldOperator: @unchecked Sendable {
         return true
     }
 
-    /// - Returns: Whether the cluster takes a change that changes nothing, before the time is over.
+    /// - Returns: Whether the cluster commits a no-op command in time.
     func isServed(within milliseconds: UInt64) async -> Bool {
         let end = clocks.monotonic.milliseconds + milliseconds
         while clocks.monotonic.milliseconds < end {
@@ -144,9 +146,9 @@ final class WorldOperator: @unchecked Sendable {
         return false
     }
 
-    /// Tells a coordinator that its machine is about to go.
+    /// Notifies a coordinator that its machine is about to terminate.
     ///
-    /// - Returns: Whether it says that it may, before the time is over.
+    /// - Returns: Whether it reports in time that it may leave.
     func mayGo(_ node: SimulatedNode, atMost milliseconds: UInt64) async -> Bool {
         guard let coordinator = node.process?.coordinator else { return false }
         let end = clocks.monotonic.milliseconds + milliseconds
@@ -168,11 +170,11 @@ final class WorldOperator: @unchecked Sendable {
         }
     }
 
-    /// The machine does not go after all, whoever takes the node back.
+    /// Records that the node's machine stays after all, so that it no longer counts as removable.
     func stays(_ node: SimulatedNode) { dispensable[node.name] = nil }
 
-    /// A machine that was about to go has started again: its node asks to be a member, and what was
-    /// said of it before counts no more.
+    /// Records that a departing machine has restarted. Its node asks to be a member again, so
+    /// earlier reports about its drain no longer count.
     func isBack(_ node: SimulatedNode) {
         stays(node)
         if let identity = node.process?.identity.node { returns[identity, default: 0] += 1 }
@@ -183,10 +185,10 @@ final class WorldOperator: @unchecked Sendable {
         if let identity = node.process?.identity.node { await set(identity, .member) }
     }
 
-    /// Takes back all that drain and are there; looks again for a while, for a gateway may know of
-    /// it late.
+    /// Cancels the drains of all nodes that are not lost. Polls for a while, since a gateway may
+    /// learn of a drain late.
     ///
-    /// - Parameter stays: Asked each time: the machines of some go all the same.
+    /// - Parameter stays: Returns `false` for a node that is still departing. Called at each poll.
     func takeAllBack(_ stays: (ClusterState.Node) -> Bool) async {
         for _ in 0..<Self.looksMax {
             for node in (door.newestState?.nodes.values.sorted { $0.id < $1.id }) ?? []

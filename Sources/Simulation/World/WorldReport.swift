@@ -1,21 +1,21 @@
 import Core
 
-/// What one world went through.
+/// The statistics of a simulation run that passed.
 package struct WorldReport: Codable, Equatable, Sendable, CustomStringConvertible {
     package var seed: UInt64
     package var scenario: String
     package var readyMilliseconds: UInt64
-    /// From the end of trouble until all nodes were ready.
+    /// From the end of the fault phase until all nodes were ready.
     package var healedMilliseconds: UInt64
     /// From then until every chunk had its copies and all garbage was gone.
     package var settledMilliseconds: UInt64
     package var operationCount: Int
-    /// By kind and answer.
+    /// The counts of operations by kind and response.
     package var operations: String
     package var disasterCount: Int
     package var simulatedSeconds: UInt64
     package var stepCount: Int
-    /// The same where a seed was played the same way.
+    /// Equal for two runs of a seed that took the same course.
     package var fingerprint: UInt64
 
     package var description: String {
@@ -26,13 +26,13 @@ package struct WorldReport: Codable, Equatable, Sendable, CustomStringConvertibl
     }
 }
 
-/// A promise that was broken in a world.
+/// An invariant that a simulation run violated, with what is needed to replay it.
 package struct WorldViolation: Error, Sendable, CustomStringConvertible {
     package var seed: UInt64
     package var scenario: String
     package var milliseconds: UInt64
     package var text: String
-    /// What went wrong before.
+    /// The faults and other events that preceded it.
     package var diary: [String]
 
     package var description: String {
@@ -42,7 +42,7 @@ package struct WorldViolation: Error, Sendable, CustomStringConvertible {
 }
 
 extension SeededRandom {
-    /// What the next draw would be: it depends on every draw before.
+    /// The next random number, which depends on how many were drawn before.
     package var fingerprint: UInt64 {
         var copy = self
         return copy.next()

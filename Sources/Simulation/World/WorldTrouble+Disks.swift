@@ -1,6 +1,6 @@
 import Core
 
-/// Disks that fill up, fail, stand still and rot.
+/// Disk faults: full, failing, stuck and corrupt disks.
 extension WorldTrouble {
     func diskTrouble(_ disaster: Disaster) {
         switch disaster.kind {
@@ -15,7 +15,7 @@ extension WorldTrouble {
         case .failingDisk(let name, let down):
             guard let node = spare(name) else { return }
             note(disaster)
-            // Nobody but the node itself notices where it is one sync alone.
+            // Only the node itself can detect a single failed sync.
             if node.role == .storage, Bool.random(using: &time.random) {
                 note("it is one sync of chunks that fails, and no other")
                 return node.failSync()
@@ -23,8 +23,8 @@ extension WorldTrouble {
             node.failDisk()
             later(down) {
                 node.healDisk()
-                // An operator sees to the cable and starts the program again, or the machine: what
-                // could not be synced is lost then, so nobody may have been told that it was.
+                // An operator fixes the disk and restarts the process or the machine. Data whose
+                // sync failed is lost then, so it must not have been acknowledged.
                 guard node.isUp else { return }
                 self.crash(node, losesPower: .random(using: &self.time.random))
                 self.start(node)
@@ -35,7 +35,7 @@ extension WorldTrouble {
             guard stuck.count < most else { return }
             note(disaster)
             if node.role == .coordinator { expectOthersToServe(instead: name) }
-            // What is asked of it meanwhile is asked in vain, also later.
+            // A disk job that starts during the fault never completes, even after it.
             stuck.insert(name)
             time.slowDisks[name] = SimulatedTime.milliseconds(86_400_000)
             later(lasts) { self.unstick(name) }
@@ -60,7 +60,8 @@ extension WorldTrouble {
         }
     }
 
-    /// What its log had no room for is gone with its memory. It starts again when there is room.
+    /// Kills the node, which loses the entries that did not fit on its log disk. It restarts once
+    /// there is free space.
     private func killWhileFull(_ node: SimulatedNode, atMost lasts: UInt64) {
         let moment = UInt64.random(in: 0...lasts, using: &time.random)
         later(moment) {
@@ -98,7 +99,7 @@ extension WorldTrouble {
         }
     }
 
-    /// The disk answers again, and the process is new.
+    /// Heals a stuck disk and restarts the process.
     func unstick(_ name: String) {
         guard stuck.remove(name) != nil else { return }
         time.slowDisks[name] = nil

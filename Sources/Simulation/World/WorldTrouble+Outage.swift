@@ -1,21 +1,22 @@
 import ClusterView
 import Core
 
-/// Faults that stay until the cluster has made the best of them. A cluster that does nothing but
-/// wait looks well in all other worlds, where everything is mended in the end.
+/// Faults that last until the cluster has repaired all that it can. All other faults are eventually
+/// healed, so there a cluster that merely waits would pass.
 extension WorldTrouble {
-    /// Storage nodes that are away, and one whose disk is full.
+    /// Storage nodes that are down, and one whose disk is full.
     private struct Outage {
         var away: [SimulatedNode]
         var full: SimulatedNode?
-        /// What was queued for removal when it began.
+        /// The chunks that were queued for removal when the outage began.
         var garbage: Set<ChunkID>
     }
 
     private static let outageLookMilliseconds: UInt64 = 5_000
-    /// The repair delay, and moves of which some must fail for a minute first.
+    /// Covers the repair delay, and moves that must first fail for a minute.
     private static let outageLooksMax = 30
-    /// Shorter than a copy takes; and all of them longer than the repair delay.
+    /// The interval is shorter than copying a chunk takes. All polls together outlast the repair
+    /// delay.
     private static let moveLookMilliseconds: UInt64 = 2
     private static let moveLooksMax = 30_000
 
@@ -28,7 +29,7 @@ extension WorldTrouble {
         fill(in: outage, looks: scenario.fillsLate ? Self.moveLooksMax : 0)
     }
 
-    /// When a partition moves to the disk, or after so many looks.
+    /// Fills the disk once a partition is moving to it, or after `looks` polls.
     private func fill(in outage: Outage, looks: Int) {
         if looks > 0, let full = outage.full, arrivalCount(at: full) == 0 {
             return later(Self.moveLookMilliseconds) { self.fill(in: outage, looks: looks - 1) }
@@ -56,7 +57,8 @@ extension WorldTrouble {
         }
     }
 
-    /// What could be done without those that are away; `nil`: nothing more.
+    /// Describes work that the cluster could do without the nodes that are down; `nil` if there is
+    /// none.
     private func undone(in outage: Outage) -> String? {
         guard let state = OperatorDoor(nodes: nodes).newestState else {
             return "no gateway knows the map"
@@ -71,7 +73,7 @@ extension WorldTrouble {
             return place.nodes.count(where: there.contains) < min(state.replicationFactor, possible)
         }
         if short > 0 { return "\(short) partitions have fewer copies than they could" }
-        // A full disk may have no room for tombstones.
+        // A full disk may have no space for tombstones.
         if let full = outage.full {
             return arrivalCount(at: full) == 0 ? nil : "partitions still move to the full disk"
         }

@@ -1,6 +1,7 @@
 import Core
 
-/// Lets a plan of disasters happen to a world.
+/// Injects a plan of faults into a simulated cluster, and heals them all at the end of the fault
+/// phase.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class WorldTrouble: @unchecked Sendable {
@@ -13,20 +14,20 @@ final class WorldTrouble: @unchecked Sendable {
     private(set) var isOver = false
     private var nextReplaced = 0
     private var nextRefreshed = 0
-    /// Nodes whose machines are about to go.
+    /// Nodes whose machines are about to terminate.
     private var departing: Set<String> = []
     private var isRetiring = false
     var isSurging = false
-    /// Nodes whose disks answer nothing.
+    /// Nodes whose disks complete no I/O.
     var stuck: Set<String> = []
     var failure: String?
-    /// What happened, a line each.
+    /// The event log for failure reports, one line for each event.
     private(set) var diary: [String] = []
     private(set) var strikeCount = 0
-    /// To read a log, to elect a leader, and for clients to find it.
+    /// The time allowed to read a log, elect a leader and let clients find it.
     static let reliefMilliseconds: UInt64 = 30_000
     private static let looksMax: UInt64 = 10
-    /// At ten a second, as long as `NodeService` lets nodes stop.
+    /// At ten polls a second, as long as `NodeService` allows for a shutdown.
     private static let stopLooksMax = 250
 
     init(
@@ -77,7 +78,7 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    /// All links whole, all disks well, all nodes up and wanted.
+    /// Ends the fault phase: heals all links and disks, restarts nodes and cancels drains.
     func end() {
         isOver = true
         network.callListeners?.ambushes?.end()
@@ -103,8 +104,8 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    /// Who held nothing any more, and was away for long, was removed meanwhile: its machine may
-    /// come back with an empty disk only.
+    /// Replaces the nodes that the cluster removed because they were empty and down for long. Such
+    /// a machine can rejoin only with an empty disk.
     private func replaceRemoved() {
         for node in nodes where node.role == .storage && administrator.isRemoved(node) {
             note("\(node.name) was removed: it comes back empty")
@@ -122,7 +123,7 @@ final class WorldTrouble: @unchecked Sendable {
 
     func node(_ name: String) -> SimulatedNode? { nodes.first { $0.name == name } }
 
-    /// The node where it is up and may go down.
+    /// The node, if it is running and the scenario's limits allow it to go down.
     func spare(_ name: String) -> SimulatedNode? {
         guard let node = node(name), node.isAtWork else { return nil }
         let down = nodes.count { $0.role == node.role && !$0.isAtWork }
@@ -133,7 +134,8 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    /// Where every read must be answered, one storage node is away at a time, down or cut off.
+    /// In scenarios where every read must succeed, only one storage node at a time may be down or
+    /// cut off.
     private var mustKeepStorage: Bool {
         guard scenario.demandsReads else { return false }
         return network.hasCuts || nodes.contains { $0.role == .storage && !$0.isAtWork }
@@ -241,7 +243,7 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    /// What leaves all processes running, and all links whole.
+    /// Injects the faults that leave all processes running and all links intact.
     private func trouble(_ disaster: Disaster) {
         switch disaster.kind {
         case .clockJump(let name, let milliseconds):
@@ -289,7 +291,7 @@ final class WorldTrouble: @unchecked Sendable {
         Task { await self.administrator.drain(node, copies: copies, atMost: milliseconds) }
     }
 
-    /// The machine does not go: only a new process forgets that it should.
+    /// Cancels a node's departure. That takes a restart, since a process never forgets the notice.
     private func stay(_ node: SimulatedNode) {
         guard departing.remove(node.name) != nil else { return }
         administrator.stays(node)
@@ -339,7 +341,8 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    /// Whoever is away, two of three are there: so the cluster must be served all the time.
+    /// Restarts one coordinator just as another is killed. Two of three are always up, so the
+    /// cluster must keep serving.
     private func relieve(_ disaster: Disaster, _ name: String, by other: String, _ away: UInt64) {
         guard let first = spare(other), let second = node(name), second.isAtWork
         else { return }
@@ -357,8 +360,8 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    /// As an instance group replaces its machines: who is next may take its time, and goes with its
-    /// disk when it says that it is not needed.
+    /// Replaces the next coordinator, as an instance group does: it may take its time, and loses
+    /// its disk once it reports that it may leave.
     private func refreshNext(_ disaster: Disaster, lasts: UInt64, down: UInt64) {
         let coordinators = nodes.filter { $0.role == .coordinator }
         let node = coordinators[nextRefreshed % coordinators.count]
@@ -378,7 +381,7 @@ final class WorldTrouble: @unchecked Sendable {
                 let former = node.process?.identity.node
                 node.wipe()
                 self.start(node, after: down)
-                // Nobody has to; then it is given up in time.
+                // Removing it is optional; otherwise it is marked lost after the repair delay.
                 if let former, Bool.random(using: &self.time.random) {
                     await self.administrator.remove(former)
                 }
@@ -396,7 +399,7 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    /// Tells the process to end, and waits until it has, as service managers do: not for ever.
+    /// Begins a graceful shutdown and waits for it with a timeout, as a service manager does.
     func stop(
         _ node: SimulatedNode, then body: @escaping @Sendable (SimulatedProcess?) -> Void
     ) {
