@@ -1,4 +1,4 @@
-/// What many seeds did.
+/// The combined result of running a ``CoreWorld`` with many seeds.
 package struct CoreReport<Counts: CoreCounts>: Sendable, CustomStringConvertible {
     package private(set) var seeds = 0
     package private(set) var counts = Counts()
@@ -6,7 +6,7 @@ package struct CoreReport<Counts: CoreCounts>: Sendable, CustomStringConvertible
 
     package init() {}
 
-    /// Plays each seed, up to the first that fails.
+    /// Runs each seed, up to the first that fails.
     package init<World: CoreWorld>(
         of _: World.Type, seeds range: Range<UInt64>
     ) where World.Counts == Counts {

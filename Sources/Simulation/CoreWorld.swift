@@ -1,5 +1,5 @@
-/// One core of the product alone in one thread, with all that it stands on simulated: so small that
-/// there are thousands of them a minute. The same seed does the same, always.
+/// A deterministic simulation of one component, such as Raft, in one thread and with all its
+/// dependencies simulated. It is small enough for thousands of runs a minute.
 package protocol CoreWorld: SendableMetatype {
     associatedtype Counts: CoreCounts
 
@@ -8,12 +8,12 @@ package protocol CoreWorld: SendableMetatype {
 
     init(seed: UInt64)
 
-    /// Lives through trouble, and then until all is well.
+    /// Runs the fault phase, and then until the component is healthy again.
     mutating func run() throws(CoreViolation)
 }
 
 extension CoreWorld {
-    /// What breaks in the world of a seed; `nil`: nothing.
+    /// Runs a seed and returns its violation; `nil` if it passes.
     package static func violation(seed: UInt64) -> CoreViolation? {
         var world = Self(seed: seed)
         do throws(CoreViolation) {
@@ -25,13 +25,13 @@ extension CoreWorld {
     }
 }
 
-/// What happened in worlds, for people: that enough was tried for a success to mean something.
+/// Counts of the events in runs, which show whether a pass has covered enough to mean something.
 package protocol CoreCounts: Sendable, CustomStringConvertible {
     init()
     static func += (left: inout Self, right: Self)
 }
 
-/// A promise that did not hold.
+/// An invariant that a ``CoreWorld`` violated.
 package struct CoreViolation: Error, CustomStringConvertible {
     package let seed: UInt64
     package let milliseconds: UInt64

@@ -1,6 +1,6 @@
-/// What happens when, in one order: by time, and at equal times by when it was planned.
+/// A priority queue of simulation events, ordered by time and then by insertion.
 struct EventQueue<Event> {
-    /// Small, for they change places all the time.
+    /// Refers to its event by index, since heap items are moved often.
     private struct Item {
         var time: UInt64
         var number: UInt64
@@ -11,7 +11,7 @@ struct EventQueue<Event> {
         }
     }
 
-    /// A binary heap, the next at 0.
+    /// A binary min-heap.
     private var items: [Item] = []
     private var events: [Event?] = []
     private var freePlaces: [Int] = []
@@ -36,7 +36,7 @@ struct EventQueue<Event> {
         return events[first.place].take().map { (first.time, $0) }
     }
 
-    /// From the end of the heap to its place.
+    /// Moves an item up from the end of the heap to its position.
     private static func raise(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
         var place = heap.count - 1
         while place > 0, item.isBefore(heap[(place - 1) / 2]) {
@@ -46,7 +46,7 @@ struct EventQueue<Event> {
         heap[place] = item
     }
 
-    /// From the top of the heap to its place.
+    /// Moves an item down from the top of the heap to its position.
     private static func sink(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
         var place = 0
         while place * 2 + 1 < heap.count {

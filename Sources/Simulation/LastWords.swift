@@ -1,8 +1,10 @@
 import CTasks
 
-/// A precondition that fails in a world ends the process, and the seed must not go with it.
+/// Prints a line if the process crashes, so that a failed precondition in a run still reports its
+/// seed.
 package enum LastWords {
-    /// Where `body` crashes, `line` goes to standard error, before the backtrace. Not to be nested.
+    /// If `body` crashes, writes `line` to standard error before the backtrace. Calls must not
+    /// nest.
     package static func say<Value>(
         _ line: String, ifFatal body: () throws -> Value
     ) rethrows -> Value {

@@ -1,7 +1,7 @@
-/// What clients asked, when, and what they were told: the input of ``LinearizabilityChecker``.
+/// The clients' requests and responses with their times: the input of ``LinearizabilityChecker``.
 ///
-/// The world writes it down as it goes. A write that has begun and never ends is in doubt, so a
-/// client that crashes, or the end of the run, needs no care.
+/// Clients record it during the run. A write that never ends has an unknown outcome, so a client's
+/// crash or the end of the run needs no special handling.
 ///
 /// ```swift
 /// let put = history.begin(.put(key: "k", value: eTag), by: "c1", at: now)
@@ -15,14 +15,14 @@ package struct ClientHistory: Sendable, CustomStringConvertible {
         fileprivate let number: Int
     }
 
-    /// In the order in which they were noted, which need not be that of time.
+    /// In the order in which they were recorded, which need not be that of time.
     package private(set) var operations: [ClientOperation]
 
     package init(_ operations: [ClientOperation] = []) { self.operations = operations }
 
     package mutating func append(_ operation: ClientOperation) { operations.append(operation) }
 
-    /// - Parameter kind: What is asked; what a read or a page will see is told at its end.
+    /// - Parameter kind: The request. The result of a read or a page is supplied when it ends.
     package mutating func begin(
         _ kind: ClientOperation.Kind, by client: String, at time: UInt64
     ) -> Ticket {
@@ -40,8 +40,8 @@ package struct ClientHistory: Sendable, CustomStringConvertible {
         finish(ticket, as: begun.kind, answer, at: time)
     }
 
-    /// Ends a read or a page that worked. Also a write with an `If-Match` that was answered with
-    /// 404, which has read nothing.
+    /// Ends a successful read or page. It also ends a write whose `If-Match` got a 404, which
+    /// counts as a read of an absent key.
     package mutating func end(
         _ ticket: Ticket, seeing kind: ClientOperation.Kind, at time: UInt64
     ) {
@@ -58,7 +58,7 @@ package struct ClientHistory: Sendable, CustomStringConvertible {
             client: begun.client, kind, began: begun.began, ended: time, answer: answer)
     }
 
-    /// How many of each kind and answer: whether a run has tried what it meant to.
+    /// The counts by kind and response, which show whether a run has covered what it meant to.
     package var description: String {
         var counts: [String: Int] = [:]
         for operation in operations {

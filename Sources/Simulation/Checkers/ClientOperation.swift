@@ -1,7 +1,7 @@
-/// One request of a simulated client and what the client was told: a line of a ``ClientHistory``.
+/// One request of a simulated client and its response: an entry of a ``ClientHistory``.
 ///
-/// An object is known by the token of the write that made it: its ETag, if all writes have bytes of
-/// their own, or anything else that no two writes share. Keys are told apart as Swift strings are.
+/// An object is identified by the token of its write: its ETag, if every write has distinct bytes,
+/// or anything else that no two writes share. Keys are compared as Swift strings.
 package struct ClientOperation: Sendable, CustomStringConvertible {
     /// What must hold for a write to take effect.
     package enum Condition: Hashable, Sendable {
@@ -15,14 +15,14 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
     package enum Kind: Sendable {
         case put(key: String, value: String, if: Condition = .always)
         case delete(key: String)
-        /// GET or HEAD. `value` is what it saw, `nil` that there is no object. Also for an
-        /// `If-Match` that was answered with 404: that is a read of nothing.
+        /// GET or HEAD. `value` is the token that it saw, or `nil` if there was no object. A write
+        /// whose `If-Match` got a 404 is recorded as such a read too.
         case read(key: String, value: String?)
         case list(Page)
     }
 
-    /// One page of a listing. It need not be a snapshot: it reads each key of its span, each at
-    /// some time while it ran. What it shows outside its span is not judged.
+    /// One page of a listing. It need not be a snapshot: it reads each key of its span at some time
+    /// during the request. Keys outside its span are not checked.
     package struct Page: Sendable {
         /// The span is (`after`, `upto`] in the order of UTF-8 bytes; "" is before all keys.
         package let after: String
@@ -51,7 +51,7 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
         case ok
         /// The condition of a put did not hold; for an `If-Match` there was another object.
         case refused
-        /// For certain without effect: turned away, or never sent.
+        /// Certainly without effect: rejected, or never sent.
         case failed
         /// Anything else, such as a timeout: it may take effect at any later time, or never.
         case unknown
@@ -61,8 +61,8 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
     package let kind: Kind
     /// Simulated nanoseconds or a sequence number: whatever orders all operations of the history.
     package let began: UInt64
-    /// When the client was answered or gave up; `nil` if it still waits. Invariant: not before
-    /// `began`, and `nil` only where the answer is unknown.
+    /// When the client got a response or timed out; `nil` if it is still waiting. Invariant: not
+    /// before `began`, and `nil` only if the outcome is unknown.
     package let ended: UInt64?
     package let answer: Answer
 
@@ -83,7 +83,7 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
         self.answer = answer
     }
 
-    /// Whether it says or does anything about the key.
+    /// Whether it reads or writes the key.
     package func touches(_ key: String) -> Bool {
         switch kind {
         case .put(let own, _, _), .delete(let own), .read(let own, _): own == key
@@ -103,7 +103,7 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
 extension ClientOperation {
     package var description: String { description(on: nil) }
 
-    /// - Parameter key: If given, only what a page saw of this key is told.
+    /// - Parameter key: If given, a page shows only what it saw of this key.
     package func description(on key: String?) -> String {
         "[\(times)] \(client) \(what(on: key)): \(answer)"
     }
@@ -136,13 +136,13 @@ extension ClientOperation {
         return "list\(start)\(end) -> \(page.seen.count) keys (\(shown)\(rest))"
     }
 
-    /// A token as a reader can take it in.
+    /// Abbreviates a token for messages.
     static func short(_ value: String?) -> String {
         guard let value else { return "nothing" }
         return value.count <= 16 ? value : value.prefix(12) + "…"
     }
 
-    /// 1_234_567
+    /// Formats a number as 1_234_567.
     private static func grouped(_ number: UInt64) -> String {
         let digits = Array(String(number))
         var text = ""

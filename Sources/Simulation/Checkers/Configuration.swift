@@ -1,4 +1,4 @@
-/// Operations that have begun and not yet answered, each by its slot.
+/// A bit set of pending operations, each identified by the slot that it occupies while it runs.
 struct SlotSet: Hashable {
     static let slotCount = 128
 
@@ -28,16 +28,17 @@ struct SlotSet: Hashable {
     }
 }
 
-/// How many writes in doubt have taken effect. Those of one kind are interchangeable: a history
-/// uses the oldest.
+/// The indeterminate writes (those of unknown outcome) that a configuration has used. Writes of one
+/// kind are interchangeable, so only their number is kept, and the oldest are used first.
 ///
-/// Not counted are those with an `If-Match`. They need a value that is written once, and end it; so
-/// no path can use one twice.
+/// Those with an `If-Match` are not counted. Each needs a value that is written once, and replaces
+/// it, so no path can use one twice.
 struct Spent {
     var deletes: Int32 = 0
     var puts: Int32 = 0
     var creations: Int32 = 0
-    /// Those whose value a condition names are told apart. Each at most once; rarely any.
+    /// The writes whose value a condition refers to are tracked singly. Each appears at most once,
+    /// and there are rarely any.
     var named: [KeyState] = []
 
     /// Whether whatever can follow `other` can also follow this.
@@ -53,11 +54,12 @@ struct Spent {
     }
 }
 
-/// One of the ways in which things may have gone: what the key holds, and how it came to that.
+/// One state of the linearizability search: a value that the key may hold, and the operations that
+/// have taken effect to get there.
 struct Configuration {
     struct Place: Hashable {
         var state: KeyState
-        /// Operations that have taken effect and not yet answered.
+        /// Operations that have taken effect and not yet returned.
         var done: SlotSet
     }
 
@@ -65,18 +67,18 @@ struct Configuration {
     var spent: Spent
 }
 
-/// Configurations, each place with those that have spent least. In the order in which they came,
-/// so that a search always takes the same course.
+/// A set of configurations that keeps, for each place, only those that have used the fewest
+/// indeterminate writes. It is in insertion order, so that the search is deterministic.
 struct ConfigurationSet {
     private struct Costs {
-        /// Invariant: none is no more than another.
+        /// Invariant: none of them dominates another by `isNoMore(than:)`.
         var first: Spent
         var others: [Spent] = []
     }
 
     private var places: [Configuration.Place] = []
     private var costs: [Costs] = []
-    /// Where each place stands. Only of sets that are too large to look through.
+    /// The position of each place. Kept only for sets that are too large for a linear search.
     private var index: [Configuration.Place: Int] = [:]
     private static let unindexedMax = 8
 
@@ -89,7 +91,7 @@ struct ConfigurationSet {
         }
     }
 
-    /// - Returns: `false` if one at the same place is there that has spent no more.
+    /// - Returns: `false` if the set has a configuration at the same place that has used no more.
     mutating func insert(_ new: Configuration) -> Bool {
         guard let at = find(new.place) else {
             append(new)

@@ -1,15 +1,16 @@
-/// The doubts of a search that have begun: what may take effect from now on, whenever it helps.
+/// The indeterminate writes (those of unknown outcome) that have begun. The search may apply any of
+/// them whenever it helps to explain a response.
 struct DoubtsAtHand {
     private struct Named {
         let state: KeyState
         let needsAbsence: Bool
     }
 
-    /// How many there are of those that are counted.
+    /// How many of each interchangeable kind have begun.
     private var limit = Spent()
-    /// Those that are told apart.
+    /// The writes that are tracked singly, because a condition refers to their value.
     private var named: [Named] = []
-    /// For each state, what the doubts that need it leave.
+    /// For each state, the states that writes with an `If-Match` on it would leave.
     private var replacements: [[KeyState]]
 
     init(_ puzzle: KeyPuzzle) {
@@ -27,7 +28,7 @@ struct DoubtsAtHand {
         }
     }
 
-    /// Calls `body` with each configuration to which one doubt leads.
+    /// Calls `body` with each configuration to which one indeterminate write leads.
     func forEachNext(after configuration: Configuration, _ body: (Configuration) -> Void) {
         let (state, spent) = (configuration.place.state, configuration.spent)
         func next(_ state: KeyState, _ spent: Spent) {

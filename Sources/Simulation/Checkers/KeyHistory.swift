@@ -2,7 +2,7 @@
 /// a history is linearizable if it is so key by key.
 struct KeyHistory {
     enum Event {
-        /// Found this, `nil` for no object.
+        /// A read returned this value, `nil` for no object.
         case saw(String?)
         /// Put a value, `nil` for a delete.
         case wrote(String?, if: ClientOperation.Condition)
@@ -11,19 +11,19 @@ struct KeyHistory {
     }
 
     struct Entry {
-        /// Its place in the whole history.
+        /// Its index in the whole history.
         let number: Int
         let event: Event
         let began: UInt64
-        /// `nil` if it is in doubt, which only a write can be.
+        /// `nil` if the outcome is unknown, which only applies to writes.
         let ended: UInt64?
     }
 
     let key: String
     private(set) var entries: [Entry] = []
 
-    /// All keys of the history, in order, each with what is known about it: certain answers and
-    /// writes in doubt. A read without an answer says nothing, and a write that failed is none.
+    /// Splits the history by key, in key order. Each part has the definite responses and the writes
+    /// of unknown outcome. Reads without a response and failed writes are dropped.
     ///
     /// - Complexity: O(n log k) for n operations and k keys, and one entry for each key that a page
     ///   covers.
@@ -38,7 +38,7 @@ struct KeyHistory {
                 let end = page.upto.map { upto in
                     perKey.firstPlace { Page.isInOrder(upto, $0.key) }
                 }
-                // An empty span, where `upto` is not behind `after`, speaks for nobody.
+                // A span whose `upto` is not after `after` is empty and covers no key.
                 for place in first..<max(first, end ?? perKey.count) {
                     let value = page.seen[perKey[place].key]
                     perKey[place].append(number, operation, .saw(value))
@@ -82,7 +82,8 @@ struct KeyHistory {
 }
 
 extension Array {
-    /// The first place whose element fits, `count` if there is none; those that fit are at the end.
+    /// A binary search for the first matching index, or `count` if there is none. All matching
+    /// elements must be at the end.
     ///
     /// - Complexity: O(log n)
     fileprivate func firstPlace(where fits: (Element) -> Bool) -> Int {

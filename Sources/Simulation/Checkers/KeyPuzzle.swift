@@ -3,23 +3,23 @@ struct KeyState: Hashable {
     let rawValue: Int32
 
     static let absent = KeyState(rawValue: 0)
-    /// Any value that no answer depends on: all such are one.
+    /// Stands for all values that no response depends on.
     static let unseen = KeyState(rawValue: 1)
 
     var isValue: Bool { rawValue > 1 }
 }
 
-/// An operation that must take effect between its beginning and its answer.
+/// An operation that must take effect between its request and its response.
 struct Step {
     enum Needs {
         case anything
         case state(KeyState)
-        /// An object, and not this one: a condition did not hold.
+        /// Any object but this one, because a condition did not hold.
         case other(than: KeyState?)
     }
 
     let needs: Needs
-    /// `nil` for those that change nothing.
+    /// The resulting state; `nil` if the step changes nothing.
     let leaves: KeyState?
 
     func accepts(_ state: KeyState) -> Bool {
@@ -31,7 +31,8 @@ struct Step {
     }
 }
 
-/// A write that may take effect at any time from its beginning on, or never.
+/// An indeterminate write: its outcome is unknown, so it may take effect at any time after it
+/// began, or never.
 enum Doubt {
     case delete
     case put(KeyState)
@@ -40,21 +41,22 @@ enum Doubt {
     case replace(old: KeyState, then: KeyState)
 }
 
-/// The history of one key as the search takes it: numbers for values, steps, doubts, and events in
-/// order of time.
+/// The history of one key, prepared for the search: values as numbers, steps, indeterminate writes,
+/// and events in order of time.
 ///
-/// A write in doubt whose value somebody saw did happen, before the first such sight ended; then
-/// so did the write that its `If-Match` names, and so on. Those are steps. What is left are doubts,
-/// and no value that a step must find comes from one.
+/// A write of unknown outcome whose value was observed did happen, before the first such
+/// observation ended. So did the write that its `If-Match` refers to, and so on. Those become
+/// steps. The rest stay indeterminate, and no value that a step must find comes from one of them.
 struct KeyPuzzle {
     struct Event: Comparable {
-        /// At one and the same time beginnings go first: that forbids less. A write in doubt that
-        /// was seen ends after the sight of it, which so gets the blame.
+        /// At equal times beginnings sort first, which permits more orders. An observed write of
+        /// unknown outcome ends after its observation, so that a violation is attributed to the
+        /// latter.
         enum Kind: UInt8 { case doubt, begin, answer, seen }
 
         let time: UInt64
         let kind: Kind
-        /// Of the doubt or the step.
+        /// The index of the indeterminate write or of the step.
         let number: Int
 
         static func < (one: Event, other: Event) -> Bool {
@@ -70,7 +72,7 @@ struct KeyPuzzle {
     private(set) var operations: [Int] = []
     private(set) var doubts: [Doubt] = []
     private(set) var events: [Event] = []
-    /// How many states there are: all have smaller numbers.
+    /// The number of states. All raw values are below it.
     private(set) var stateCount = 2
 
     private let values: KeyValues
@@ -78,8 +80,9 @@ struct KeyPuzzle {
     /// The state of each value.
     private var states: [KeyState] = []
 
-    /// - Parameter mergesUnseen: Whether all values that no answer depends on are one state.
-    ///   Quicker, but a message can't name them. Those of doubts are one in any case.
+    /// - Parameter mergesUnseen: Whether all values that no response depends on are one state. That
+    ///   is faster, but a message cannot name them. Those of indeterminate writes are always
+    ///   merged.
     /// - Complexity: O(n log n) for n entries.
     init(_ history: KeyHistory, mergesUnseen: Bool) {
         key = history.key

@@ -1,4 +1,4 @@
-/// The values of one key: who names them, and which were seen.
+/// Numbers the values of one key, and records which were observed and which a condition refers to.
 struct KeyValues {
     /// The values of an entry of the history, as numbers.
     struct OfEntry {
@@ -11,7 +11,7 @@ struct KeyValues {
     /// By number.
     private(set) var names: [String] = []
     private(set) var ofEntries: [OfEntry] = []
-    /// For each value, when the first answer that proves it ended; `nil` if none does.
+    /// For each value, the end of the first response that proves its write; `nil` if none does.
     private(set) var firstSeen: [UInt64?] = []
     /// For each value, whether an `If-Match` names it.
     private(set) var isNamed: [Bool] = []
@@ -60,7 +60,7 @@ struct KeyValues {
         firstSeen[value] = min(time, firstSeen[value] ?? time)
     }
 
-    /// A write in doubt that was seen proves the write that its condition names.
+    /// An observed write of unknown outcome proves the write that its condition refers to.
     private mutating func followConditions(_ history: KeyHistory) {
         for seen in names.indices where firstSeen[seen] != nil {
             var value = seen
@@ -68,7 +68,7 @@ struct KeyValues {
                 history.entries[writer].ended == nil, let named = ofEntries[writer].named,
                 firstSeen[named] == nil
             {
-                // Not before both had begun: it may be that nobody can have seen it.
+                // Not before both writes had begun: the observation itself may be the violation.
                 firstSeen[named] = max(time, history.entries[writer].began)
                 value = named
             }

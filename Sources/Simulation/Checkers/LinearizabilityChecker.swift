@@ -10,11 +10,12 @@
 ///                  by key                   numbers       all that may have happened
 /// ```
 ///
-/// Writes in doubt would make this exponential: each may happen at any time or never. Three
-/// observations keep them in check, see ``KeyPuzzle``, ``Spent`` and ``LinearizabilitySearch``.
+/// Writes of unknown outcome would make this exponential, since each may happen at any time or
+/// never. Three optimizations limit that: see ``KeyPuzzle``, ``Spent`` and
+/// ``LinearizabilitySearch``.
 package struct LinearizabilityChecker: Sendable {
-    /// More configurations than are worth following: no verdict. The history has too many
-    /// operations at once on one key; the caller makes another.
+    /// The search exceeded its limit and has no verdict, because the history has too many
+    /// concurrent operations on one key. The caller should generate another history.
     package struct TooHard: Error, Equatable, CustomStringConvertible {
         package let key: String
         package let configurationCount: Int
@@ -27,9 +28,9 @@ package struct LinearizabilityChecker: Sendable {
         }
     }
 
-    /// How many configurations to follow for each key: seconds of work. A few for each answer are
-    /// usual; a dozen clients that write the same key all the time take some hundred. At most 128
-    /// operations may run at once on a key.
+    /// The maximum configurations to explore for each key, which is seconds of work. A few for each
+    /// response are usual; a dozen clients that keep writing one key take a few hundred. At most
+    /// 128 operations may run at once on a key.
     package let configurationsMax: Int
 
     package init(configurationsMax: Int = 16_000_000) {
@@ -67,7 +68,7 @@ package struct LinearizabilityChecker: Sendable {
     ) throws(TooHard) -> LinearizabilitySearch.Failure? {
         let failure = try search(key, forMessage: false)
         if failure == nil { return nil }
-        // Once more, for the better message. If that is too hard, the first will do.
+        // Search again for a better message. If that is too hard, keep the first result.
         do throws(TooHard) {
             return try search(key, forMessage: true) ?? failure
         } catch {

@@ -1,22 +1,24 @@
-/// Follows all that may have happened on one key, answer by answer.
+/// Explores all possible orders of the operations on one key, response by response.
 ///
 /// Each configuration is a state and the pending operations that have taken effect in it. When an
-/// operation answers, it must have taken effect in every configuration; those where it can't die.
-/// Before it, other pending operations may, in any order: no sooner than an answer asks for it,
-/// which is Lowe's "just in time". What changes nothing takes effect as soon as it can.
+/// operation returns, it must have taken effect, and configurations in which it cannot are dropped.
+/// Other pending operations may take effect before it in any order, but only when a response
+/// requires that (Lowe's "just in time"). An operation that changes nothing takes effect as soon as
+/// it can.
 ///
-/// Doubts are used only where the next step can't happen without. Having used fewer is never worse.
+/// Indeterminate writes are used only if the next step needs them, since using fewer is never
+/// worse.
 struct LinearizabilitySearch {
-    /// An answer that nothing explains, and what the key could hold just before it.
+    /// A response that no order explains, and what the key could hold just before it.
     struct Failure {
         let operation: Int
         let states: [String?]
     }
 
     private let puzzle: KeyPuzzle
-    /// Whether to drop configurations that lose a value which somebody has yet to find: values are
-    /// written once, so these die anyway. It narrows the search, but lays the blame on the write,
-    /// not on the read that came too late.
+    /// Whether to drop configurations that overwrite a value which a later step needs. Values are
+    /// written once, so these would fail anyway. It narrows the search, but attributes a violation
+    /// to the write instead of the stale read.
     private let looksAhead: Bool
     private let configurationsMax: Int
     private var configurationCount = 0
@@ -33,7 +35,7 @@ struct LinearizabilitySearch {
         doubts = DoubtsAtHand(puzzle)
     }
 
-    /// - Returns: The first answer that nothing explains, if any.
+    /// - Returns: The first response that no order explains, if any.
     /// - Complexity: For n events, O(n log n) as long as few operations run at once on the key; at
     ///   worst exponential in how many do, and so bounded.
     mutating func run() throws(LinearizabilityChecker.TooHard) -> Failure? {
@@ -72,7 +74,7 @@ struct LinearizabilitySearch {
         }
     }
 
-    /// The configurations in which the operation has taken effect, now that it answers.
+    /// The configurations in which the operation that has just returned has taken effect.
     private mutating func answered(
         _ slot: Int
     ) throws(LinearizabilityChecker.TooHard) -> ConfigurationSet {
@@ -107,17 +109,18 @@ struct LinearizabilitySearch {
                 if looksAhead, loses(state, to: step, done: done) { continue }
                 work.append(configuration.after(step, in: other))
             } else if !step.needs.isValue {
-                // Doubts have no value that a step must find.
+                // No indeterminate write produces a value that a step must find.
                 if looksAhead, loses(state, to: nil, done: done) { continue }
                 addDoubtful(before: step, in: other, from: configuration, to: &work)
             }
         }
     }
 
-    /// The ways to a step that only doubts make possible.
+    /// Adds the ways to reach a step that only indeterminate writes make possible.
     ///
-    /// Two are enough. Absence takes a delete; any object but one takes a put, and before it a
-    /// delete if the put needs absence, or if it needs the excluded object, the put of that.
+    /// Two such writes are enough. Absence takes a delete. "Any object but one" takes a put,
+    /// preceded by a delete if the put needs absence, or by the put of the excluded object if it
+    /// needs that.
     private func addDoubtful(
         before step: Step, in slot: Int, from configuration: Configuration,
         to work: inout [Configuration]
@@ -134,9 +137,9 @@ struct LinearizabilitySearch {
         }
     }
 
-    /// Whether a value would go that somebody has yet to find.
+    /// Whether leaving `state` would lose a value that a later step needs.
     ///
-    /// - Parameter step: What ends the state; `nil` for a doubt.
+    /// - Parameter step: The step that ends the state; `nil` for an indeterminate write.
     private func loses(_ state: KeyState, to step: Step?, done: SlotSet) -> Bool {
         guard state.isValue else { return false }
         var wantedCount = pending.wantedCount(of: state, done: done)

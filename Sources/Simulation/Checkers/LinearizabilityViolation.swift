@@ -1,19 +1,19 @@
-/// An answer that no order of the operations explains.
+/// A response that no order of the operations explains.
 package struct LinearizabilityViolation: Error, CustomStringConvertible {
     package let key: String
-    /// What nothing explains. Some other operation may be to blame: this is where it shows.
+    /// The operation at which the violation shows. Another one may have caused it.
     package let operation: ClientOperation
-    /// What the key could hold when it answered, `nil` for no object.
+    /// What the key could hold when the operation returned, `nil` for no object.
     package let states: [String?]
     /// The write of the value that the operation saw or named, if it did and there is one.
     package let origin: ClientOperation?
     /// The last writes and the last reads that began before it ended, in order of their beginning.
     package let before: [ClientOperation]
 
-    /// How many writes, and how many reads, stand in ``before``.
+    /// The maximum number of writes, and of reads, in ``before``.
     private static let beforeCountMax = 8
 
-    /// - Parameter number: The place of the operation in the history.
+    /// - Parameter number: The index of the operation in the history.
     /// - Complexity: O(n log n) for n operations.
     init(key: String, number: Int, states: [String?], in history: ClientHistory) {
         let operation = history.operations[number]

@@ -1,4 +1,4 @@
-/// The steps of a search that have begun and not yet answered, found by what they need.
+/// The steps of a search that have begun and not yet returned, indexed by the state that they need.
 struct PendingSteps {
     private let steps: [Step]
     /// For each step that is pending, its slot.
@@ -11,7 +11,7 @@ struct PendingSteps {
     private var reading: [SlotSet]
     /// Those that change nothing and need any object, or any but one.
     private var refused = SlotSet()
-    /// For each state, how many steps that have not answered need it, pending or to come.
+    /// For each state, the number of pending and future steps that need it.
     private var wanted: [Int]
 
     init(_ puzzle: KeyPuzzle) {
@@ -56,7 +56,7 @@ struct PendingSteps {
         wanted[Int(state.rawValue)] -= 1
     }
 
-    /// What changes nothing and can take effect in this state.
+    /// The pending steps that change nothing and can take effect in this state.
     func pure(acceptedBy state: KeyState) -> SlotSet {
         var accepted = reading[Int(state.rawValue)]
         var others = refused
@@ -66,7 +66,7 @@ struct PendingSteps {
         return accepted
     }
 
-    /// How many steps have yet to find this state, those aside that are `done`.
+    /// The number of steps that still need this state, except those in `done`.
     func wantedCount(of state: KeyState, done: SlotSet) -> Int {
         wanted[Int(state.rawValue)] - needing[Int(state.rawValue)].intersection(done).count
     }

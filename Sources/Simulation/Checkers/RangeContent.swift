@@ -4,21 +4,22 @@ import Foundation
 import Messages
 import SQLite
 
-/// What a coordinator's file of a range holds, read past the code that keeps it.
+/// The content of one catalogue replica of a range, read with plain SQL and without the product's
+/// store. Reading it also checks its tables against each other.
 struct RangeContent {
-    /// The last entry of the log that is in it.
+    /// The index of the last applied log entry.
     private(set) var applied: Int64 = 0
-    /// The version of the rules in force.
+    /// The active feature version.
     private(set) var rules = 1
-    /// Chunks that were born before this second since 1970 are not named any more.
+    /// Chunks created before this second since 1970 can no longer get a reference.
     private(set) var sweepFence: Int64 = 0
-    /// By table; the same for the same rows.
+    /// A digest of each table's rows.
     private(set) var digests: [String: UInt64] = [:]
-    /// Ids of those that the ledger remembers.
+    /// The ids of the commands in the ledger, which deduplicates retries.
     private(set) var commands: [Data] = []
     /// Chunks of objects and of parts of uploads.
     private(set) var referenced: Set<ChunkID> = []
-    /// With their plaintext bytes; without those of parts.
+    /// The chunks of objects, without those of parts, and their plaintext sizes.
     private(set) var objectChunks: [ChunkID: Int] = [:]
     private(set) var garbage: Set<ChunkID> = []
     /// Entries of the queue of chunks to remove, and of copies to repair.
@@ -26,7 +27,7 @@ struct RangeContent {
     private(set) var repairCount = 0
     /// Chunks of which copies wait for repair.
     private(set) var incomplete: Set<ChunkID> = []
-    /// Where the range contradicts itself.
+    /// Descriptions of the range's inconsistencies.
     private(set) var problems: [String] = []
 
     /// Whether it has the tables of feature version 3.
@@ -38,7 +39,7 @@ struct RangeContent {
         return "(\(columns) heads \(noncurrent)) AS objects"
     }
 
-    /// Slots of the registers that are told here; see the catalogue's own list.
+    /// The register slots that are read here; see the catalogue's own list.
     private enum Slot {
         static let applied: Int64 = 1
         static let rules: Int64 = 6
@@ -50,10 +51,9 @@ struct RangeContent {
         static let sweepFence: Int64 = 17
     }
 
-    /// - Parameter other: Of another replica. Where the rows are the same, so is all that follows
-    ///   from them.
-    /// - Returns: `nil` where it has no tables: the disk failed while they were made.
-    /// - Throws: What SQLite says.
+    /// - Parameter other: The content of another replica, which is reused if the rows are the same.
+    /// - Returns: `nil` if the file has no tables, because the disk failed while they were created.
+    /// - Throws: SQLite's errors.
     init?(_ range: RangeID, path: String, like other: RangeContent? = nil) throws {
         let db = try SQLiteConnection(path: path, mode: .readOnly, cacheKiB: 2048)
         try db.transaction {
@@ -98,7 +98,7 @@ struct RangeContent {
         }
     }
 
-    /// Large bodies have rows of their own, of one object each.
+    /// Checks that each row of a large body belongs to exactly one object.
     private mutating func readBodies(_ db: SQLiteConnection) throws {
         let rows = "SELECT body_row FROM \(objects) WHERE body_row IS NOT NULL"
         let used = try db.prepare(rows).rows { $0.integer(0) }
@@ -156,7 +156,7 @@ struct RangeContent {
         }
     }
 
-    /// Parts are those of an upload under way, of an object, or of what is being removed.
+    /// Checks that each part belongs to an upload in progress, an object or a garbage entry.
     private mutating func readParts(_ db: SQLiteConnection, removed: Set<Data>) throws {
         let bodies = """
             SELECT coalesce(objects.body, bodies.body) FROM \(objects)
@@ -180,7 +180,7 @@ struct RangeContent {
         try ProtoBody(serializedBytes: body).chunked.chunks.compactMap { ChunkID(bytes: $0.id) }
     }
 
-    /// The table has them with `born` first.
+    /// Decodes a key of the `named` table, which has the id's `born` field first.
     private static func chunk(named key: Data) -> ChunkID? {
         let bytes = Array(key)
         guard bytes.count == ChunkID.byteCount else { return nil }
@@ -218,7 +218,7 @@ struct RangeContent {
         }
     }
 
-    /// A sum: the same for the same rows in any order, whatever the file looks like.
+    /// A sum of row digests, so that it depends on neither the row order nor the file's layout.
     private static func digest(of table: String, _ db: SQLiteConnection) throws -> UInt64 {
         try db.prepare("SELECT * FROM \(table)").rows { digest(ofRowIn: $0.handle) }.reduce(0, &+)
     }

@@ -1,7 +1,8 @@
 import Foundation
 
 extension [UInt8] {
-    /// `==` goes through them one by one, which takes longer than to store and to read them.
+    /// Compares with `memcmp`. `==` goes byte by byte, which takes longer than storing and reading
+    /// them.
     func isSame(as other: [UInt8]) -> Bool {
         count == other.count && (isEmpty || memcmp(self, other, count) == 0)
     }

@@ -2,8 +2,8 @@ import Core
 import NIOCore
 import ObjectStore
 
-/// A bucket goes when it holds no object, and only then, whatever uploads are under way; what is
-/// put meanwhile is there or was refused.
+/// Deletes and recreates the bucket. Deletion must succeed exactly if the bucket has no object,
+/// whatever uploads are in progress. A concurrent write must be either stored or refused.
 extension SoleClient {
     func leave(_ gateway: ObjectService) async {
         if !bucket.objects.isEmpty {
@@ -11,7 +11,7 @@ extension SoleClient {
             await expectUploads(gateway)
         }
         guard bucket.doubtful.isEmpty else {
-            // Nobody knows whether it can be emptied.
+            // With keys of unknown state, the bucket may be impossible to empty.
             if draw(0...3) == 0 { takeNext() }
             return
         }
@@ -23,7 +23,7 @@ extension SoleClient {
         }
     }
 
-    /// Gone, and there again at once: nobody may take the new one for the old.
+    /// Deletes the bucket and recreates it at once. No gateway may confuse the two.
     private func remake(_ gateway: ObjectService, _ other: ObjectService) async {
         let name = bucket.name
         let latecomer = settings.isThorough ? beginUploadSoon(other) : nil
@@ -44,7 +44,8 @@ extension SoleClient {
         await makeBucket(gateway)
     }
 
-    /// It is refused, or goes with the bucket: ``RangeContent`` finds one that stays behind.
+    /// The upload must be refused or be deleted with the bucket. ``RangeContent`` finds any that
+    /// remains.
     private func beginUploadSoon(_ gateway: ObjectService) -> Task<Void, Never> {
         let (name, delay) = (bucket.name, draw(0...4))
         return Task {
@@ -57,7 +58,7 @@ extension SoleClient {
         }
     }
 
-    /// Whoever is asked, the bucket is gone.
+    /// Checks that `gateway` neither finds nor lists the deleted bucket.
     private func expectNone(of name: String, _ gateway: ObjectService) async {
         let error = await Self.outcome { _ = try await gateway.bucket(name) }
         if error == nil { complain("\(name) is deleted, and still there") }
@@ -72,7 +73,7 @@ extension SoleClient {
         }
     }
 
-    /// A bucket that is listed takes objects, also where nobody saw the end of its deletion.
+    /// Checks that every listed bucket accepts objects, even if its deletion was interrupted.
     func writeToAll(_ gateway: ObjectService) async {
         do {
             for bucket in try await gateway.listBuckets(prefix: "sole-").buckets {
@@ -82,7 +83,7 @@ extension SoleClient {
                         PutRequest(address, length: 1),
                         body: BufferSource(ByteBuffer(bytes: [1])))
                 }
-                // It may go just now.
+                // The bucket's deletion may have just completed.
                 guard let error, error != .noSuchBucket else { continue }
                 failedLast("\(bucket.name) is listed and takes nothing: \(error)")
             }
@@ -91,7 +92,7 @@ extension SoleClient {
         }
     }
 
-    /// All buckets, page by page: those of others come and go meanwhile.
+    /// Lists all buckets page by page, while other clients create and delete theirs.
     func listBuckets(_ gateway: ObjectService) async {
         let limit = draw(1...3)
         var names: [String] = []
@@ -112,7 +113,9 @@ extension SoleClient {
         if !names.contains(bucket.name) { complain("it is missing among the buckets \(names)") }
     }
 
-    /// - Returns: Whether the bucket is still there, for certain.
+    /// Tries to delete the bucket while it has objects, which must be refused.
+    ///
+    /// - Returns: Whether the bucket certainly still exists.
     func isRefused(_ gateway: ObjectService) async -> Bool {
         do {
             try await gateway.deleteBucket(bucket.name)
@@ -129,14 +132,14 @@ extension SoleClient {
         }
     }
 
-    /// - Returns: Whether nothing keeps the bucket any more, for certain.
+    /// - Returns: Whether the bucket is certainly empty.
     private func empty(_ gateway: ObjectService) async -> Bool {
         if draw(0...1) == 0 {
             await deleteAll(gateway)
         } else {
             for key in bucket.objects.keys.sorted() { await delete(key, gateway) }
         }
-        // At times the deletion has to see to the uploads.
+        // Half of the time, leave the uploads for the bucket's deletion to abort.
         if draw(0...1) == 0 { await abortAll(gateway) }
         return bucket.objects.isEmpty && bucket.doubtful.isEmpty
     }
@@ -153,7 +156,7 @@ extension SoleClient {
         }
     }
 
-    /// What completes an upload that has all its bytes; `nil` where it could not be made.
+    /// Uploads one part, and returns the request that completes the upload; `nil` on a failure.
     private func makeUpload(
         _ key: String, _ content: SoleContent, _ gateway: ObjectService
     ) async -> CompleteUploadRequest? {
@@ -173,12 +176,12 @@ extension SoleClient {
         }
     }
 
-    /// Of a deletion of the bucket and a write into it at the same time not both succeed.
+    /// Races the bucket's deletion with a write into it. They must not both succeed.
     private func removeWhilePutting(_ gateway: ObjectService, _ other: ObjectService) async {
         let name = bucket.name
         let content = SoleContent(pieces: [newPiece(40)])
         let key = newKey()
-        // An upload is there before; it becomes an object, or is aborted.
+        // An upload started beforehand either becomes an object or is aborted.
         let upload = draw(0...1) == 0 ? await makeUpload(key, content, other) : nil
         let refusals: [ObjectStoreError] = [.noSuchBucket] + (upload == nil ? [] : [.noSuchUpload])
         let delay = draw(1...8)
@@ -196,13 +199,13 @@ extension SoleClient {
         switch (await removal, await write) {
         case (nil, nil): complain("\(key) was put into a bucket, which was deleted as empty")
         case (.bucketNotEmpty, nil):
-            // The object may have come when uploads were aborted already.
+            // The object may have been committed after the uploads were aborted.
             if !bucket.uploads.isEmpty {
                 bucket.uploads = [:]
                 bucket.hasDoubtfulUploads = true
             }
             return bucket.objects[key] = content
-        // It may have been put all the same.
+        // The write may have succeeded anyway.
         case (.bucketNotEmpty, .uncertain): break
         case (nil, let write?) where refusals.contains(write) && draw(0...1) == 0:
             return takeNext(named: name)
@@ -213,7 +216,7 @@ extension SoleClient {
         takeNext()
     }
 
-    /// - Returns: `nil`: it was done.
+    /// - Returns: `nil` on success.
     private static func outcome(
         _ body: @Sendable () async throws -> Void
     ) async -> ObjectStoreError? {

@@ -1,14 +1,14 @@
 import Core
 import ObjectStore
 
-/// Reads that depend on what is there (RFC 9110 section 13): the ETag alone decides.
+/// Conditional reads (RFC 9110 section 13), in which the ETag condition alone must decide.
 extension SoleClient {
     private enum Answer: Equatable {
         case bytes(Range<Int>)
         case notModified, refused
     }
 
-    /// By the ETag that the object has, or by the one that it had before.
+    /// Reads with a condition on the object's current ETag, or on its previous one.
     func readConditionally(_ key: String, _ gateway: ObjectService) async {
         guard let content = bucket.objects[key], content.size > 1, let etag = content.etag
         else { return }
@@ -20,7 +20,7 @@ extension SoleClient {
             switch draw(0...2) {
             case 0:
                 request.conditions.ifMatch = [asked]
-                // Does not count beside it.
+                // This must be ignored beside `If-Match`.
                 request.conditions.ifUnmodifiedSince = WallTime(milliseconds: 0)
                 expected = isSame ? .bytes(0..<content.size) : .refused
             case 1:

@@ -1,7 +1,7 @@
 import Core
 import ObjectStore
 
-/// Lists of objects, which must show exactly what is there, in whatever pages.
+/// Object listings, which must show exactly the bucket's content, with any page size.
 extension SoleClient {
     func list(_ gateway: ObjectService) async {
         var request = ListRequest(bucket: bucket.name)
@@ -40,7 +40,7 @@ extension SoleClient {
         }
     }
 
-    /// A list says of an object what the object says of itself.
+    /// Checks that a listing entry agrees with a HEAD of the object.
     private func compare(_ listed: ListedObject, _ gateway: ObjectService) async throws {
         guard bucket.objects["\(listed.key)"] != nil else { return }
         let info = try await gateway.head(HeadRequest(try address("\(listed.key)"))).info

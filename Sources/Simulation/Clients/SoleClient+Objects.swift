@@ -2,7 +2,7 @@ import Core
 import NIOCore
 import ObjectStore
 
-/// Objects as a whole and in ranges.
+/// Writes, copies and deletes objects, and reads them whole or by range.
 extension SoleClient {
     func put(_ key: String, _ gateway: ObjectService) async {
         guard let size = one(of: settings.soleSizes) else { return }
@@ -35,7 +35,7 @@ extension SoleClient {
         ObjectChecksum(algorithm: .sha256, value: Digest.of(bytes, .sha256))
     }
 
-    /// A body that is not what was said of it is refused, and what was there stays.
+    /// Sends a body with a wrong digest, checksum or length. It must be refused and change nothing.
     func putInVain(_ key: String, _ gateway: ObjectService) async {
         guard let size = one(of: settings.soleSizes), size > 0 else { return }
         var bytes = newPiece(size).bytes
@@ -57,7 +57,7 @@ extension SoleClient {
         }
     }
 
-    /// What is under the key is not known any more.
+    /// Marks the key's content as unknown.
     func doubt(_ key: String) {
         bucket.objects[key] = nil
         bucket.doubtful.insert(key)
@@ -79,7 +79,7 @@ extension SoleClient {
         await read(key, anyGateway ?? gateway)
     }
 
-    /// New metadata for what is there.
+    /// Replaces an object's metadata by copying it onto itself.
     func touch(_ key: String, _ gateway: ObjectService) async {
         let note = "note-\(stepCount)"
         let expectsRefusal = draw(0...3) == 0
@@ -91,7 +91,7 @@ extension SoleClient {
             if expectsRefusal { complain("\(key) was changed though it is another version") }
             bucket.objects[key]?.etag = etag
             bucket.objects[key]?.note = note
-            // Written anew where it had some.
+            // A multipart object is rewritten without its parts.
             bucket.objects[key]?.parts = [:]
             if settings.isThorough {
                 await read(key, gateway)
@@ -116,7 +116,7 @@ extension SoleClient {
         }
     }
 
-    /// Another version than the one that is there.
+    /// Deletes with an `If-Match` that does not hold, which must be refused.
     func deleteInVain(_ key: String, _ gateway: ObjectService) async {
         do {
             try await gateway.delete(
@@ -128,7 +128,7 @@ extension SoleClient {
         }
     }
 
-    /// All of them by one command: they go together, or not.
+    /// Deletes all objects with one command, which is atomic.
     func deleteAll(_ gateway: ObjectService) async {
         let keys = bucket.objects.keys.sorted()
         do {
@@ -141,7 +141,7 @@ extension SoleClient {
         }
     }
 
-    /// All of it, or a range that begins and ends anywhere, often at a border.
+    /// Reads the whole object or a random range, which often starts or ends at a boundary.
     func read(_ key: String, _ gateway: ObjectService, isLast: Bool = false) async {
         guard let content = bucket.objects[key] else { return }
         let range = isLast ? nil : anyRange(of: content)
@@ -154,7 +154,7 @@ extension SoleClient {
             var bytes: [UInt8] = []
             let isGivenUp = !isLast && draw(0...7) == 0
             for try await piece in found.body {
-                // As who closes a page while it loads.
+                // Abandon the download, as a client that disconnects does.
                 if isGivenUp { return }
                 bytes.append(contentsOf: piece.readableBytesView)
             }
@@ -174,7 +174,7 @@ extension SoleClient {
         }
     }
 
-    /// What it says of itself, or of one of its parts, without its bytes.
+    /// Checks a HEAD of the object, or of one of its parts.
     func ask(_ key: String, _ gateway: ObjectService) async {
         guard let content = bucket.objects[key] else { return }
         do {
@@ -200,7 +200,7 @@ extension SoleClient {
         }
     }
 
-    /// A slow download ends well, though its object is replaced or deleted meanwhile.
+    /// Checks that a slow download succeeds although its object is replaced or deleted meanwhile.
     func readWhileItGoes(_ key: String, _ gateway: ObjectService) async {
         guard let content = bucket.objects[key], content.size > 0 else { return }
         do {
@@ -214,7 +214,7 @@ extension SoleClient {
                     bytes.append(contentsOf: piece.readableBytesView)
                 }
             } catch {
-                // Too late.
+                // The download may fail near the end of the garbage grace period.
                 let lasted = clocks.monotonic.milliseconds - begun
                 if lasted > UInt64(graceMilliseconds) * 9 / 10 { return }
                 throw error
@@ -242,7 +242,7 @@ extension SoleClient {
         }
     }
 
-    /// A place anywhere, or next to where a block, a part or the object ends.
+    /// A random offset, or one next to the end of a block, a part or the object.
     func anyBorder(of content: SoleContent, atMost end: Int) -> Int {
         let block = draw(0...content.size / Limits.blockBytes) * Limits.blockBytes
         let part = content.pieces.prefix(draw(1...max(content.pieces.count, 1)))

@@ -2,8 +2,8 @@ import Core
 import NIOCore
 import ObjectStore
 
-/// Uploads in parts, with gaps between their numbers, parts that are sent again and parts that are
-/// left out in the end.
+/// Multipart uploads, with gaps between part numbers, resent parts and parts that the completion
+/// omits.
 extension SoleClient {
     private struct Parts {
         var sent: [Int: (pieces: [SoleContent.Piece], etag: String)] = [:]
@@ -15,7 +15,7 @@ extension SoleClient {
     }
 
     func upload(_ gateway: ObjectService) async {
-        // At times of a key that has others.
+        // Sometimes use a key that already has uploads.
         let key = draw(0...2) == 0 ? one(of: bucket.uploads.values.sorted()) : nil
         let other = draw(0...3) == 0 ? anyKey() : nil
         await upload(key ?? other ?? newKey(), gateway)
@@ -37,7 +37,7 @@ extension SoleClient {
                 try await gateway.abortUpload(upload)
                 bucket.uploads[upload.upload] = nil
                 await sendTooLate(to: upload, number: parts.numbers.first, gateway)
-            // Left alone until the bucket is to go.
+            // Leave the upload open until the bucket is deleted.
             case 1...2: try await judgeUploads(gateway)
             default: await complete(upload, key, parts, gateway)
             }
@@ -47,7 +47,7 @@ extension SoleClient {
         }
     }
 
-    /// A deletion that was refused has left them alone.
+    /// Checks that a refused deletion of the bucket has left its uploads intact.
     func expectUploads(_ gateway: ObjectService) async {
         do {
             try await judgeUploads(gateway)
@@ -56,7 +56,7 @@ extension SoleClient {
         }
     }
 
-    /// Every upload under way and no other, in pages.
+    /// Checks that a paged listing shows exactly the uploads in progress.
     private func judgeUploads(_ gateway: ObjectService) async throws {
         guard !bucket.hasDoubtfulUploads else { return }
         var request = ListUploadsRequest(bucket: bucket.name)
@@ -76,7 +76,7 @@ extension SoleClient {
         }
     }
 
-    /// Whatever of it there may be.
+    /// Aborts an upload that may or may not exist.
     private func abandon(_ upload: UploadID?, _ key: String, _ gateway: ObjectService) async {
         do {
             guard let upload, bucket.uploads.removeValue(forKey: upload) != nil else {
@@ -99,7 +99,7 @@ extension SoleClient {
             number += draw(1...4)
             let sizes = place == count ? settings.soleSizes.filter { $0 > 0 } : settings.partSizes
             guard let size = one(of: sizes) else { continue }
-            // At times the same part twice: the later one counts.
+            // Sometimes send a part twice; the later one counts.
             for _ in 0...(draw(0...4) == 0 ? 1 : 0) {
                 let copied = draw(0...3) == 0 ? try await copy(to: upload, number, gateway) : nil
                 if let copied {
@@ -116,7 +116,7 @@ extension SoleClient {
         return parts
     }
 
-    /// A part made of what is there: an object, or a range of it.
+    /// Copies an existing object, or a range of it, into a part.
     private func copy(
         to upload: UploadAddress, _ number: Int, _ gateway: ObjectService
     ) async throws -> (pieces: [SoleContent.Piece], etag: String)? {
@@ -132,7 +132,7 @@ extension SoleClient {
         return (source.pieces(in: isWhole ? 0..<source.size : first..<last + 1), part.etag)
     }
 
-    /// A completion that was refused has left them alone.
+    /// Checks that a refused completion has left the parts intact.
     private func expect(_ parts: Parts, of upload: UploadAddress, _ gateway: ObjectService) async {
         do {
             try await judge(parts, of: upload, gateway)
@@ -141,7 +141,7 @@ extension SoleClient {
         }
     }
 
-    /// The list of parts, in pages.
+    /// Checks a paged listing of the parts.
     private func judge(
         _ parts: Parts, of upload: UploadAddress, _ gateway: ObjectService
     ) async throws {
@@ -159,15 +159,15 @@ extension SoleClient {
         }
     }
 
-    /// Sends one part anew while the upload is completed with what was there before.
+    /// Resends one part while the upload is being completed with its earlier content.
     ///
-    /// - Returns: Whether the new one was taken, in the end.
+    /// - Returns: A task whose result is whether the new part was accepted.
     private func replace(
         _ number: Int?, of upload: UploadAddress, _ gateway: ObjectService
     ) async -> Task<Bool, Never>? {
         guard let number else { return nil }
         let piece = newPiece(3_000)
-        // Half of them are there at once, and the others late.
+        // Half of the parts are sent at once, and the others after a pause.
         let pause = max(0, draw(-200...200))
         let task = Task {
             do {
@@ -184,7 +184,7 @@ extension SoleClient {
         return task
     }
 
-    /// An upload that has ended takes no part.
+    /// Checks that a completed or aborted upload accepts no part.
     private func sendTooLate(
         to upload: UploadAddress, number: Int?, _ gateway: ObjectService
     ) async {
@@ -200,7 +200,7 @@ extension SoleClient {
         }
     }
 
-    /// With some of the parts; the last alone may be small.
+    /// Completes the upload with some of its parts. Only the last may be small.
     private func complete(
         _ upload: UploadAddress, _ key: String, _ parts: Parts, _ gateway: ObjectService
     ) async {
@@ -220,7 +220,7 @@ extension SoleClient {
             if let rival, await rival.value {
                 complain("\(key) was completed with a part that had been replaced")
             }
-            // As who has not heard the answer does.
+            // Retry, as a client that lost the response does.
             if !expectsRefusal, draw(0...3) == 0, let other = anyGateway,
                 try await other.completeUpload(request).etag != info.etag
             {
@@ -238,9 +238,9 @@ extension SoleClient {
             }
             bucket.objects[key] = content
             if draw(0...1) == 0 { await sendTooLate(to: upload, number: last, gateway) }
-            // Who has not heard that it is done may give it up: what is done stays.
+            // A client that lost the response may abort the upload. The object must stay.
             if draw(0...3) == 0 { try? await gateway.abortUpload(upload) }
-            // Most have one part; borders between parts are what is of interest.
+            // Read only objects with several parts, to cover the boundaries between them.
             for _ in 0..<(used.count > 1 ? 2 : 0) { await read(key, anyGateway ?? gateway) }
         } catch ObjectStoreError.preconditionFailed where expectsRefusal {
             if settings.isThorough, rival == nil { await expect(parts, of: upload, gateway) }

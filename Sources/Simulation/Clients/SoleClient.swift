@@ -2,9 +2,9 @@ import Core
 import NIOCore
 import ObjectStore
 
-/// A client that alone has a bucket, one step after the other, so that what it must see is known
-/// exactly: parts, ranges, prefixes, pages, copies, and buckets that come and go. Where an answer
-/// does not come, it leaves the key, or the bucket, alone from then on.
+/// A client that has a bucket to itself and sends one request at a time, so that it knows exactly
+/// what it must see. It covers parts, ranges, prefixes, pages, copies and the deletion of buckets.
+/// After a request of unknown outcome, it stops using that key or bucket.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SoleClient: @unchecked Sendable {
@@ -13,19 +13,20 @@ final class SoleClient: @unchecked Sendable {
     let clocks: SimulatedClocks
     let settings: Scenario.ClientSettings
     let gateways: @Sendable () -> [ObjectService]
-    /// How long the bytes of what is deleted stay.
+    /// The garbage grace period: how long the chunks of a deleted object stay readable.
     let graceMilliseconds: Int64
-    /// What no order of events could explain.
+    /// Responses that no order of events could explain.
     private(set) var problems: [String] = []
-    /// What could not be done though all was well.
+    /// A request that failed after all faults were healed.
     private(set) var lastFailure: String?
     var bucket = SoleBucket(name: "sole-0")
     private var isMade = false
-    /// Nobody said whether the bucket was made: it may still be, much later.
+    /// Whether the bucket's creation has an unknown outcome, and so may still take effect much
+    /// later.
     private(set) var isMakingDoubtful = false
     private var nextNumber = 0
     private var isStopped = false
-    /// All is well, and everything must work.
+    /// Set during the final reads, when every request must succeed.
     private var isLastReading = false
     private(set) var isRunning = false
     private(set) var stepCount = 0
@@ -54,7 +55,7 @@ final class SoleClient: @unchecked Sendable {
 
     func stop() { isStopped = true }
 
-    // MARK: Chance
+    // MARK: Random choices
 
     var anyGateway: ObjectService? { gateways().randomElement(using: &time.random) }
 
@@ -62,10 +63,10 @@ final class SoleClient: @unchecked Sendable {
 
     func one<Element>(of some: [Element]) -> Element? { some.randomElement(using: &time.random) }
 
-    /// Of those that are there; `nil`: none is.
+    /// A random existing key; `nil` if there is none.
     func anyKey() -> String? { one(of: bucket.objects.keys.sorted()) }
 
-    /// Keys that others begin with, as those of folders, and lists are asked for.
+    /// Keys that are also prefixes of other keys and of listings, like those of folders.
     private static let folders = ["a/", "a/b", "c", "d/e/"]
 
     func newKey() -> String {
@@ -91,11 +92,11 @@ final class SoleClient: @unchecked Sendable {
 
     func complain(_ text: String) { problems.append("alone in \(bucket.name): \(text)") }
 
-    /// It leaves open what was done; where it should not have come at all, that is a problem.
+    /// Records an error as a problem, unless the injected faults explain it.
     func note(_ error: any Error, _ what: String) {
         switch error {
-        // The gateway had yet to hear of the new bucket, and had taken the body by then.
-        case ObjectStoreError.slowDown(let why) where why.contains("and created again"): break
+        // The gateway learned of the new bucket only after it had consumed the body.
+        case ObjectStoreError.slowDown(.bucketRecreated): break
         case _ where isLastReading: failedLast("\(what): \(error)")
         case ObjectStoreError.slowDown where !settings.demandsAnswers: break
         case ObjectStoreError.uncertain where !settings.demandsAnswers: break
@@ -132,7 +133,7 @@ final class SoleClient: @unchecked Sendable {
         do {
             _ = try await gateway.createBucket(bucket.name, owner: Self.owner)
             isMade = true
-            // None may take it for one of the same name that is gone.
+            // No gateway may confuse it with a deleted bucket of the same name.
             for gateway in gateways() {
                 switch bucket.objects.isEmpty ? 0 : draw(0...2) {
                 case 0: await put(newKey(), gateway)
@@ -148,9 +149,10 @@ final class SoleClient: @unchecked Sendable {
         }
     }
 
-    /// Another bucket from now on.
+    /// Switches to another bucket.
     ///
-    /// - Parameter name: Of one that is gone for certain; gateways may take it for that one.
+    /// - Parameter name: The name of a certainly deleted bucket to reuse, which gateways may still
+    ///   have cached.
     func takeNext(named name: String? = nil) {
         nextNumber += 1
         bucket = SoleBucket(name: name ?? "sole-\(nextNumber)")
@@ -158,7 +160,7 @@ final class SoleClient: @unchecked Sendable {
         if name == nil { isMakingDoubtful = false }
     }
 
-    /// Everything that is there for certain, as the client knows it; all is well now.
+    /// Reads every object that certainly exists. Call it after the faults are healed.
     func readAll() async {
         guard isMade else { return }
         isLastReading = true

@@ -1,24 +1,24 @@
 import Core
 import ObjectStore
 
-/// Bytes that no other write has, made anew from what they are called.
+/// The model of one object of a ``SoleClient``. Its bytes are unique, and regenerated from seeds.
 struct SoleContent: Hashable {
-    /// What is behind one another: one piece, or the parts of an upload.
+    /// One piece, or the parts of an upload in order.
     var pieces: [Piece]
-    /// Metadata that it was given since it was written.
+    /// The value of its one item of user metadata.
     var note: String?
-    /// What the store said when it was written, or copied; `nil`: nobody listened.
+    /// The ETag returned by the write or copy; `nil` if none was recorded.
     var etag: String?
-    /// Of what was there before, under the same key.
+    /// The ETag of the object that it replaced.
     var formerETag: String?
-    /// That it was stored with; `nil`: none that the client asked for.
+    /// The checksum that it was stored with; `nil` if the client requested none.
     var checksum: ObjectChecksum?
-    /// Where the bytes of each part are, by its number, where it was uploaded in parts.
+    /// For a multipart object, the byte range of each part by number.
     var parts: [Int: Range<Int>] = [:]
 
     struct Piece: Hashable {
         var seed: UInt64
-        /// Where it begins in what the seed makes: a part may be copied from the middle of another.
+        /// The offset in the seed's byte stream. A part may be copied from the middle of another.
         var start = 0
         var size: Int
 
@@ -29,7 +29,7 @@ struct SoleContent: Hashable {
         }
     }
 
-    /// The pieces of a part of it.
+    /// The pieces that make up a byte range.
     func pieces(in range: Range<Int>) -> [Piece] {
         var found: [Piece] = []
         var offset = 0
@@ -51,19 +51,19 @@ struct SoleContent: Hashable {
     var bytes: [UInt8] { pieces.reduce(into: []) { $0 += $1.bytes } }
 }
 
-/// What a client that alone has a bucket knows of it.
+/// A ``SoleClient``'s model of its bucket.
 struct SoleBucket {
     let name: String
-    /// That are there for certain.
+    /// The objects that certainly exist.
     var objects: [String: SoleContent] = [:]
-    /// That may be there: an answer did not come. They are not used again.
+    /// Keys whose last request has an unknown outcome. They are not used again.
     var doubtful: Set<String> = []
     /// Uploads that were begun and neither completed nor aborted, and their keys.
     var uploads: [UploadID: String] = [:]
-    /// Whether an upload may be under way of which nobody told the client.
+    /// Whether the bucket may have an upload that the client does not know of.
     var hasDoubtfulUploads = false
 
-    /// What a list must show, and what it may.
+    /// The entries that a listing must show, and those that it may.
     struct Expectation {
         var keys: [String] = []
         var prefixes: [String] = []
@@ -71,10 +71,10 @@ struct SoleBucket {
         var maybePrefixes: Set<String> = []
     }
 
-    /// As S3 describes ListObjects: keys that begin with `prefix`, and those that have `delimiter`
-    /// behind it rolled up to there.
+    /// Models ListObjects: the keys that begin with `prefix`, with those that have `delimiter`
+    /// after it rolled up into common prefixes.
     ///
-    /// - Parameter after: Of keys alone.
+    /// - Parameter after: A start key. It is compared with keys only, not with common prefixes.
     func list(prefix: String, delimiter: String, after: String = "") -> Expectation {
         var expected = Expectation()
         var prefixes: Set<String> = []

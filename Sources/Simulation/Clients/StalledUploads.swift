@@ -2,7 +2,8 @@ import Core
 import NIOCore
 import ObjectStore
 
-/// Uploads of which no byte ever comes, more than a gateway has memory for.
+/// Starts more uploads than a gateway has memory for, none of which ever sends a byte, to check
+/// that some are refused.
 enum StalledUploads {
     /// Longer than any of them waits for memory.
     private static let pause = Duration.milliseconds(2 * ObjectStoreLimits.memoryWait)
@@ -32,7 +33,7 @@ enum StalledUploads {
         } catch ObjectStoreError.slowDown {
             return true
         } catch {
-            // The client has gone.
+            // The client has disconnected.
         }
         return false
     }

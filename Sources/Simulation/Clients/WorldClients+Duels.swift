@@ -2,12 +2,12 @@ import Core
 import NIOCore
 import ObjectStore
 
-/// Operations that look first and write afterwards, for others to come between.
+/// Operations that read first and then write conditionally, so that other clients race with them.
 extension WorldClients {
-    /// Of what is copied: nobody contends for its keys.
+    /// The bucket for the sources of copies. Its keys are not contended.
     static let sourceBucket = "sources"
 
-    /// One of them, drawn, or of those that come between.
+    /// Performs a random read-then-write operation, or a plain write that interferes with those.
     func duel(for key: String, by client: String, _ gateway: ObjectService) async {
         switch Int.random(in: 0..<10, using: &time.random) {
         case 0..<3: await copy(to: key, by: client, gateway)
@@ -19,7 +19,7 @@ extension WorldClients {
         }
     }
 
-    /// On condition that the key is as it was read.
+    /// Copies a new value to `key`, on condition that the key is still as it was read.
     private func copy(to key: String, by client: String, _ gateway: ObjectService) async {
         let (name, body) = newValue()
         var ticket: ClientHistory.Ticket?

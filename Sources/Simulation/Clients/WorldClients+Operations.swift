@@ -3,6 +3,7 @@ import Foundation
 import NIOCore
 import ObjectStore
 
+/// The clients' S3 operations, which record themselves in the history.
 extension WorldClients {
     func address(_ key: String) throws(ObjectStoreError) -> ObjectAddress {
         ObjectAddress(bucket: Self.bucket, key: try ObjectKey(key.utf8))
@@ -38,7 +39,7 @@ extension WorldClients {
         return body
     }
 
-    /// - Returns: Whether it was done, as far as the client knows.
+    /// - Returns: Whether the write was acknowledged.
     @discardableResult
     func put(
         _ key: String, if condition: ClientOperation.Condition = .always, match: String? = nil,
@@ -71,7 +72,8 @@ extension WorldClients {
         }
     }
 
-    /// A gateway gives up what it does for a client that is gone, wherever it is with it.
+    /// Sometimes cancels the write at a random point, as a gateway does when its client
+    /// disconnects.
     private func hangUpAtTimes<Value>(_ write: Task<Value, any Error>) {
         guard !settings.demandsAnswers, !isLastWriting,
             Int.random(in: 0..<16, using: &time.random) == 0
@@ -79,7 +81,7 @@ extension WorldClients {
         time.after(time.moment(upTo: SimulatedTime.milliseconds(20))) { write.cancel() }
     }
 
-    /// A write that did not work, by what was said of it.
+    /// Records a failed write in the history, according to its error.
     func end(
         _ ticket: ClientHistory.Ticket, _ key: String, _ condition: ClientOperation.Condition,
         _ error: any Error
@@ -93,7 +95,7 @@ extension WorldClients {
         case ObjectStoreError.preconditionFailed: history.end(ticket, .refused, at: now())
         case ObjectStoreError.noSuchKey where condition != .always:
             history.end(ticket, seeing: .read(key: key, value: nil), at: now())
-        // For certain without effect.
+        // Certainly without effect.
         case ObjectStoreError.slowDown: history.end(ticket, .failed, at: now())
         default: history.end(ticket, .unknown, at: now())
         }
@@ -106,7 +108,7 @@ extension WorldClients {
         }
     }
 
-    /// A multipart upload of one part; some are given up, as clients that die do.
+    /// A multipart upload of one part. Some are aborted, and some abandoned as by a crashed client.
     func upload(_ key: String, by client: String, _ gateway: ObjectService) async {
         let (name, body) = newValue(isUpload: true)
         var ticket: ClientHistory.Ticket?
@@ -142,15 +144,15 @@ extension WorldClients {
         await put(key, if: .match(name), match: etag, by: client, gateway)
     }
 
-    /// New metadata, or another checksum, for what is there: the bytes stay as they are, and what
-    /// others write meanwhile stays. So the history has nothing of it.
+    /// Replaces an object's metadata or checksum by copying it onto itself. That must neither
+    /// change the bytes nor undo a concurrent write, so it is not recorded in the history.
     ///
-    /// - Parameter namesValue: The metadata say for which value they are meant.
+    /// - Parameter namesValue: Whether the metadata names the value that it is meant for.
     func touch(
         _ key: String, namesValue: Bool = false, by client: String, _ gateway: ObjectService
     ) async {
         guard let (name, etag) = await read(key, by: client, gateway), !etag.contains("-") else {
-            // Written anew, an upload has another ETag.
+            // Rewriting a multipart object would change its ETag.
             return
         }
         guard let address = try? address(key) else { return }
@@ -158,7 +160,7 @@ extension WorldClients {
         request.replacement = ObjectAttributes(note: namesValue ? name : nil)
         request.sourceConditions.ifMatch = [etag]
         request.checksum = [nil, .crc32, .sha256].randomElement(using: &time.random) ?? nil
-        // Whatever is answered.
+        // Any response is acceptable.
         _ = try? await gateway.copy(request)
     }
 
@@ -172,7 +174,7 @@ extension WorldClients {
         }
     }
 
-    /// - Returns: What was there.
+    /// - Returns: The value that was read; `nil` if there is none or the read failed.
     func read(
         _ key: String, by client: String, _ gateway: ObjectService
     ) async -> (name: String, etag: String)? {
@@ -205,14 +207,14 @@ extension WorldClients {
         return nil
     }
 
-    /// The size that a body says of itself.
+    /// The size that is written at the start of a body.
     private static func size(_ body: [UInt8]) -> Int {
         let words = body.prefix(40).split(separator: UInt8(ascii: " "))
         guard words.count > 1 else { return 0 }
         return Int(String(decoding: words[1], as: UTF8.self)) ?? 0
     }
 
-    /// All keys, in pages of a size that is drawn.
+    /// Lists all keys, with a random page size.
     func list(by client: String, _ gateway: ObjectService) async {
         let limit = [2, 3, 1_000].randomElement(using: &time.random) ?? 1_000
         var after = ""

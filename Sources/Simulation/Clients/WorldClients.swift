@@ -1,9 +1,9 @@
 import Core
 import ObjectStore
 
-/// Clients of a simulated world: they read, write, delete and list a few keys at random until told
-/// to stop, each attempt an operation of the history, and each answer compared with what was
-/// written.
+/// Clients that contend for a few keys: they read, write, delete and list at random until stopped.
+/// Each attempt is recorded in the history for the linearizability check, and each response is
+/// compared with what was written.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class WorldClients: @unchecked Sendable {
@@ -11,7 +11,7 @@ final class WorldClients: @unchecked Sendable {
     private static let lastWrites = 8
     private static let lastAttemptsMax = 20
     var history = ClientHistory()
-    /// What no order of events could explain: other bytes than were ever written.
+    /// Responses that no order of events could explain, such as bytes that were never written.
     var problems: [String] = []
     let time: SimulatedTime
     let clocks: SimulatedClocks
@@ -20,12 +20,14 @@ final class WorldClients: @unchecked Sendable {
     let settings: Scenario.ClientSettings
     /// Whether every read must succeed from the start.
     let demandsReads: Bool
-    /// Whether every read is meant to succeed now.
+    /// Set during the final reads, which must all succeed.
     var isLastReading = false
     var isLastWriting = false
-    /// What could not be read though all was well.
+    /// A read that failed after all faults were healed.
     var lastFailure: String?
+    /// A logical clock that orders the history's events.
     var moment: UInt64 = 0
+    /// The name of each written value, by its ETag.
     var written: [String: String] = [:]
     var nextValue = 0
     private(set) var isStopped = false
@@ -43,7 +45,7 @@ final class WorldClients: @unchecked Sendable {
         clocks = SimulatedClocks(time)
     }
 
-    /// - Returns: Whether they are there.
+    /// - Returns: Whether the buckets exist.
     func makeBuckets() async -> Bool {
         if settings.duels, await !makeBucket(Self.sourceBucket) { return false }
         return await makeBucket(Self.bucket)
@@ -85,7 +87,7 @@ final class WorldClients: @unchecked Sendable {
         }
     }
 
-    /// One of them, drawn.
+    /// Performs one random operation.
     private func operation(_ client: String, _ gateway: ObjectService) async {
         let key = keys.randomElement(using: &time.random) ?? "key"
         if settings.duels { return await duel(for: key, by: client, gateway) }
@@ -101,14 +103,14 @@ final class WorldClients: @unchecked Sendable {
         }
     }
 
-    /// A few keys, so that each range is met, by one gateway after the other.
+    /// Writes a few keys, enough to reach each range, through the gateways in turn.
     ///
     /// - Returns: Whether each write succeeded within some attempts.
     func writeAll() async -> Bool {
         isLastWriting = true
         defer { isLastWriting = false }
         for (number, key) in keys.prefix(Self.lastWrites).enumerated() {
-            // Most of them in chunks: what lies in the catalogue may be taken where these are not.
+            // Most are large, since inline objects may be accepted while chunks are not.
             let size = number % 4 == 3 ? nil : settings.sizes.max()
             var attempts = 0
             while true {
@@ -126,7 +128,7 @@ final class WorldClients: @unchecked Sendable {
         return true
     }
 
-    /// Of every key through every gateway, and a listing: what is to be seen when all is well.
+    /// Reads and lists all keys through every gateway. Call it after the faults are healed.
     func readAll() async {
         isLastReading = true
         defer { isLastReading = false }

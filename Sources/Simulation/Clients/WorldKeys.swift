@@ -3,8 +3,8 @@ import Core
 import Foundation
 import Messages
 
-/// An operator who makes, disables and deletes access keys: what was said to be done, every gateway
-/// must know in the end.
+/// A simulated operator who creates, disables and deletes access keys. Every gateway must
+/// eventually know each acknowledged change.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class WorldKeys: @unchecked Sendable {
@@ -19,7 +19,7 @@ final class WorldKeys: @unchecked Sendable {
     private let clocks: SimulatedClocks
     private let door: OperatorDoor
     private var known: [String: Standing] = [:]
-    /// Keys that each slot has had.
+    /// The number of keys that each slot has had.
     private var generations = [Int](repeating: 0, count: slotCount)
     private var isStopped = false
 
@@ -45,8 +45,8 @@ final class WorldKeys: @unchecked Sendable {
         let slot = Int.random(in: 0..<Self.slotCount, using: &time.random)
         let key = "key-\(slot)-\(generations[slot])"
         let isDone = await change(key)
-        // A change of whose outcome nothing is known may come late: the key is left alone for good.
-        // So are some that were deleted: another one of that name would hide that they are there.
+        // A change of unknown outcome may take effect late, so its key is never used again. Nor are
+        // some deleted keys, since recreating one would hide a deletion that a gateway missed.
         let isLeftAlone = !isDone || known[key] == .deleted && .random(using: &time.random)
         if isLeftAlone { generations[slot] += 1 }
     }
@@ -79,7 +79,8 @@ final class WorldKeys: @unchecked Sendable {
         return true
     }
 
-    /// What a gateway that hears the leader knows otherwise; `nil`: nothing.
+    /// Describes a key that is wrong on a gateway in contact with the leader; `nil` if there is
+    /// none.
     var difference: String? {
         for state in door.states {
             for (key, standing) in known.sorted(by: { $0.key < $1.key }) {

@@ -1,15 +1,16 @@
 import Foundation
 
-/// Where in a workload the power went and what it left: all that is needed to do it again.
+/// Identifies one simulated power cut, so that it can be replayed: the workload, the point in it,
+/// and which unsynced changes survive.
 ///
-/// A failing test prints it. With the environment variable `DST_CRASH` set to what was printed, the
-/// tests of crash points look at this one alone.
+/// A failing test prints it. With the environment variable `DST_CRASH` set to that text, the crash
+/// tests run only this case.
 package struct CrashPlace: Equatable, Sendable, CustomStringConvertible {
-    /// Without a slash. With the seed, if it has one.
+    /// Has no slash. Includes the workload's seed, if it has one.
     package let workload: String
-    /// Changes of the disk that were made.
+    /// The number of disk changes before the power cut.
     package let point: Int
-    /// As ``CrashVariants`` counts, or a name.
+    /// A variant of ``CrashVariants``, or a name.
     package let variant: String
 
     package init(_ workload: String, point: Int, variant: String) {
@@ -25,7 +26,7 @@ package struct CrashPlace: Equatable, Sendable, CustomStringConvertible {
             variant: variant.isEmpty ? "-" : variant.map(String.init).joined(separator: "."))
     }
 
-    /// - Returns: `nil` for other text.
+    /// - Returns: `nil` if `text` is not a ``description``.
     package init?(_ text: String) {
         let parts = text.split(separator: "/", maxSplits: 2).map(String.init)
         guard parts.count == 3, let point = Int(parts[1]) else { return nil }
@@ -37,7 +38,7 @@ package struct CrashPlace: Equatable, Sendable, CustomStringConvertible {
     private static let wanted = ProcessInfo.processInfo.environment["DST_CRASH"]
         .flatMap { CrashPlace($0) }
 
-    /// Whether anything of the workload is to be looked at.
+    /// Whether any case of the workload is to be run.
     package static func isWanted(workload: String) -> Bool {
         wanted == nil || wanted?.workload == workload
     }
@@ -48,6 +49,6 @@ package struct CrashPlace: Equatable, Sendable, CustomStringConvertible {
 
     package var isWanted: Bool { Self.wanted == nil || Self.wanted == self }
 
-    /// Whether one place alone is looked at: a test then need not have seen many.
+    /// Whether only one case is run. A test then must not require a minimum number of cases.
     package static var isReplay: Bool { wanted != nil }
 }

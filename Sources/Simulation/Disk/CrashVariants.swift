@@ -1,25 +1,24 @@
 import Core
 
-/// What a power cut may leave: of each thing that no sync covers (a sector, a size, a name) one of
-/// the states that it went through, independently of the others. A variant is the number of the
-/// state of each thing, 0 for the oldest.
+/// Enumerates the disk states that a power cut may leave. Each unsynced item (a sector, a size, a
+/// name) independently ends up in one of the states that it went through. A variant lists the state
+/// of each item, with 0 for the oldest.
 ///
-/// All variants where there are few. Otherwise what breaks programs most often (nothing and
-/// everything, each thing alone there or missing, the first things in order) and then by chance.
+/// If there are few variants, it yields all. Otherwise it yields those that find most bugs (nothing
+/// kept, everything kept, one item kept or lost, a prefix kept), and then random ones.
 package struct CrashVariants: Sequence, IteratorProtocol, Sendable {
-    /// States of each thing, in the order in which the things were first changed.
+    /// The number of states of each item, in the order in which the items were first changed.
     private let counts: [Int]
-    /// Whether all variants come.
+    /// Whether it yields all variants.
     package let isExhaustive: Bool
     private var next_: [Int]?
-    /// Of the sampled ones.
+    /// The special variants still to yield, if not exhaustive.
     private var queue: [[Int]] = []
     private var samplesLeft = 0
     private var random: SeededRandom
 
-    /// - Parameters:
-    ///   - exhaustiveMax: All variants come if there are no more than this.
-    ///   - sampleCount: How many come otherwise, about.
+    /// - Parameter exhaustiveMax: All variants are yielded if there are no more than this.
+    /// - Parameter sampleCount: About how many are yielded otherwise.
     package init(counts: [Int], exhaustiveMax: Int, sampleCount: Int, seed: UInt64) {
         precondition(counts.allSatisfy { $0 > 0 })
         self.counts = counts

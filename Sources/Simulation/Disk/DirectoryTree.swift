@@ -1,7 +1,7 @@
 import CCore
 import Foundation
 
-/// What is below a directory, in an order that depends on names only, and how it is copied.
+/// A recursive listing of a directory, sorted by name, which can be copied to simulate a crash.
 struct DirectoryTree {
     enum Kind: Equatable {
         case directory
@@ -16,7 +16,7 @@ struct DirectoryTree {
         /// Access rights.
         let mode: mode_t
         let identity: FileIdentity
-        /// How many names the file has, here and elsewhere.
+        /// The file's number of hard links, inside the tree or not.
         let nameCount: Int
     }
 
@@ -58,7 +58,7 @@ struct DirectoryTree {
 
     // MARK: Copying
 
-    /// Makes `target` and everything below it. Files with several names keep them.
+    /// Creates `target` as a copy of the tree, preserving hard links.
     ///
     /// - Parameter content: What a file's copy holds, or `nil` for the same as the file.
     func copy(
@@ -147,7 +147,8 @@ struct DirectoryTree {
     }
 }
 
-/// A system call failed while the copy was made: no part of the simulation, which ends.
+/// A system call failed while a crash was simulated. It is a real error, not an injected fault, and
+/// ends the run.
 package struct PowerCutError: Error, Equatable, CustomStringConvertible {
     package let call: String
     package let path: String

@@ -1,14 +1,14 @@
-/// What goes wrong with the SQLite files below a directory, until it is lifted.
+/// The faults injected into the SQLite files below a directory, until they are lifted.
 package struct DiskFaults: Equatable, Sendable {
-    /// Bytes that may still be written, over old ones or new; the write that passes it stops there,
-    /// and it and all later ones fail with `SQLITE_FULL`. `nil`: there is room for everything.
+    /// The bytes that may still be written, overwrites included. The write that exceeds it is cut
+    /// short, and it and all later ones fail with `SQLITE_FULL`. `nil`: unlimited.
     package var bytesLeft: Int?
     /// Syncs fail with `SQLITE_IOERR_FSYNC`; what they should have covered stays unsynced.
     package var failsSyncs: Bool
-    /// What they should have covered counts as written instead: it reads well, no later sync writes
-    /// it, and it goes with the power.
+    /// Whether a failed sync marks its pages clean instead. They still read back, but no later sync
+    /// writes them, and a power cut loses them.
     package var forgets: Bool
-    /// Reads fail with `SQLITE_IOERR_READ`. What SQLite has in its caches it still answers.
+    /// Reads fail with `SQLITE_IOERR_READ`. SQLite still serves what it has cached.
     package var failsReads: Bool
 
     package init(
@@ -33,7 +33,7 @@ package struct DiskChange: Equatable, Sendable {
 
 /// What SQLite did to files since they were first opened.
 package struct DiskCounters: Equatable, Sendable {
-    /// That succeeded.
+    /// Successful syncs only.
     package var syncCount = 0
     package var bytesWritten = 0
     package var bytesRead = 0

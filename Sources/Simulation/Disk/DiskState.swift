@@ -1,30 +1,31 @@
 import Core
 
-/// All that the shim knows, under one lock.
+/// The state of ``SimulatedFiles``, kept under one lock: open handles, unsynced changes, injected
+/// faults and counters.
 struct DiskState {
     struct Handle {
         /// As SQLite opened it, absolute; a later rename does not change it.
         let path: String
         let identity: FileIdentity
-        /// Of its path among the counters: each page is counted, and no path hashed for it.
+        /// The index of its path's counters, so that counting a page needs no hash of the path.
         fileprivate let place: Int
     }
 
     /// Every file that SQLite has open, and closed ones that have a name and unsynced changes.
     private(set) var files: [FileIdentity: TrackedFile] = [:]
     private var handles: [Int: Handle] = [:]
-    /// Of write-ahead logs' shared memory, where a connection holds any.
+    /// The locks on write-ahead logs' shared memory, for the files on which any is held.
     private var locks: [FileIdentity: SharedMemoryLocks] = [:]
     private var lastHandle = 0
     private var lastSequence = 0
     /// By directory.
     private(set) var faults: [String: DiskFaults] = [:]
-    /// Whether reads succeed for now whatever the faults say.
+    /// Whether injected read faults are suspended.
     var areReadsSpared = false
     /// By directory.
     private var observers: [String: @Sendable (DiskChange) -> Void] = [:]
     private var counters: [DiskCounters] = []
-    /// Where the counters of each path are.
+    /// The index of each path's counters.
     private var places: [String: Int] = [:]
     /// Where SQLite's own random numbers come from; `nil`: from the system.
     var random: SeededRandom?
@@ -70,7 +71,7 @@ struct DiskState {
         if let identity = handles[handle]?.identity { unlock(identity, handle) }
     }
 
-    /// Forgets files that are over. Few are closed and not over, so few are looked at closely.
+    /// Drops the files that no longer need tracking. Few closed files remain, so this is cheap.
     mutating func sweep() {
         for (identity, file) in files where file.isOver {
             files[identity] = nil
@@ -114,7 +115,8 @@ struct DiskState {
         files[identity]?.forget(content)
     }
 
-    /// The file at `path` is the copy of another, for the process after a dead one.
+    /// Gives the file at `path` the unsynced changes of the file that it was copied from after a
+    /// kill.
     mutating func inherit(_ path: String, from identity: FileIdentity) {
         guard let source = files[identity], !source.isDurable,
             let (copied, opened) = TrackedFile.open(path)

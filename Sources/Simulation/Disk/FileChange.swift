@@ -1,13 +1,13 @@
-/// A file, whatever names it has or had.
+/// Identifies a file by its inode, whatever names it has or had.
 struct FileIdentity: Hashable {
     let device: UInt64
     let number: UInt64
 }
 
-/// One write or truncation that no sync has covered yet, with what it takes to go back.
+/// One unsynced write or truncation, with the data needed to undo it.
 ///
-/// The new bytes are not kept: they are in the file, and found again while going back. So a log
-/// that only grows costs little memory here, however long it is not synced.
+/// The new bytes are not kept: undoing the changes recovers them from the file. An append-only log
+/// therefore costs little memory here, however long it stays unsynced.
 struct FileChange: Equatable {
     enum Kind: Equatable {
         case write
@@ -45,13 +45,13 @@ struct FileChange: Equatable {
             newSize: newSize, oldSize: oldSize, oldBytes: oldBytes)
     }
 
-    // MARK: Back and forth
+    // MARK: Undo and redo
 
-    /// Takes the change out of `content`, which is the file's right after it.
+    /// Undoes the change in `content`, which must be the file as it was right after the change.
     ///
-    /// - Returns: The bytes that a write had brought; nothing for a resize.
+    /// - Returns: The bytes that a write had written; empty for a resize.
     func undo(in content: inout [UInt8]) -> [UInt8] {
-        // Equal, unless somebody wrote past SQLite's back.
+        // The size already matches, unless a write has bypassed SQLite.
         Self.resize(&content, to: newSize)
         let newBytes = kind == .write ? Array(content[range]) : []
         Self.resize(&content, to: oldSize)
@@ -60,8 +60,8 @@ struct FileChange: Equatable {
         return newBytes
     }
 
-    /// Brings what survives of the change into `content`, which may lack earlier changes: what lies
-    /// between its end and the change is zeros then.
+    /// Applies the surviving part of the change to `content`. If earlier changes were lost, the gap
+    /// between its end and the change is filled with zeros.
     func redo(in content: inout [UInt8], newBytes: [UInt8], as fate: ChangeFate) {
         switch (kind, fate) {
         case (_, .lost): break
@@ -90,7 +90,7 @@ struct FileChange: Equatable {
     }
 }
 
-/// What a power cut makes of a change.
+/// How much of a change survives a power cut.
 enum ChangeFate: Equatable {
     case lost
     case whole

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Directories, named as SQLite names the files in them.
+/// Normalizes directory paths to match the paths by which SQLite opens files.
 enum Paths {
     /// Without symbolic links where the directory exists, and without a slash at the end.
     static func absolute(_ directory: String) -> String {

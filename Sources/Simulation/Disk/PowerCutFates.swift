@@ -1,18 +1,19 @@
 import Core
 
-/// Draws what survives a power cut: a disk keeps, loses and reorders at will what no sync covers.
+/// Decides which unsynced changes survive a power cut. A disk may keep, lose or reorder any.
 ///
-/// One mood is drawn per cut, so that the rare whole outcomes come as often as the mixed ones.
+/// One mode is drawn for each cut, so that the rare all-or-nothing outcomes occur as often as mixed
+/// ones.
 enum PowerCutFates {
-    /// What a disk writes as a whole, at multiples of it. SQLite relies on no more.
+    /// The aligned unit that a disk writes atomically. SQLite relies on no more.
     static let sectorBytes = 512
 
     private enum Mood: CaseIterable {
         case nothingKept
         case everythingKept
-        /// Each change by a coin of one weight.
+        /// Each change is kept with the same probability.
         case someChanges
-        /// Each sector of each write by a coin of one weight.
+        /// Each sector of each write is kept with the same probability.
         case someSectors
         /// The oldest changes of all files, the last of them torn.
         case prefix
@@ -42,7 +43,7 @@ enum PowerCutFates {
         return fates
     }
 
-    // MARK: By choice
+    // MARK: Chosen outcomes
 
     static func choiceCount(of change: FileChange) -> Int {
         change.kind == .write && sectors(of: change.range).count > 1 ? 3 : 2
@@ -66,7 +67,7 @@ enum PowerCutFates {
         return .parts(Array(parts.prefix(parts.count / 2)))
     }
 
-    // MARK: By chance
+    // MARK: Random outcomes
 
     private static func coin(_ percent: Int, using random: inout SeededRandom) -> Bool {
         Int.random(in: 0..<100, using: &random) < percent

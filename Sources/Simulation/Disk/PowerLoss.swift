@@ -1,5 +1,5 @@
-/// What a power loss leaves of what was not synced. Whatever it is, pages are independent of each
-/// other: a later one may be there without an earlier one.
+/// Which unsynced pages of a ``SimulatedChunkDisk`` survive a power loss. Pages are independent: a
+/// later write may survive without an earlier one.
 package enum PowerLoss: Hashable, CaseIterable {
     /// Nothing.
     case nothing

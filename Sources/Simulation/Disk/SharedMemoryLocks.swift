@@ -1,8 +1,7 @@
 import CSQLite
 
-/// Locks of the memory that the connections to one write-ahead log share, among the connections of
-/// this process: the files of a simulation are nobody else's, and asking the kernel for each lock
-/// is a good part of what reading costs.
+/// An in-process replacement for the locks on a write-ahead log's shared memory. No other process
+/// uses a simulation's files, and a system call for each lock is a large part of a read's cost.
 ///
 /// See "xShmLock" in SQLite's documentation of VFS methods: slots are held by many connections
 /// shared or by one alone.
@@ -44,7 +43,7 @@ struct SharedMemoryLocks {
         return SQLITE_OK
     }
 
-    /// All that a connection holds, when it closes.
+    /// Releases all locks of a connection that closes.
     mutating func release(_ handle: Int) { for number in slots.indices { release(number, handle) } }
 
     private mutating func release(_ number: Int, _ handle: Int) {

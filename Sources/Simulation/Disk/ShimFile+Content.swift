@@ -1,11 +1,11 @@
 import CSQLite
 
-/// Reading, writing and syncing: what is remembered and what can be made to fail.
+/// Reads, writes and syncs, which record unsynced changes and inject faults.
 ///
-/// The lock is held while the file below is at work, so that the order of the changes that are
-/// remembered is the order in which they were made.
+/// The lock is held during the call to the underlying file, so that changes are recorded in the
+/// order in which they were made.
 extension ShimFile {
-    // The headers hide what is made of other constants.
+    // Swift does not import C macros that are computed from other constants.
     private static let readFailed = SQLITE_IOERR | 1 << 8
     private static let syncFailed = SQLITE_IOERR | 4 << 8
 
@@ -87,8 +87,8 @@ extension ShimFile {
         state.forget(handle(of: file), content)
     }
 
-    /// Keeps what the write is about to replace. A write that fails below is kept as one that may
-    /// have been made, which it may.
+    /// Saves the bytes that the write is about to replace. A write that then fails stays recorded,
+    /// since it may have been made in part.
     private static func remember(
         _ file: Pointer, range: Range<Int>, in state: inout DiskState
     ) -> Int32 {

@@ -1,13 +1,13 @@
 import CSQLite
 
-/// The functions of an open file, as SQLite finds them: content goes to ``ShimFile``, locks and the
-/// rest straight to the file below. SQLite calls none of them without a file.
+/// SQLite's method table for an open file. I/O goes to ``ShimFile``, and locks and the rest
+/// straight to the underlying file. SQLite never passes a null file.
 extension ShimFile {
-    /// Written once, before anybody reads it.
+    /// Written once, before the first read.
     nonisolated(unsafe) static let methods: UnsafePointer<sqlite3_io_methods> = {
         let table = UnsafeMutablePointer<sqlite3_io_methods>.allocate(capacity: 1)
         table.initialize(to: sqlite3_io_methods())
-        // Version 3 would map files into memory, and so read past us.
+        // Version 3 would map files into memory, and so bypass the shim's reads.
         table.pointee.iVersion = 2
         setContentFunctions(of: &table.pointee)
         setLockFunctions(of: &table.pointee)
@@ -83,7 +83,7 @@ extension ShimFile {
         }
         table.xDeviceCharacteristics = { file in
             let lower = ShimFile.lower(of: file!)
-            // Batches would be made visible through file controls, past us.
+            // Atomic batches are committed through file controls, which would bypass the shim.
             return lower.pointee.pMethods.pointee.xDeviceCharacteristics(lower)
                 & ~SQLITE_IOCAP_BATCH_ATOMIC
         }

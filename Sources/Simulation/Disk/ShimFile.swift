@@ -1,14 +1,14 @@
 import CSQLite
 
-/// An open file as SQLite holds it: our header, and behind it the file of the VFS below, in memory
-/// that SQLite allocates as one piece.
+/// An open file of ``SimulatedVFS``: this header, followed by the underlying VFS's file, in one
+/// allocation by SQLite.
 struct ShimFile {
     typealias Pointer = UnsafeMutablePointer<sqlite3_file>
 
     /// Must come first: it is all that SQLite knows of the file.
     private var base = sqlite3_file()
-    /// The number that ``DiskState`` gave; 0 for SQLite's temporary files, which no power cut
-    /// leaves and no fault meets.
+    /// The handle in ``DiskState``; 0 for SQLite's temporary files, which survive no power cut and
+    /// get no faults.
     private(set) var handle = 0
 
     /// Where the lower file begins. A multiple of its alignment.

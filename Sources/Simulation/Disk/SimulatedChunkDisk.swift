@@ -20,14 +20,14 @@ package final class SimulatedChunkDisk: ChunkDisk {
         /// change but the last.
         package var history: [Int: [Page]] = [:]
         package var syncCount = 0
-        /// Pages that the disk can't give until something is written there.
+        /// Pages whose reads fail until they are overwritten.
         package var unreadable: Set<Int> = []
-        /// What the disk has of pages that a failed sync should have written. They read as written,
-        /// count as clean, and are gone with the power (Rebello et al. 2020, "Can Applications
-        /// Recover from fsync Failures?").
+        /// The on-disk content of pages whose sync failed. They read back as written and count as
+        /// clean, but a power cut loses them (Rebello et al. 2020, "Can Applications Recover from
+        /// fsync Failures?").
         package private(set) var forgotten: [Int: Page] = [:]
 
-        /// Whether the disk has room for the range: it holds something there.
+        /// Whether all pages of the range are allocated, so that writing it needs no free space.
         func hasPages(_ range: Range<Int>) -> Bool {
             let size = SimulatedChunkDisk.pageBytes
             return (range.lowerBound / size..<(range.upperBound + size - 1) / size)
@@ -57,27 +57,28 @@ package final class SimulatedChunkDisk: ChunkDisk {
         package var nextContent = 0
         package var freeBytes = SimulatedChunkDisk.freeBytes
         package var failsSyncs = false
-        /// The so-manieth sync from now fails, and no other.
+        /// The n-th next sync fails, and no other.
         package var syncsUntilFailure: Int?
         package var failsPunches = false
         package var isCopyOnWrite: Bool = false
-        /// One in so many reads is not cached; 0: none.
+        /// One read in this many misses the page cache; 0: none.
         package var uncachedOneIn = 0
         var cachedReadCount = 0
         package var isWriteFull = false
-        /// Changes that still succeed; then the power is gone.
+        /// The number of changes that succeed before the power is cut.
         package var operationsLeft = Int.max
-        /// The change that meets the end still happens, though nobody is told.
+        /// Whether the change that the power cut interrupts is applied, although it reports an
+        /// error.
         package var appliesLast = false
         package var isCut = false
         package var operationCount = 0
-        /// How long it takes to make something durable.
+        /// How long a sync takes, in real time.
         package var syncMicroseconds: UInt32 = 0
     }
 
     package let state: Mutex<State>
 
-    /// Sees the disk in front of each change.
+    /// Called with the disk's state before each change.
     package let observer = Hook<(State, String)>()
 
     package init() { state = Mutex(State()) }
@@ -99,10 +100,10 @@ package final class SimulatedChunkDisk: ChunkDisk {
         try state.withLock { try body(&$0) }
     }
 
-    /// The same after the process was killed: all is there, and what was not synced is not yet.
+    /// The disk after its process was killed: it has all writes, and unsynced ones stay unsynced.
     package func killed() -> SimulatedChunkDisk { SimulatedChunkDisk(with { $0 }) }
 
-    /// What is on the disk after the power went.
+    /// The disk after a power cut.
     package func crashed(
         _ loss: PowerLoss, using random: inout SeededRandom
     ) -> SimulatedChunkDisk {
@@ -191,7 +192,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         let number = try change("create \(name)") { state throws(DiskError) in
             guard state.freeBytes >= bytes else { throw .full }
             state.nextContent += 1
-            // Cut off in the middle: the file is there, and empty perhaps.
+            // If the power is cut meanwhile, the file exists but may be empty.
             state.contents[state.nextContent] = Content(
                 size: bytes, durableSize: state.isCut ? 0 : bytes)
             state.files[name] = state.nextContent
@@ -226,10 +227,10 @@ package final class SimulatedChunkDisk: ChunkDisk {
 
     // MARK: Faults
 
-    /// For a dead process: nothing is there, nothing can be changed, and no memory is held.
+    /// Detaches the disk from a dead process: it is empty, refuses all changes and holds no memory.
     package func unplug() { with { $0 = State(operationsLeft: 0) } }
 
-    /// Nothing more can be written or made until ``heal()``, but over what is there.
+    /// Until ``heal()``, only overwrites of allocated pages succeed.
     package func fill() {
         with { state in
             state.freeBytes = 0
@@ -237,7 +238,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
-    /// No fault from now on; what was lost or turned stays so.
+    /// Ends the injected faults. Lost and corrupted data stays so.
     package func heal() {
         with { state in
             state.freeBytes = Self.freeBytes
@@ -247,9 +248,9 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
-    /// Turns a bit in each of so many pages of segments, drawn from those that hold something;
-    /// never in a segment's first page, which is written once and read at start alone. One in
-    /// sixteen can't be read at all, as long as a store still opens on such a disk.
+    /// Flips a bit in each of `pages` random allocated pages of segments. It spares a segment's
+    /// first page, which is written once and read only at startup. One page in sixteen becomes
+    /// unreadable instead, up to the number with which a store still opens.
     ///
     /// - Returns: The chunks that were hit.
     func rot(pages: Int, using random: inout SeededRandom) -> [ChunkID] {
@@ -280,7 +281,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
-    /// Pages that segments take, but for their headers.
+    /// The pages that segments occupy, without their headers.
     var segmentPageCount: Int {
         with { state in
             state.files.filter { $0.key.hasPrefix("segment-") }.values
@@ -288,8 +289,8 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
-    /// The chunks of a segment in their order, whether or not a process runs. See `ExtentHeader`
-    /// for the places of mark, id and lengths.
+    /// The chunks of a segment in order, parsed without a running store. See `ExtentHeader` for the
+    /// offsets of the magic number, the id and the lengths.
     private func extents(in name: String) -> [(chunk: ChunkID, pages: ClosedRange<Int>)] {
         let pages = with { state in state.files[name].flatMap { state.contents[$0]?.pages } ?? [:] }
         return pages.filter { $0.value[4..<8].elementsEqual("DSTC".utf8) }
@@ -301,7 +302,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
             }
     }
 
-    /// Removes one of the files of chunks. A process that has it open can still use it.
+    /// Deletes a random segment file. A process that has it open can still use it.
     ///
     /// - Returns: The chunks that were in it.
     func loseSegment(using random: inout SeededRandom) -> [ChunkID] {
@@ -314,7 +315,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
 
     package var segmentNames: [String] { list().filter { $0.hasPrefix("segment-") }.sorted() }
 
-    /// Until something is written there.
+    /// Makes reads of the page fail until it is overwritten.
     package func makeUnreadable(_ name: String, page: Int) {
         with { state in
             guard let number = state.files[name] else { return }
@@ -322,7 +323,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
-    /// Turns one bit of every page around that holds `bytes`.
+    /// Flips the lowest bit of the byte at `offset`.
     package func flip(_ name: String, at offset: Int) {
         with { state in
             let number = state.files[name]!

@@ -1,5 +1,6 @@
 import ChunkStore
 
+/// An open file on a ``SimulatedChunkDisk``.
 package final class SimulatedChunkFile: ChunkFile {
     private let disk: SimulatedChunkDisk
     private let number: Int
@@ -13,7 +14,7 @@ package final class SimulatedChunkFile: ChunkFile {
 
     package func identity() -> UInt64 { UInt64(number) }
 
-    /// Empty where the disk was: its process is dead.
+    /// Empty once the disk has been detached from its dead process.
     private func content(
         in state: SimulatedChunkDisk.State
     ) -> SimulatedChunkDisk.Content {
@@ -23,7 +24,7 @@ package final class SimulatedChunkFile: ChunkFile {
     package func write(_ pieces: [UnsafeRawBufferPointer], at offset: Int) throws(DiskError) {
         try disk.change("write \(number) at \(offset)") { state throws(DiskError) in
             let end = pieces.reduce(offset) { $0 + $1.count }
-            // What is beside it in its page would have to be read.
+            // Writing part of a page needs a read of the rest.
             let size = SimulatedChunkDisk.pageBytes
             let cut = [offset, end].filter { $0 % size != 0 }.map { $0 / size }
             if !content(in: state).unreadable.isDisjoint(with: cut) { throw .failed("EIO") }

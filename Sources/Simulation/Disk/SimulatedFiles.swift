@@ -2,8 +2,8 @@ import CSQLite
 import Core
 import Synchronization
 
-/// SQLite's files as a disk sees them: real files, of which it is known what was synced, so that a
-/// power cut can lose the rest, and whose reads, writes and syncs can be made to fail.
+/// A fault-injecting layer below SQLite. It uses real files and tracks which changes are synced, so
+/// that a power cut can lose the rest. It can also make reads, writes and syncs fail.
 ///
 /// ```
 /// SQLite ──▶ shim ──▶ the platform's VFS ──▶ a directory (best in memory)
@@ -12,11 +12,11 @@ import Synchronization
 ///     powerCut(from: a, to: b)    b is what a reboot would find of a
 /// ```
 ///
-/// One for the process, as SQLite's VFS is. Directories keep simulated nodes apart; the nodes'
-/// random numbers, however, SQLite draws from one generator. Thread safe.
+/// There is one per process, like SQLite's VFS. Directories keep simulated nodes apart, but SQLite
+/// draws all nodes' random numbers from one generator. Thread safe.
 ///
-/// Not simulated: names (new, renamed and removed files are durable at once), and bytes that change
-/// by themselves.
+/// It simulates neither the loss of directory changes (new, renamed and removed files are durable
+/// at once) nor bit rot.
 package enum SimulatedFiles {
     static let state = Mutex(DiskState())
 
@@ -26,23 +26,22 @@ package enum SimulatedFiles {
         precondition(code == SQLITE_OK, "SQLite takes no VFS: \(code)")
     }()
 
-    /// Makes the shim SQLite's default, for connections opened from now on; for good. Once is
-    /// enough, more does no harm.
+    /// Permanently makes the shim SQLite's default VFS for new connections. Idempotent.
     package static func install() { _ = installed }
 
-    /// Begins SQLite's random numbers anew (the salts in its logs, `random()`), so that the same
-    /// calls from now on leave the same bytes, as long as nobody else in the process uses SQLite.
+    /// Reseeds SQLite's random numbers (the salts in its logs, `random()`), so that the same calls
+    /// leave the same bytes, as long as nothing else in the process uses SQLite.
     package static func seed(_ seed: UInt64) {
         install()
         state.withLock { $0.random = SeededRandom(seed: seed) }
-        // Not under our lock: SQLite draws from us under its own.
+        // Outside the lock, since SQLite calls back for random bytes while it holds its own.
         sqlite3_randomness(0, nil)
     }
 
     // MARK: Power cuts
 
-    /// The product synced the file by itself, past SQLite: its changes survive from now on. Without
-    /// effect on files that SQLite did not write.
+    /// Records that the product has synced the file without SQLite, so that its changes are
+    /// durable. It has no effect on files that SQLite did not write.
     package static func synced(path: String) {
         guard let identity = FileIdentity(path: path) else { return }
         state.withLock { $0.synced(identity) }
@@ -52,8 +51,7 @@ package enum SimulatedFiles {
     /// change that no sync covers is kept, lost or torn; everything else is as it is. The same
     /// state of `random` gives the same copy after the same history.
     ///
-    /// `directory` stays as it is. Connections that the dead process has there may live on and do
-    /// what they like.
+    /// `directory` is not changed, so the dead process's connections may keep using it.
     ///
     /// - Parameter copy: A directory that does not exist and does not lie in `directory`; its
     ///   parent exists.
@@ -69,8 +67,8 @@ package enum SimulatedFiles {
         random = drawn
     }
 
-    /// The same with what becomes of each change: one of as many states as ``choices(under:)``
-    /// says, from 0, lost, to the last, whole.
+    /// Simulates a power cut with a chosen outcome for each change, from 0 (lost) to the last that
+    /// ``choices(under:)`` allows (whole).
     package static func powerCut(
         from directory: String, to copy: String, variant: [Int]
     ) throws(PowerCutError) {
@@ -92,7 +90,7 @@ package enum SimulatedFiles {
         let source = Paths.absolute(directory)
         precondition(
             !DiskState.isPath(Paths.absolute(copy), below: source), "a copy within itself")
-        // Nobody writes meanwhile, in any directory.
+        // The lock blocks all writes meanwhile, in every directory.
         try state.withLock { (state) throws(PowerCutError) in
             let tree = try DirectoryTree(source)
             let fates = fates(changes(of: tree, in: state))
@@ -103,8 +101,8 @@ package enum SimulatedFiles {
         }
     }
 
-    /// What a process that is killed leaves: everything it has written, synced or not. What was not
-    /// is lost with the power still.
+    /// Copies what a killed process leaves: all its writes, synced or not. A later power cut can
+    /// still lose the unsynced ones.
     package static func copy(from directory: String, to copy: String) throws(PowerCutError) {
         try state.withLock { (state) throws(PowerCutError) in
             let tree = try DirectoryTree(Paths.absolute(directory))
@@ -115,7 +113,7 @@ package enum SimulatedFiles {
         }
     }
 
-    /// The product wrote the whole file again and synced it, past SQLite.
+    /// Records that the product has rewritten and synced the whole file without SQLite.
     static func confirmed(path: String) {
         guard let identity = FileIdentity(path: path) else { return }
         state.withLock { $0.confirmed(identity) }
@@ -153,23 +151,23 @@ package enum SimulatedFiles {
         state.withLock { $0.setFaults(nil, under: Paths.absolute(directory)) }
     }
 
-    /// Does something to which no disk refuses a read: for whoever looks from outside.
+    /// Runs `body` with injected read faults suspended, for checkers that inspect the files.
     static func sparingReads<Value>(_ body: () throws -> Value) rethrows -> Value {
         state.withLock { $0.areReadsSpared = true }
         defer { state.withLock { $0.areReadsSpared = false } }
         return try body()
     }
 
-    /// Calls `observer` in front of each change that SQLite makes to files below `directory`, on
-    /// its thread and without any lock of ours: so a test may cut the power at every single point.
-    /// `nil` ends that.
+    /// Calls `observer` before each change that SQLite makes to files below `directory`, on
+    /// SQLite's thread and without the shim's lock, so that a test can cut the power at every
+    /// point. `nil` removes the observer.
     package static func observe(
         under directory: String, _ observer: (@Sendable (DiskChange) -> Void)?
     ) {
         state.withLock { $0.setObserver(observer, under: Paths.absolute(directory)) }
     }
 
-    /// A change of the file that SQLite has opened as `handle`, or that has the name.
+    /// Notifies the observers of a change to the file that SQLite has opened as `handle`.
     static func announce(_ kind: DiskChange.Kind, of handle: Int) {
         guard let path = state.withLock({ $0.path(of: handle) }) else { return }
         announce(kind, of: path)

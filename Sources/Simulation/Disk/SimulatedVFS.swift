@@ -75,8 +75,8 @@ enum SimulatedVFS {
     private static func setSystemFunctions(of made: VFS) {
         made.pointee.xRandomness = { vfs, count, bytes in
             let below = SimulatedVFS.below(vfs)
-            // Also when its bytes are not used: it notes by this that the process has not forked,
-            // and would otherwise begin the random numbers anew at the next open.
+            // Call it even if its bytes are not used: it records that the process has not forked,
+            // and would otherwise reseed the random numbers at the next open.
             let drawn = below.pointee.xRandomness(below, count, bytes)
             guard let bytes else { return drawn }
             return SimulatedFiles.state.withLock { state in

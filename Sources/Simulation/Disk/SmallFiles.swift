@@ -2,15 +2,15 @@ import Core
 import Foundation
 import Synchronization
 
-/// What a power cut may take of the files that ``DurableFile`` replaces: identities, promises of
-/// formation, credentials. Names last from the directory's sync on, bytes from the file's.
+/// Simulates power cuts for the files that ``DurableFile`` replaces: identities, formation records
+/// and credentials. A name is durable once its directory is synced, and bytes once their file is.
 ///
-/// One for the process, as ``SimulatedFiles`` is. Thread safe.
+/// There is one per process, like ``SimulatedFiles``. Thread safe.
 package enum SmallFiles {
-    /// A file took another's place, and no sync of the directory covers that.
+    /// A rename onto `path` whose directory has not been synced.
     private struct Replacement {
         let path: String
-        /// What was there before; `nil`: nothing.
+        /// The previous content; `nil` if there was no file.
         let former: [UInt8]?
         let isWhole: Bool
     }
@@ -20,13 +20,13 @@ package enum SmallFiles {
         var unsynced: Set<String> = []
         /// In the order in which they were made.
         var replacements: [Replacement] = []
-        /// Names that last, of bytes that may not.
+        /// Files whose name is durable, but whose bytes are not.
         var torn: Set<String> = []
     }
 
     private static let state = Mutex(State())
 
-    /// From now on all that the process replaces is watched.
+    /// Starts tracking every file that the process replaces.
     package static func install() {
         DurableFile.observer.set { saw($0) }
     }
@@ -58,9 +58,9 @@ package enum SmallFiles {
         path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
     }
 
-    /// Takes from `copy`, which has all that `directory` had, what a power cut takes: the latest
-    /// replacements that no sync covers, and of unsynced bytes all but the first. The same draws
-    /// take the same. What becomes of `directory` is watched no more.
+    /// Applies a power cut to `copy`, a full copy of `directory`: it undoes the latest unsynced
+    /// replacements, and keeps only a prefix of unsynced bytes. The same random state gives the
+    /// same result. `directory` is no longer tracked afterwards.
     static func cut(
         _ directory: String, to copy: String, using random: inout SeededRandom
     ) throws(PowerCutError) {
@@ -94,8 +94,8 @@ package enum SmallFiles {
         }
     }
 
-    /// A process was killed, and `copy` has all that it has written: what was not synced is lost
-    /// with the power still.
+    /// Moves the tracking to `copy`, which has all writes of a killed process, so that a later
+    /// power cut can still lose the unsynced ones.
     static func carry(_ directory: String, to copy: String) {
         func place(_ path: String) -> String {
             isBelow(path, directory) ? copy + path.dropFirst(directory.count) : path
@@ -109,7 +109,7 @@ package enum SmallFiles {
         }
     }
 
-    /// Nobody asks any more what became of the files.
+    /// Stops tracking the files below `directory`.
     static func forget(_ directory: String) {
         state.withLock { forget(directory, in: &$0) }
     }

@@ -2,11 +2,11 @@ import Foundation
 
 /// A file that SQLite opened, and what it did to it since the last sync.
 ///
-/// Known by its inode, so that it stays the same file when somebody renames or links it. The number
-/// stays taken while this value is in use: the file is held open here, without reading or writing,
-/// which also (on Linux) does not touch the locks that SQLite holds on it.
+/// It is identified by its inode, so that it stays the same file after a rename or link. To keep
+/// the inode number from being reused, it holds the file open without read or write access, which
+/// (on Linux) also leaves SQLite's locks alone.
 struct TrackedFile {
-    /// `open` for nothing but the file's status; the headers hide the name.
+    /// Opens a file only for its status. On Linux this is `O_PATH`, which Swift does not import.
     #if os(Linux)
         private static let openFlags: Int32 = 0o10_000_000 | O_CLOEXEC
     #else
@@ -15,8 +15,8 @@ struct TrackedFile {
 
     /// Oldest first.
     private(set) var changes: [FileChange] = []
-    /// What the disk has of pages that a failed sync should have written, by number. They read as
-    /// written and count as such, until somebody writes to them again.
+    /// The on-disk content of pages whose sync failed, by page number. They read back as written
+    /// and count as clean until they are written again.
     private var forgotten: [Int: [UInt8]] = [:]
     private static let pageBytes = 4096
     var handleCount = 0
@@ -36,28 +36,28 @@ struct TrackedFile {
 
     private init(pin: Int32) { self.pin = pin }
 
-    /// The last use of the value.
+    /// Closes the descriptor. The value must not be used afterwards.
     func release() { close(pin) }
 
-    /// Nobody can ask for it any more: closed and without a name, or with nothing to lose.
+    /// Whether tracking can end: the file is closed, and either unlinked or fully durable.
     var isOver: Bool {
         handleCount == 0 && (isDurable || (status?.st_nlink ?? 0) == 0)
     }
 
-    /// Nothing of it would go with the power.
+    /// Whether a power cut would lose nothing.
     var isDurable: Bool { changes.isEmpty && forgotten.isEmpty }
 
     mutating func append(_ change: FileChange) { changes.append(change) }
 
     mutating func synced() { changes.removeAll() }
 
-    /// All that reads well has been written once more, and synced.
+    /// Records that the whole content has been rewritten and synced.
     mutating func confirmed() {
         changes.removeAll()
         forgotten.removeAll()
     }
 
-    /// A sync failed.
+    /// Records a failed sync, which marks the changed pages clean without writing them.
     ///
     /// - Parameter content: The file as it is.
     mutating func forget(_ content: [UInt8]) {
@@ -73,7 +73,8 @@ struct TrackedFile {
         changes = []
     }
 
-    /// Pages in the range that were forgotten: whoever writes there makes the next sync write them.
+    /// Returns the pages in the range whose sync had failed. A write makes them dirty again, so
+    /// that the next sync covers them.
     mutating func remember(_ range: Range<Int>) -> [(range: Range<Int>, old: [UInt8])] {
         guard !forgotten.isEmpty, !range.isEmpty else { return [] }
         let pages = range.lowerBound / Self.pageBytes...(range.upperBound - 1) / Self.pageBytes
@@ -85,7 +86,7 @@ struct TrackedFile {
         }
     }
 
-    /// What a dead process has left unsynced is still so for the next one.
+    /// Takes over the unsynced changes that a killed process has left in `other`.
     mutating func inherit(from other: TrackedFile) {
         changes = other.changes
         forgotten = other.forgotten

@@ -48,8 +48,8 @@ struct FragmentHistory {
     }
 
     /// - Parameter holdings: Of the nodes whose disks can be read now.
-    /// - Returns: A slot that a node has given up although none of these has it, unless the chunk
-    ///   was deleted.
+    /// - Returns: A slot that a node has dropped although none of these nodes has it, unless the
+    ///   chunk was deleted.
     mutating func sample(_ chunk: ChunkID, _ holdings: [NodeID: Holding]) -> Int? {
         defer { last[chunk, default: [:]].merge(holdings) { $1 } }
         guard let before = last[chunk] else { return nil }

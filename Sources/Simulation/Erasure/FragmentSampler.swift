@@ -46,7 +46,7 @@ final class FragmentSampler: @unchecked Sendable {
         }
     }
 
-    /// No entry for a node that is down, or whose disk cannot tell.
+    /// No entry for a node that is down, or whose store has failed.
     func holdings(of chunk: ChunkID) -> [NodeID: FragmentHistory.Holding] {
         var holdings: [NodeID: FragmentHistory.Holding] = [:]
         for node in world.nodes where node.isAtWork {

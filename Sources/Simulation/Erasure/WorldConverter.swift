@@ -106,7 +106,7 @@ final class WorldConverter: @unchecked Sendable {
         }
     }
 
-    /// - Returns: Whether it has left nothing out.
+    /// - Returns: Whether no chunk was skipped or outdated.
     private func pass(over bucket: BucketID, to policy: ErasureProfile?) async -> Bool {
         guard let gateway = door.gateways.randomElement(using: &time.random),
             let objects = gateway.objects, let follower = gateway.follower

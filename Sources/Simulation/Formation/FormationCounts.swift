@@ -1,4 +1,4 @@
-/// What coordinators did that found a cluster.
+/// The counts of events in ``FormationWorld`` runs.
 package struct FormationCounts: CoreCounts {
     package var proposals = 0
     package var acceptances = 0

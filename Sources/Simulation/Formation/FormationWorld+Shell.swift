@@ -1,9 +1,10 @@
 import Coordinator
 import Core
 
-/// What `Formation` does for its core.
+/// Stands in for `Formation`, the I/O shell around the core: it sends probes, delivers messages and
+/// performs the core's actions.
 extension FormationWorld {
-    /// A peer that has not answered for so long is not there.
+    /// A peer that has not responded for this long counts as unreachable.
     private static let silenceMilliseconds: UInt64 = 2_250
 
     mutating func restart(_ slot: Int) {
@@ -13,7 +14,7 @@ extension FormationWorld {
     }
 
     mutating func round(_ slot: Int) {
-        // Who belongs to a cluster looks for none.
+        // A member of a cluster no longer probes.
         guard !founders[slot].isFormed else { return }
         let life = founders[slot].life
         queue.add(.round(slot, life: life), at: time + .random(in: 250...350, using: &random))
@@ -65,7 +66,7 @@ extension FormationWorld {
         }
     }
 
-    /// - Returns: `false`: the process ended before it had done all.
+    /// - Returns: `false` if the process crashed before it had performed all actions.
     @discardableResult
     private mutating func perform(_ actions: [FormationCore.Action], _ slot: Int) -> Bool {
         for action in actions {
@@ -95,7 +96,7 @@ extension FormationWorld {
 
     private mutating func save(_ record: FormationRecord, _ slot: Int) {
         founders[slot].record = record
-        // Also if the process ends before it can say so.
+        // The cluster counts as formed even if the process crashes before reporting it.
         if case .formed(let proposal) = record.phase { formed(proposal.cluster) }
     }
 

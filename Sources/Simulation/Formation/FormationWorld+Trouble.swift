@@ -1,7 +1,7 @@
 import Coordinator
 import Core
 
-/// What goes wrong, and how it ends.
+/// Injects and heals the faults of a formation run.
 extension FormationWorld {
     static func weather(using random: inout SeededRandom) -> Weather {
         var weather = Weather()
@@ -49,8 +49,8 @@ extension FormationWorld {
         queue.add(.restart(slot), at: time + .random(in: 1...weather.downMax, using: &random))
     }
 
-    /// A machine goes and another one comes. Only one that has proposed nothing: who may have
-    /// promised itself to it would wait until an operator helps.
+    /// Replaces a machine by a blank one, but only if it has proposed nothing. A node that had
+    /// accepted its proposal would wait for an operator.
     private mutating func replace(_ slot: Int) {
         let records = [founders[slot].record, founders[slot].core?.record ?? FormationRecord()]
         guard records.allSatisfy({ $0.phase == .blank && $0.withdrawn.isEmpty }) else { return }
@@ -67,7 +67,8 @@ extension FormationWorld {
         }
     }
 
-    /// Two camps that don't see each other, and some who see both: two founders may ask them.
+    /// Splits the nodes into two sides and a bridge that reaches both, so that two proposers may
+    /// ask the same nodes.
     private mutating func makeCamps() {
         counts.partitions += 1
         cutLinks = []
@@ -79,7 +80,7 @@ extension FormationWorld {
         }
     }
 
-    /// Each node sees some of the others, and is not always seen by them.
+    /// Cuts a random third of the directed links.
     private mutating func scatter() {
         counts.partitions += 1
         cutLinks = []

@@ -1,19 +1,19 @@
 import Coordinator
 import Core
 
-/// Coordinators that found a cluster, by the core of formation alone. They start one after the
-/// other, see some of the others, end, stand still, and come back with what they had saved. At most
-/// one cluster comes about, whatever happens; once all is mended, all belong to it.
+/// Simulates cluster formation with `FormationCore` alone. Coordinators start one by one, reach
+/// only some peers, crash, pause, and restart with their saved state. At most one cluster may ever
+/// form, and after the faults are healed all must belong to it.
 package struct FormationWorld: CoreWorld {
     enum Event {
-        /// The node looks for the others, and at the time.
+        /// The node probes its peers and ticks its core.
         case round(Int, life: Int)
         case arrive(Int, Letter)
         case restart(Int)
         case fault
     }
 
-    /// What nodes say to each other. Who asks is told by its number and life.
+    /// A message between nodes. The requester is identified by its index and `life`.
     enum Letter {
         case probe(from: Int, life: Int)
         case probed(FormationPeer, by: Int, life: Int)
@@ -23,19 +23,19 @@ package struct FormationWorld: CoreWorld {
         case withdraw(CommandID, by: NodeID)
     }
 
-    /// How bad things are; drawn from the seed.
+    /// The fault rates, drawn from the seed.
     struct Weather {
         var lossPercent = 0
         var delayMax: UInt64 = 5
-        /// One in so many messages is late by up to ``lateMax``.
+        /// One message in this many is late by up to ``lateMax``.
         var straggler = 0
-        /// One in so many of a core's wishes is not performed, for the process ends.
+        /// The process crashes before one in this many of the core's actions.
         var fatalOneIn = 0
         var faultPause: UInt64 = 1_000
         var downMax: UInt64 = 1_000
     }
 
-    /// Milliseconds of trouble, then the time in which all must belong to one cluster.
+    /// The length of the fault phase, and the time after it in which all must join one cluster.
     static let troubleMilliseconds: UInt64 = 30_000
     static let healingMilliseconds: UInt64 = 60_000
     static let lateMax: UInt64 = 8_000
@@ -50,7 +50,7 @@ package struct FormationWorld: CoreWorld {
     var isHealing = false
     /// Directed links that are cut: from * 64 + to.
     var cutLinks: Set<Int> = []
-    /// All that anybody has ever belonged to.
+    /// Every cluster that any node has belonged to.
     private var clusters: Set<ClusterID> = []
 
     package init(seed: UInt64) {
@@ -92,7 +92,7 @@ package struct FormationWorld: CoreWorld {
         }
     }
 
-    /// For ever.
+    /// Whether all nodes belong to a cluster. Once true, it stays true.
     private var isFormed: Bool { founders.allSatisfy(\.isFormed) }
 
     private mutating func advance() throws(CoreViolation) {
@@ -110,7 +110,7 @@ package struct FormationWorld: CoreWorld {
         guard clusters.count < 2 else { throw violation("two clusters: \(picture)") }
     }
 
-    /// Puts off what happens to a process that stands still.
+    /// Defers an event until its paused process resumes, and returns whether it did.
     private mutating func waits(_ slot: Int, _ event: Event) -> Bool {
         guard founders[slot].pausedUntil > time else { return false }
         queue.add(event, at: founders[slot].pausedUntil)
@@ -135,6 +135,6 @@ package struct FormationWorld: CoreWorld {
         }.joined(separator: "; ")
     }
 
-    /// Notes that a node belongs to a cluster.
+    /// Records that a node belongs to a cluster.
     mutating func formed(_ cluster: ClusterID) { clusters.insert(cluster) }
 }

@@ -1,19 +1,19 @@
 import Coordinator
 import Core
 
-/// One coordinator that has no cluster yet: the core, and what the shell remembers for it.
+/// One coordinator in a ``FormationWorld``: its core, its disk and the state of its shell.
 struct Founder {
     private(set) var me: FormationProposal.Member
     let policy: FormationCore.Policy
-    /// What is on its disk.
+    /// The record on its disk.
     var record = FormationRecord()
-    /// Nil: the process is down.
+    /// `nil` while the process is down.
     var core: FormationCore?
-    /// Grows with each start: answers to an earlier process reach nobody.
+    /// Incremented at each start, so that responses to an earlier process are dropped.
     var life = 0
-    /// The process stands still until then; what arrives waits.
+    /// The process is paused until then, and arriving messages wait.
     var pausedUntil: UInt64 = 0
-    /// When each other one answered last, by its number, and who that was.
+    /// By index: when each peer last responded, and with which node id.
     var heard: [Int: (time: UInt64, node: NodeID)] = [:]
 
     init(number: Int, policy: FormationCore.Policy) {
@@ -27,7 +27,7 @@ struct Founder {
         if case .formed = core?.record.phase { true } else { false }
     }
 
-    /// The machine comes with an empty disk, at the same address.
+    /// Replaces the machine by one with an empty disk, at the same address.
     mutating func replace() {
         core = nil
         record = FormationRecord()

@@ -2,8 +2,8 @@ import Core
 import DequeModule
 import Raft
 
-/// The log and the state machine of one member, as far as they survive a crash, and the writes
-/// that may or may not.
+/// The disk of one Raft member: its durable log and checkpoint, and the pending writes that a crash
+/// may lose.
 struct MemberDisk {
     /// What the state machine holds: a hash over everything applied.
     struct State: Hashable {
@@ -53,7 +53,7 @@ struct MemberDisk {
         return write
     }
 
-    /// Some of what was on its way arrives, the last of it in part; the rest is lost.
+    /// Keeps some of the pending writes, the last of them in part, and loses the rest.
     mutating func crash(using random: inout SeededRandom) {
         var whole = Int.random(in: 0...pending.count, using: &random)
         while let write = pending.popFirst() {
@@ -76,7 +76,7 @@ struct MemberDisk {
         self.state = state
     }
 
-    /// `index` is in the checkpoint.
+    /// Drops the entries up to `mark`, which the checkpoint must cover.
     mutating func compact(to mark: SnapshotMark) {
         precondition(mark.position.index <= state.applied)
         while let entry = entries.first, entry.index <= mark.position.index {

@@ -1,7 +1,7 @@
 import Core
 import Raft
 
-/// Sees all members at once and knows what must hold (thesis, figure 3.2).
+/// Checks Raft's safety properties across all members (Raft thesis, figure 3.2).
 struct RaftChecker {
     struct Failure: Error { let text: String }
 
@@ -77,7 +77,7 @@ struct RaftChecker {
         }
     }
 
-    /// State Machine Safety, after.
+    /// State Machine Safety, after an entry is applied.
     mutating func applied(_ entry: RaftEntry, state: MemberDisk.State) throws(Failure) {
         if case .membership(let membership) = entry.payload,
             Int(entry.index.rawValue) > hashes.count

@@ -1,4 +1,4 @@
-/// What Raft groups did.
+/// The counts of events in ``RaftWorld`` runs.
 package struct RaftCounts: CoreCounts {
     package var elections = 0
     package var commits = 0

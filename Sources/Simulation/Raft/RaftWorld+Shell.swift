@@ -1,9 +1,10 @@
 import Core
 import Raft
 
-/// The duties of a shell, as the module page of `Raft` lists them.
+/// The I/O shell around the Raft core: network, disk and state machine, with the duties that the
+/// module page of `Raft` lists.
 extension RaftWorld {
-    /// Does all that the core wants done.
+    /// Performs all work that the core has ready.
     mutating func pump(_ slot: Int) throws(RaftChecker.Failure) {
         let now = clock(slot)
         while let node = members[slot].node, node.hasReady {
@@ -30,7 +31,7 @@ extension RaftWorld {
         try observe(slot)
     }
 
-    /// What the checker wants to know after each step.
+    /// Passes the member's state to the checker after each step.
     private mutating func observe(_ slot: Int) throws(RaftChecker.Failure) {
         guard let node = members[slot].node else { return }
         if let index = node.forgotten ?? node.diverged {
@@ -94,7 +95,7 @@ extension RaftWorld {
             }
             members[slot].node?.step(message, now: now)
         case .snapshot(let message, let state):
-            // One that is being installed is not replaced.
+            // A snapshot that is being installed is not replaced.
             guard case .snapshot(let mark) = message.kind, members[slot].arrived == nil else {
                 return
             }
@@ -108,7 +109,7 @@ extension RaftWorld {
         let now = clock(slot)
         guard members[slot].isUp else { return }
         members[slot].pausedUntil = 0
-        // The first thing it does may be to answer a read, as if no time had passed.
+        // Its first action may be to serve a read, as if no time had passed.
         try leaseRead(slot)
         if Bool.random(using: &random) { members[slot].node?.tick(now: now) }
         let arrivals = members[slot].inbox
@@ -197,7 +198,7 @@ extension RaftWorld {
         try pump(slot)
     }
 
-    /// The state as it is now goes out; the receiver gets all of it or nothing.
+    /// Sends the current state as a snapshot. The receiver gets all of it or nothing.
     private mutating func sendSnapshot(_ slot: Int, to node: NodeID) {
         let member = members[slot]
         guard let core = member.node, let mark = core.mark(at: member.state.applied),

@@ -1,7 +1,7 @@
 import Core
 import Raft
 
-/// What clients ask for and what goes wrong.
+/// The client requests and injected faults of a Raft run.
 extension RaftWorld {
     static func configuration(using random: inout SeededRandom) -> RaftConfiguration {
         var configuration = RaftConfiguration(id: NodeID(high: 0, low: 0))
@@ -9,7 +9,7 @@ extension RaftWorld {
         configuration.electionTimeoutMilliseconds = heartbeat * 6
         configuration.heartbeatMilliseconds = heartbeat
         guard Bool.random(using: &random) else { return configuration }
-        // Small enough to meet every limit.
+        // Small enough that every limit is reached.
         configuration.appendBytesMax = .random(in: 1...400, using: &random)
         configuration.inflightAppendsMax = .random(in: 1...8, using: &random)
         configuration.inflightBytesMax =
@@ -42,7 +42,7 @@ extension RaftWorld {
 
     mutating func client() throws(RaftChecker.Failure) {
         queue.add(.client, at: time + .random(in: 1...40, using: &random))
-        // Whoever believes to lead is asked, also one that was deposed and does not know it.
+        // Every member that believes it leads gets requests, including a deposed leader.
         for slot in members.indices where isRunning(slot) {
             guard let node = members[slot].node, node.isLeader else { continue }
             try leaseRead(slot)
@@ -127,7 +127,7 @@ extension RaftWorld {
             guard members.count < 9 else { return }
             let known = members.first { !membership.contains($0.id) }?.id
             if known == nil { addMember(first: .none) }
-            // Also nodes that were removed before: they may be taken back.
+            // A node that was removed earlier may be added again.
             change = .addLearner(
                 members.filter { !membership.contains($0.id) }
                     .randomElement(using: &random)?.id ?? node.id)
@@ -178,7 +178,7 @@ extension RaftWorld {
         members[slot].disk.compact(to: mark)
     }
 
-    /// In healing: one command and one read in each leader's term.
+    /// After the faults: proposes one command and one read in each leader's term.
     private mutating func finalRequests(_ slot: Int) {
         let now = clock(slot)
         guard let node = members[slot].node, node.isLeaderEstablished,
@@ -226,8 +226,8 @@ extension RaftWorld {
         queue.add(.restart(slot), at: time + .random(in: 1...downMax, using: &random))
     }
 
-    /// A leader that has sent some of its entries and dies: logs of many terms come about, each on
-    /// a few members (figure 8 of the paper).
+    /// May crash a new leader after it has sent only some of its entries. That leaves entries of
+    /// many terms, each on a few members (figure 8 of the Raft paper).
     mutating func planAssassination(_ slot: Int) {
         guard !isHealing, Int.random(in: 0..<100, using: &random) < weather.assassinPercent else {
             return
@@ -238,9 +238,9 @@ extension RaftWorld {
             at: time + .random(in: 1...soon, using: &random))
     }
 
-    /// One follower is cut off from the leader for so long that it campaigns, and lacks nothing,
-    /// for nobody writes. Then whom the leader's lease rests on restarts, and the leader hears
-    /// nobody any more.
+    /// Attacks the leader's lease. One follower is cut off from the leader until it campaigns, and
+    /// its log stays current because writes pause. Then the other followers, on which the lease
+    /// rests, restart, and the leader is isolated.
     private mutating func planUsurpation(_ slot: Int) {
         guard members.count > 2, let heir = members.indices.randomElement(using: &random),
             heir != slot
@@ -266,7 +266,7 @@ extension RaftWorld {
         queue.add(.resume(slot, generation: members[slot].generation), at: end)
     }
 
-    /// Two sides; sometimes only one of them does not hear the other.
+    /// Splits the members into two sides, sometimes in one direction only.
     private mutating func partition() {
         counts.partitions += 1
         cutLinks = []
@@ -289,14 +289,14 @@ extension RaftWorld {
         }
     }
 
-    /// One other node and this one don't hear each other; all others hear both.
+    /// Cuts only the link between this member and one other.
     private mutating func estrange(_ slot: Int, rival: Int? = nil) {
         counts.partitions += 1
         let rival = rival ?? Int.random(in: members.indices, using: &random)
         cutLinks = [slot * 64 + rival, rival * 64 + slot]
     }
 
-    /// Every link by itself: who hears whom is no longer the same for two nodes.
+    /// Cuts each directed link at random, so that every member reaches different peers.
     private mutating func scatter() {
         counts.partitions += 1
         cutLinks = []

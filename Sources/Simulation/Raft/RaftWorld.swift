@@ -1,8 +1,8 @@
 import Core
 import Raft
 
-/// One Raft group in one thread, everything that can go wrong, and checkers that see it all. The
-/// same seed does the same, always.
+/// A deterministic simulation of one Raft group in one thread, with network, disk, process and
+/// clock faults. ``RaftChecker`` checks safety after each step.
 package struct RaftWorld: CoreWorld {
     enum Event {
         case tick(Int, generation: Int)
@@ -19,7 +19,7 @@ package struct RaftWorld: CoreWorld {
         case fault
     }
 
-    /// Milliseconds of trouble, then the time in which everything must be well again.
+    /// The length of the fault phase, and the time after it in which the group must recover.
     static let troubleMilliseconds: UInt64 = 4_000
     static let healingMilliseconds: UInt64 = 12_000
 
@@ -35,7 +35,7 @@ package struct RaftWorld: CoreWorld {
     var isHealing = false
     /// Clients only read until then.
     var quietUntil: UInt64 = 0
-    /// In healing: the command that all members must apply.
+    /// After the faults: the command that all members must apply.
     var lastProposal: RaftProposal?
     var lastReads: Set<UInt64> = []
     var nextToken: UInt64 = 1
@@ -43,20 +43,20 @@ package struct RaftWorld: CoreWorld {
     /// Directed links that are cut: from * 64 + to.
     var cutLinks: Set<Int> = []
 
-    /// How bad things are; drawn from the seed.
+    /// The fault rates, drawn from the seed.
     struct Weather {
         var lossPercent = 0
         var doublePercent = 0
         var delayMax: UInt64 = 5
-        /// One in so many messages is late by up to a second.
+        /// One message in this many is late by up to a second.
         var straggler = 0
         var diskMax: UInt64 = 2
         var applyMax: UInt64 = 0
         var faultPause: UInt64 = 300
         var downMax: UInt64 = 800
-        /// How many faults meet the leader.
+        /// The percentage of faults that are aimed at the leader.
         var leaderPercent = 50
-        /// How many leaders die soon after they were elected.
+        /// The percentage of leaders that crash soon after their election.
         var assassinPercent = 0
         var changesMembership = false
     }
@@ -161,7 +161,7 @@ package struct RaftWorld: CoreWorld {
         return members.indices.contains(slot) ? slot : nil
     }
 
-    // MARK: Getting well
+    // MARK: Recovery after the faults
 
     private mutating func heal() {
         isHealing = true
@@ -176,7 +176,8 @@ package struct RaftWorld: CoreWorld {
         }
     }
 
-    /// One leader, whose last command everybody has applied, and which answers reads both ways.
+    /// Whether there is a leader whose last command all members have applied, and which serves both
+    /// lease and ReadIndex reads.
     private mutating func isWell() throws(RaftChecker.Failure) -> Bool {
         guard let proposal = lastProposal, lastReads.isEmpty,
             let leader = members.first(where: {

@@ -2,27 +2,28 @@ import Core
 import DequeModule
 import Raft
 
-/// One process: the core, its shell's memory, its disk and its clock.
+/// One member in a ``RaftWorld``: the Raft core, its shell's memory, its disk and its clock.
 struct SimulatedMember {
     let id: NodeID
-    /// Nil: the process is down.
+    /// `nil` while the process is down.
     var node: RaftNode?
-    /// As `node` says, which is large and copied when it is looked at.
+    /// Equals `node != nil`, which would copy the large value.
     private(set) var isUp = false
     var disk: MemberDisk
-    /// Grows with each start; what was planned for an earlier process does not happen.
+    /// Incremented at each start and crash, so that events of an earlier process are dropped.
     var generation = 0
-    /// Not zero: the process stands still until then. What arrives waits in `inbox`.
+    /// If not zero, the process is paused until then. Arrivals wait in `inbox`.
     var pausedUntil: UInt64 = 0
     var inbox: [Arrival] = []
     var isDiskBusy = false
 
     struct Read {
-        /// What it must see.
+        /// The commit index that the read must see.
         var floor: LogIndex
-        /// When it began.
+        /// The voters when the read began.
         var voters: [NodeID]
-        /// The leader, and those who have heard from it since: nobody else can confirm it (6.4).
+        /// The leader, and the members that have received a message from it since. No others can
+        /// confirm the read (Raft thesis §6.4).
         var witnesses: Set<NodeID>
     }
 

@@ -114,7 +114,7 @@ final class DrillClients: @unchecked Sendable {
         guard let gateway = gateways().randomElement(using: &time.random) else { return }
         guard let old = writes.randomElement(using: &time.random), Bool.random(using: &time.random)
         else { return await write(through: gateway) }
-        // A request may fail at any time; only a wrong answer counts, which `read` records.
+        // A request may fail at any time; only a wrong response counts, which `read` records.
         if let deletesBefore, old.acknowledgedAt < deletesBefore {
             deleted.insert(old.number)
             deleteCount += 1

@@ -2,7 +2,7 @@ import Core
 
 /// Loses coordinators under load, follows a ``RecoveryProcedure``, and checks the outcome:
 ///
-/// - What the procedure promises to keep is never reported missing, and reads back whole.
+/// - An object that the procedure should keep is never reported missing, and reads back whole.
 /// - The cluster is on hold afterwards and deletes no chunk, not even those of lost writes.
 /// - Old coordinators that return exit, also while they could form a quorum.
 /// - After the release, the unreferenced chunks go and the cluster settles.
@@ -130,7 +130,7 @@ final class RecoveryDrill {
         try stop(coordinators)
         let restarted = Bool.random(using: &time.random) ? others : []
         try stop(restarted)
-        // No operator is faster than a gateway's view goes stale.
+        // Wait until the gateways' views are stale, as they are before any real operator acts.
         try pass(6_000...15_000)
         for node in restarted { try start(node) }
     }

@@ -7,7 +7,7 @@ import ObjectStore
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class VersionWorkload: Workload, @unchecked Sendable {
-    /// LIFECYCLE_DAY.
+    /// The length of a lifecycle day (`LIFECYCLE_DAY`).
     static let dayMilliseconds: Int64 = 4_000
     static let tag = ProtoTag.with { ($0.key, $0.value) = ("expire", "yes") }
     /// Implements ``KeyVersions/Rules``.

@@ -2,10 +2,10 @@ import Core
 import Foundation
 import NIOCore
 
-/// Bytes that tell whose they are and where they belong: a piece that is lost, repeated or
-/// exchanged for another is noticed.
+/// Generates bytes that depend on a call's id and their offset, so that a lost, repeated or swapped
+/// piece is detected.
 enum WireContent {
-    /// A prime number of them, so that no size of pieces divides it.
+    /// Its length is prime, so that no piece size divides it.
     private static let pattern: [UInt8] = {
         var random = SeededRandom(seed: 1)
         return (0..<65_521).map { _ in UInt8(truncatingIfNeeded: random.next()) }

@@ -1,4 +1,4 @@
-/// What happened between nodes that call each other.
+/// The counts of events in ``WireWorld`` runs.
 package struct WireCounts: CoreCounts {
     package var answered = 0
     package var refused = 0

@@ -2,9 +2,9 @@ import Core
 import NIOCore
 import Wire
 
-/// What a caller does.
+/// The caller's side of a simulated call.
 extension WireErrand {
-    /// Returns once the call is over, one way or another.
+    /// Makes the call, and returns once it has succeeded or failed.
     func run(to peer: NodeID, _ pool: WirePool, _ clocks: SimulatedClocks) async {
         let deadline = pool.now + .milliseconds(Int64(plan.patience))
         let failure: WireError?
@@ -20,7 +20,7 @@ extension WireErrand {
             }
             failure = await task.value
         }
-        // Who pauses hears of the end after what came before it.
+        // A caller that pauses sees the end only after the earlier data, so it may be late.
         ended(failure, isLate: plan.pauseMax == 0 && pool.now > deadline + Self.slack)
     }
 
@@ -42,7 +42,7 @@ extension WireErrand {
     ) async -> WireError? {
         let stream = pool.open(.raftSnapshot, to: peer, message(), deadline: deadline)
         do throws(WireError) {
-            // Who is answered early can't send all, and has the answer.
+            // After an early response, sending may fail, but the response is still there.
             try? await send(by: stream, clocks)
             let reply = try await stream.reply()
             expect(reply == message(), "its answer is another one")
@@ -132,7 +132,7 @@ extension WireErrand {
         }
     }
 
-    /// Confined, as the errand is.
+    /// `@unchecked Sendable`: confined to the simulation's thread.
     private final class Reader: @unchecked Sendable {
         var stream: ClientStream?
         var hasReply = false

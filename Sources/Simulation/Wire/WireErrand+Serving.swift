@@ -2,7 +2,7 @@ import Core
 import NIOCore
 import Wire
 
-/// What a server does with a call.
+/// The server's side of a simulated call.
 extension WireErrand {
     func serve(_ call: ServerCall, _ clocks: SimulatedClocks) {
         begins()
@@ -17,7 +17,7 @@ extension WireErrand {
         }
     }
 
-    /// Bytes of the body after which the server answers.
+    /// The bytes of the body after which the server responds.
     private var wantedBytes: Int { plan.ending == .early ? plan.upBytes / 2 : .max }
 
     private func work(_ call: ServerCall, _ clocks: SimulatedClocks) async throws {
@@ -97,7 +97,7 @@ extension WireErrand {
         isServed()
     }
 
-    /// Confined, as the errand is.
+    /// `@unchecked Sendable`: confined to the simulation's thread.
     private final class Progress: @unchecked Sendable {
         var count = 0
         var isAnswered = false

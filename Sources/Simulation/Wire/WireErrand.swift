@@ -2,22 +2,22 @@ import Core
 import NIOCore
 import Wire
 
-/// One call in a ``WireWorld``: what both sides do, and what came of it.
+/// One call in a ``WireWorld``: the plan for both sides, and the checks of its outcome.
 ///
-/// `@unchecked Sendable`: confined to the thread of its world.
+/// `@unchecked Sendable`: confined to the simulation's thread.
 final class WireErrand: @unchecked Sendable {
     struct Plan {
         /// How the server ends the call.
         enum Ending: CaseIterable {
             case whole
-            /// Before it has read all.
+            /// It responds before it has read the whole body.
             case early
             case failure
-            /// Not at all: the deadline has to.
+            /// It never responds, so the deadline must end the call.
             case silence
         }
 
-        /// A message and its answer, nothing else.
+        /// Whether the call has only a request and a response, without streams.
         var isUnary = false
         var upBytes = 0
         var downBytes = 0
@@ -28,7 +28,7 @@ final class WireErrand: @unchecked Sendable {
         var serverHasCallbacks = false
         /// Milliseconds until the deadline.
         var patience: UInt64 = 1
-        /// Milliseconds after which the caller gives up by itself.
+        /// Milliseconds after which the caller cancels the call.
         var leavesAfter: UInt64?
         /// Milliseconds between two pieces, at most, at either end.
         var pauseMax: UInt64 = 0
@@ -37,21 +37,21 @@ final class WireErrand: @unchecked Sendable {
     let id: UInt64
     let plan: Plan
     private let ledger: WireLedger
-    /// Nothing stands in its way.
+    /// Set for the calls after the faults are healed.
     var mustSucceed = false
     /// How often the server's handler was called.
     private var handledCount = 0
     private var isBeingServed = false
-    /// What the caller was told: the request was not sent, or nothing was done.
+    /// Whether the caller's error says that the request was not sent or not executed.
     private var wasNotRun = false
-    /// Waits for the end that a callback tells.
+    /// Resumed when a callback reports the end of the call.
     private var caller: CheckedContinuation<WireError?, Never>?
 
     init(_ id: UInt64, _ plan: Plan, _ ledger: WireLedger) {
         (self.id, self.plan, self.ledger) = (id, plan, ledger)
     }
 
-    /// Of a request and of its answer.
+    /// The payload of both the request and the response.
     func message() -> ByteBuffer {
         var message = ByteBuffer(integer: id)
         message.writeImmutableBuffer(
@@ -63,7 +63,7 @@ final class WireErrand: @unchecked Sendable {
         if !condition { ledger.failed("call \(id): \(what()), by \(plan)") }
     }
 
-    /// Takes a piece of a body in.
+    /// Checks a received piece of a body.
     func arrived(_ bytes: ByteBuffer, at offset: Int, ofAll count: Int) {
         ledger.counts.bytes += bytes.readableBytes
         expect(
@@ -89,7 +89,7 @@ final class WireErrand: @unchecked Sendable {
 
     // MARK: The caller's side
 
-    /// Waits until ``tell(_:)``, which `start` must have called once in the end.
+    /// Waits for ``tell(_:)``, which `start` must cause to be called exactly once.
     func untilTold(_ start: () -> Void) async -> WireError? {
         await withCheckedContinuation { continuation in
             caller = continuation
@@ -103,7 +103,7 @@ final class WireErrand: @unchecked Sendable {
         caller = nil
     }
 
-    /// The caller has its answer, or knows that there is none.
+    /// Checks the outcome once the caller has a response or an error.
     func ended(_ error: WireError?, isLate: Bool) {
         expect(!isLate, "ended after its deadline")
         guard let error else {
@@ -132,19 +132,19 @@ extension WireError {
     }
 }
 
-/// What is known of all calls of a world.
+/// The record of all calls in a ``WireWorld`` run.
 ///
-/// `@unchecked Sendable`: confined to the thread of its world.
+/// `@unchecked Sendable`: confined to the simulation's thread.
 final class WireLedger: @unchecked Sendable {
     private var errands: [UInt64: WireErrand] = [:]
-    /// The first promise that was broken.
+    /// The first violation of an invariant.
     private(set) var problem: String?
     var counts = WireCounts()
     /// Calls that handlers have begun and not ended.
     var servedCount = 0
-    /// Nothing goes wrong in this world.
+    /// Whether the run has no faults.
     let isCalm: Bool
-    /// Callers may open more than a connection takes.
+    /// Whether callers may open more streams than a connection allows.
     let mayBeFull: Bool
 
     init(isCalm: Bool, mayBeFull: Bool) { (self.isCalm, self.mayBeFull) = (isCalm, mayBeFull) }
@@ -155,13 +155,13 @@ final class WireLedger: @unchecked Sendable {
         return errand
     }
 
-    /// That a request belongs to.
+    /// The call that a request belongs to.
     func errand(of message: ByteBuffer) -> WireErrand? {
         message.getInteger(at: message.readerIndex).flatMap { errands[$0] }
     }
 
     func failed(_ text: String) { problem = problem ?? text }
 
-    /// The world ends: errands and their ledger hold each other.
+    /// Breaks the reference cycle between the calls and the ledger at the end of the run.
     func clear() { errands = [:] }
 }

@@ -3,9 +3,9 @@ import Logging
 import NIOCore
 import Wire
 
-/// A node that calls others and is called, in one life after another.
+/// A node in a ``WireWorld``, which makes and serves calls, and can crash and restart.
 ///
-/// `@unchecked Sendable`: confined to the thread of its world.
+/// `@unchecked Sendable`: confined to the simulation's thread.
 final class WirePeer: @unchecked Sendable {
     /// A process.
     struct Life {
@@ -15,7 +15,7 @@ final class WirePeer: @unchecked Sendable {
         let clocks: SimulatedClocks
     }
 
-    /// Whose one-way messages, in which order.
+    /// Identifies the process that sent a one-way message, for checking their order.
     private struct Sender: Hashable {
         var node: NodeID
         var life: UInt64
@@ -29,12 +29,12 @@ final class WirePeer: @unchecked Sendable {
     private let ledger: WireLedger
     private let settings: WireSettings
     private var lifeCount: UInt64 = 0
-    /// To each peer, in this life.
+    /// The number of one-way messages that this process has sent to each peer.
     private var sentNotes: [NodeID: UInt64] = [:]
     private var heardNotes: [Sender: Set<UInt64>] = [:]
     private static let cluster = ClusterID(high: 1, low: 1)
     private static let noteBytesMax = 2_000
-    /// For calls that are under way when a process ends in good order.
+    /// How long a graceful shutdown waits for calls in flight.
     private static let drainTime = TimeAmount.seconds(5)
 
     init(
@@ -92,16 +92,16 @@ final class WirePeer: @unchecked Sendable {
         return routes
     }
 
-    /// The process is gone, and perhaps its machine, so that nobody is told.
+    /// Kills the process. After a power cut, its peers get no connection reset.
     func crash(losesPower: Bool) {
         guard let life else { return }
         self.life = nil
         network.silence(Self.address(identity.node), name, resets: !losesPower)
-        // What it does from now on reaches nobody.
+        // Nothing that the dead process still sends reaches a peer.
         Task { await life.pool.shutdown() }
     }
 
-    /// Calls under way may finish.
+    /// Shuts down gracefully, so that calls in flight may finish.
     func stop() async {
         guard let life else { return }
         self.life = nil

@@ -2,20 +2,21 @@ import Core
 import NIOCore
 import Wire
 
-/// Nodes that call each other by the node protocol alone: real pools, servers and connections, on a
-/// simulated network.
+/// Simulates the node protocol alone: nodes with real pools, servers and connections call each
+/// other over a simulated network.
 ///
-/// They send messages and bodies by tasks and by callbacks, read slowly, answer early or never,
-/// give up, end and come back, while links are late, cut and reset. Whoever calls hears once how it
-/// ended, in time, and whether it may have been done; when all is over nothing is held for it.
+/// They send messages and bodies from tasks and from callbacks, read slowly, respond early or
+/// never, cancel, crash and restart, while links are delayed, cut and reset. Each call must end
+/// exactly once and in time, and report correctly whether it may have run. In the end no resources
+/// may be held.
 ///
-/// `@unchecked Sendable`: confined to the thread that made it.
+/// `@unchecked Sendable`: confined to the thread that created it.
 package final class WireWorld: CoreWorld, @unchecked Sendable {
     private enum Patience {
         static let trouble: UInt64 = 20_000
-        /// For calls to end, and for what they held to be given back.
+        /// For calls to end and release their resources.
         static let idle: UInt64 = 60_000
-        /// Until nodes have noticed that a connection is dead.
+        /// Until nodes have detected a dead connection.
         static let broken: UInt64 = 12_000
     }
 
@@ -52,7 +53,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         network.weather.frailOneIn = [0, 2, 10].randomElement(using: &time.random) ?? 0
     }
 
-    /// Small, so that what they limit is limited all the time.
+    /// Small limits, so that they are reached constantly.
     private static func settings(using random: inout SeededRandom) -> WireSettings {
         var settings = WireSettings()
         settings.streamWindowBytes = [4 << 10, 64 << 10].randomElement(using: &random) ?? 0
@@ -163,7 +164,8 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         return .random(in: most / 2...most, using: &time.random)
     }
 
-    /// What each connection lends has come back: more than that passes, both ways.
+    /// Checks that no flow-control credit has leaked: each connection passes more than its window,
+    /// in both directions.
     private func prove(_ peer: WirePeer) {
         guard let life = peer.life else { return }
         for other in peers where other !== peer {
@@ -185,7 +187,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         }
     }
 
-    // MARK: Trouble
+    // MARK: Faults
 
     private func strike() {
         guard !isOver else { return }
