@@ -3,11 +3,11 @@
     import Core
     import Logging
 
-    /// One of the bugs that such a build knows, switched on for a node as the environment says: so
-    /// that it can be seen whether tests with whole processes notice it. Other builds refuse the
-    /// variable, as any that they do not know.
+    /// Validates and logs the mutation (a deliberate bug) that the environment enables for a node,
+    /// to measure whether tests with real processes detect it. Builds without `DST_MUTATIONS`
+    /// refuse the variable as unknown.
     enum BuiltInBug {
-        /// - Throws: `ValidationError` where no bug has this name.
+        /// - Throws: `ValidationError` if no mutation has this name.
         static func announce(_ environment: [String: String], _ logger: Logger) throws {
             guard let name = environment[Mutation.variable], !name.isEmpty else { return }
             guard Mutation(rawValue: name) != nil else {

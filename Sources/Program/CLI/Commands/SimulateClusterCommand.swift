@@ -1,7 +1,8 @@
 import ArgumentParser
 import Simulation
 
-/// `dstnode simulate cluster`: worlds of the real code, one seed each.
+/// `dstnode simulate cluster`: simulates whole clusters, each seed in a child process, and shrinks
+/// the first failure.
 struct SimulateClusterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
@@ -47,7 +48,7 @@ struct SimulateClusterCommand: ParsableCommand {
             played += 1
         } while played < seeds && .now - begun < .seconds(atMost ?? .max)
         let speed = Int(Double(simulated) / (begun.duration(to: .now) / .seconds(1)))
-        // Not among the results: they are the same each time.
+        // The speed goes to standard error, so that standard output is the same each time.
         Terminal.complain(
             "ran \(played) of \(seeds) seeds: \(simulated) simulated seconds, \(speed) a second")
     }
@@ -73,7 +74,7 @@ struct SimulateClusterCommand: ParsableCommand {
         throw ExitCode(1)
     }
 
-    /// - Returns: What came of it instead; `nil`: the same.
+    /// - Returns: How the second run differed; `nil` if it did not.
     private func replay(_ trial: WorldTrial, expecting report: WorldReport) throws -> String? {
         switch try WorldProcess.play(trial, isSilent: true) {
         case .well(report, _): nil

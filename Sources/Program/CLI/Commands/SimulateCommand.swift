@@ -3,7 +3,8 @@ import Core
 import Simulation
 import Telemetry
 
-/// `dstnode simulate`: whole clusters in one thread from a seed, in bad weather, or one core alone.
+/// `dstnode simulate`: deterministic simulations with injected faults, of whole clusters or of one
+/// component.
 struct SimulateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
@@ -61,11 +62,11 @@ struct SimulateCommand: AsyncParsableCommand {
     }
 }
 
-/// How many worlds of one core, and which.
+/// The options and the runner that the single-component simulations share.
 struct CoreOptions: ParsableArguments {
     static let discussion = "A seed replays exactly: --first SEED --seeds 1."
 
-    /// Seeds that one task plays before the next takes over; small enough for progress.
+    /// The seeds that one task runs. Small, so that progress is reported often.
     private static let batch: UInt64 = 50
 
     @Option(help: "Number of simulation runs.")
@@ -106,7 +107,7 @@ struct CoreOptions: ParsableArguments {
         }
     }
 
-    /// Up to the first that fails.
+    /// Runs the seeds up to the first that fails.
     private static func play<World: CoreWorld>(
         _ world: World.Type, _ seeds: Range<UInt64>
     ) -> CoreReport<World.Counts> {

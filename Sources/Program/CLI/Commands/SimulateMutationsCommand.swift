@@ -3,8 +3,8 @@
     import Core
     import Simulation
 
-    /// `dstnode simulate mutations`: builds each known bug in, and counts the seeds until somebody
-    /// notices. Only in builds that can build bugs in.
+    /// `dstnode simulate mutations`: enables each mutation (a deliberate bug) in turn, and counts
+    /// the runs until one detects it. Only in builds with `DST_MUTATIONS`.
     struct SimulateMutationsCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "mutations",
@@ -81,9 +81,9 @@
             }
         }
 
-        /// Prints its line.
+        /// Searches for a run that detects the mutation, and prints the result.
         private func isNoticed(_ bug: Mutation) throws -> Bool {
-            // Worlds of one core are played in this process, and count here.
+            // Single-component runs happen in this process, and add to its counter.
             var passes = -Mutation.passCount
             let found = try hunt(bug) { trial, builtIn in
                 Terminal.progress("\(bug.rawValue): \(trial.scenario.name) \(trial.seed)")

@@ -3,14 +3,15 @@ import Core
 import Simulation
 import Telemetry
 
-/// `dstnode simulate world`: what `simulate cluster` starts for each of its seeds.
+/// `dstnode simulate world`: one cluster simulation in this process. `simulate cluster` starts it
+/// for each seed.
 struct SimulateWorldCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "world",
         abstract: "Simulate one cluster in this process, for a debugger or a profiler.")
 
     @OptionGroup var options: WorldOptions
-    /// Of the ``WorldProcess`` that this is.
+    /// The directory of the ``WorldProcess``, if a parent process has started this one.
     @Option(help: .private)
     var directory: String?
 
@@ -31,7 +32,7 @@ struct SimulateWorldCommand: ParsableCommand {
         }
     }
 
-    /// The last line of a failure: all that somebody else needs to see it too.
+    /// Prints the last line of a failure, with everything needed to reproduce it.
     static func complain(of trial: WorldTrial, _ failure: String) {
         Terminal.complain(
             "error: commit \(BuildInfo.commit), seed \(trial.seed), "

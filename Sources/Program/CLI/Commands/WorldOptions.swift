@@ -1,7 +1,7 @@
 import ArgumentParser
 import Simulation
 
-/// A simulated cluster's life, as a command line says it.
+/// The command-line options that define a cluster simulation run.
 struct WorldOptions: ParsableArguments {
     private static let tickMilliseconds: UInt64 = 100
 
@@ -42,7 +42,7 @@ struct WorldOptions: ParsableArguments {
         return trial
     }
 
-    /// The words of which ``trial(seed:)`` makes this trial again.
+    /// The arguments from which ``trial(seed:)`` recreates this run.
     static func arguments(of trial: WorldTrial) -> [String] {
         var words = [
             "--seed", "\(trial.seed)", "--scenario", trial.scenario.name,
@@ -56,7 +56,7 @@ struct WorldOptions: ParsableArguments {
     }
 
     private var milliseconds: UInt64? {
-        // What is too much stays too much.
+        // Saturate instead of overflowing, so that validation rejects a huge value.
         if let ticks { return min(ticks, .max / Self.tickMilliseconds) * Self.tickMilliseconds }
         return seconds.map { min($0, .max / 1_000) * 1_000 }
     }

@@ -2,25 +2,24 @@ import CTasks
 import Foundation
 import Simulation
 
-/// A process for one world, so that whoever asked outlives a precondition that fails in it, a loop
-/// without an end, and what its suspended tasks never free: some sixty megabytes and two hundred
-/// open files.
+/// Runs one cluster simulation in a child process. That protects the parent from a failed
+/// precondition, an endless loop, and what the run's suspended tasks never free: about sixty
+/// megabytes and two hundred open files.
 struct WorldProcess {
-    /// For the world's files, and its outcome.
+    /// Holds the run's files and its outcome.
     let directory: String
     private var outcomeFile: String { directory + "/outcome.json" }
 
-    /// Of a processor. Optimized builds need a hundredth of it, debug builds a tenth.
+    /// The limit on CPU time. Optimized builds need a hundredth of it, debug builds a tenth.
     private static func secondsMax(_ trial: WorldTrial) -> UInt64 {
         900 + trial.milliseconds / 500
     }
 
-    // MARK: Who asks
+    // MARK: Parent process
 
-    /// - Parameters:
-    ///   - isSilent: What the world prints goes nowhere.
-    ///   - variables: Of its environment, in place of those of this process.
-    /// - Throws: Why there is no directory, or no process.
+    /// - Parameter isSilent: Whether to discard the child's output.
+    /// - Parameter variables: Environment variables that override those of this process.
+    /// - Throws: If the directory or the process cannot be created.
     static func play(
         _ trial: WorldTrial, isSilent: Bool = false, variables: [String: String] = [:]
     ) throws -> WorldOutcome {
@@ -57,16 +56,16 @@ struct WorldProcess {
         if isSilent {
             process.standardOutput = FileHandle.nullDevice
             process.standardError = FileHandle.nullDevice
-            // It takes longer than the world.
+            // A backtrace takes longer than the run.
             environment["SWIFT_BACKTRACE"] = "enable=no"
         }
         process.environment = environment
         return process
     }
 
-    // MARK: Who plays
+    // MARK: Child process
 
-    /// From here on this process ends with the one that asked, and when its time is up.
+    /// Makes this process exit with its parent, or when it reaches its CPU time limit.
     func begin(_ trial: WorldTrial) throws {
         guard dst_limit_life(Self.secondsMax(trial)) == 0 else {
             throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EINVAL)
