@@ -75,9 +75,11 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     /// - Returns: `nil` at the end of the body.
-    func nextPiece() async throws -> ByteBuffer? {
+    func nextPiece() async throws(ClientConnectionError) -> ByteBuffer? {
         while true {
-            switch try take() {
+            let part: Part?
+            do { part = try take() } catch { throw ClientConnectionError(cause: error) }
+            switch part {
             case .body(let bytes): return bytes
             case .end: return nil
             case .head: preconditionFailure("a request ends before the next begins")
@@ -235,4 +237,12 @@ extension String {
             return first == 0 && last == bytes.count - 1 ? nil : bytes.part(first...last).text
         } ?? self
     }
+}
+
+/// A request's body could not be read: the client closed or reset the connection, stalled, or sent
+/// bytes that are not valid HTTP or TLS.
+package struct ClientConnectionError: Error, CustomStringConvertible {
+    let cause: any Error
+
+    package var description: String { "\(cause)" }
 }

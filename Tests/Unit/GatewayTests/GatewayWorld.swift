@@ -2,7 +2,9 @@ import AdminAPI
 import ClusterClient
 import ClusterView
 import Core
+import Glibc
 import Logging
+import NIOCore
 import NIOPosix
 import NodeSettings
 import ObjectStore
@@ -26,6 +28,7 @@ final class GatewayWorld: Sendable {
     let port: Int
     let chunks = MemoryChunks()
     let catalogue = ModelCatalogue()
+    let errors = ErrorLog()
     let keys: AccessKeys
     let access: AccessStore
     private let listener: PortListener
@@ -55,7 +58,7 @@ final class GatewayWorld: Sendable {
 
     private init(_ configuration: GatewayContext.Configuration) async throws {
         let clocks = SystemClocks()
-        let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
+        let logger = Logger(label: "test", factory: { [errors] _ in errors })
         let objects = ObjectService(
             cluster: StillCluster(catalogue), catalogue: catalogue, chunks: chunks,
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32)), clocks: clocks)
@@ -74,6 +77,9 @@ final class GatewayWorld: Sendable {
         admin.on(adminAPI.cluster.status) { _ in
             StatusReport.make([], state: .init(), isFresh: true)
         }
+        // The hold's routes stand for an operation that fails inside the gateway.
+        admin.on(adminAPI.hold.show) { _ in throw IOError(errnoCode: EIO, reason: "write") }
+        admin.on(adminAPI.hold.release) { _ in throw CatalogueDoorError.unavailable("no leader") }
         let fresh = FreshFlag()
         let gate = AccessGate(
             authenticator: Authenticator(keys: keys, region: configuration.region, clocks: clocks),
@@ -151,6 +157,25 @@ final class GatewayWorld: Sendable {
 }
 
 struct TimedOut: Error {}
+
+/// Keeps what is logged at the level `error`.
+struct ErrorLog: LogHandler {
+    private final class Lines: Sendable { let all = Mutex<[String]>([]) }
+
+    private let stored = Lines()
+    var logLevel = Logger.Level.error
+    var metadata: Logger.Metadata = [:]
+    var lines: [String] { stored.all.withLock { $0 } }
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) {
+        stored.all.withLock { $0.append("\(event.message) \(event.metadata ?? [:])") }
+    }
+}
 
 /// Waits until it is so.
 func eventually(_ isSo: () -> Bool) async throws {

@@ -5,17 +5,25 @@ import ObjectStore
 import S3
 
 extension GatewayContext {
-    /// The S3 response to whatever a handler has thrown.
+    /// The S3 response to whatever a handler has thrown. An error of an unknown type is the
+    /// server's fault: it is logged, and gets a 500.
     func reply(to error: any Error, _ exchange: Exchange) -> Reply {
         switch error {
         case let error as S3Error: return .error(error, to: exchange)
-        case let error as ObjectStoreError where !Task.isCancelled:
-            return reply(toStoreError: error, exchange)
-        default:
+        // A request's task is cancelled only when its connection closes.
+        case _ where error is ClientConnectionError || Task.isCancelled:
             logger.debug(
                 "a request failed",
                 metadata: ["request.id": "\(exchange.id)", "error": "\(error)"])
             return .error(S3Error(.incompleteBody), to: exchange)
+        case let error as ObjectStoreError: return reply(toStoreError: error, exchange)
+        case let error as CatalogueDoorError:
+            return reply(toStoreError: ObjectStoreError(error), exchange)
+        default:
+            logger.error(
+                "request failed with an unexpected error",
+                metadata: ["request.id": "\(exchange.id)", "error": "\(error)"])
+            return .error(S3Error(.internalError), to: exchange)
         }
     }
 
@@ -45,7 +53,7 @@ extension GatewayContext {
             try? S3Target(path: head.path, host: head.headers["host"], domain: configuration.domain)
                 .bucket
         }
-        if case .quotaExceeded(let text) = error, text.hasPrefix(ObjectStoreError.accountQuota) {
+        if case .accountQuotaExceeded = error {
             return recordExceeded(.storage, of: "the owner of bucket \(bucket() ?? "")", exchange)
         }
         guard let (cause, reason) = RefusalCause.of(error, bucket: bucket()) else { return }
