@@ -4,8 +4,8 @@ import Messages
 import ObjectStore
 import S3
 
-/// Commands and questions of the admin API to the system range; what goes wrong is an error of
-/// S3's.
+/// Sends the admin API's commands and queries to the system range, and reports failures as S3
+/// errors.
 package struct AdminCatalogue: Sendable {
     let catalogue: any CatalogueDoor
     package let clocks: any Clocks
@@ -58,7 +58,7 @@ package struct AdminCatalogue: Sendable {
 
     private static func s3Error(_ error: CatalogueDoorError) -> S3Error {
         switch error {
-        case .unavailable(let text): S3Error(.serviceUnavailable, text)
+        case .unavailable(let cause): S3Error(.serviceUnavailable, cause.description)
         case .uncertain(let text): S3Error(.internalError, text)
         }
     }

@@ -49,7 +49,7 @@ extension ObjectService {
         // Date new chunks at the fence, so that the client's retry succeeds (see `ChunkClock`).
         if result.futureFenceS > 0 {
             writer.writing.chunkClock.advance(toFence: result.futureFenceS)
-            throw .slowDown(ObjectStoreError.fenceAdopted)
+            throw .slowDown(.fenceAdopted)
         }
         if result.failure == .preconditionFailed { throw conditions.failure }
         if let error = ObjectStoreError(result.failure, detail: result.detail) { throw error }
@@ -187,7 +187,7 @@ extension ObjectService {
 extension ObjectStoreError {
     package init(_ error: CatalogueDoorError) {
         switch error {
-        case .unavailable(let why): self = .slowDown(why)
+        case .unavailable(let cause): self = .slowDown(cause)
         case .uncertain(let why): self = .uncertain(why)
         }
     }
@@ -204,7 +204,7 @@ extension ObjectStoreError {
         case .replicaRefused: self = .invalidRequest(detail)
         case .lockNotEnabled: self = .objectLockNotEnabled
         case .invalidBucketState: self = .invalidBucketState(detail)
-        case .clockAhead: self = .slowDown(Self.clockAhead)
+        case .clockAhead: self = .slowDown(.clockAhead)
         case .noSuchUpload: self = .noSuchUpload
         case .preconditionFailed: self = .preconditionFailed(condition: detail)
         case .invalidPart: self = .invalidPart(number: Self.partNumber(in: detail))
@@ -216,8 +216,7 @@ extension ObjectStoreError {
         case .noSuchUser: self = .accessDenied
         case .quotaExceeded: self = .quotaExceeded(detail)
         case .tooMany: self = .slowDown("catalogue limit reached: \(detail)")
-        case .chunkTooOld:
-            self = .slowDown("\(Self.chunkTooOld): \(detail)")
+        case .chunkTooOld: self = .slowDown(.chunkTooOld(detail: detail))
         case .noSuchAccessKey, .staleEpoch, .noSuchNode, .duplicateNodeLabel, .noSuchJoinToken:
             self = .damaged("unexpected catalogue error \(failure.rawValue) for an object request")
         case .commandTooOld:

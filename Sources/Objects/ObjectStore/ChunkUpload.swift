@@ -153,7 +153,7 @@ struct ChunkUpload {
         else {
             throw .slowDown(
                 PartitionChoice.isClusterFull(snapshot)
-                    ? ObjectStoreError.clusterFull
+                    ? .clusterFull
                     : "no partition has a write quorum of storage nodes that accept writes")
         }
         return (choice, nil)
@@ -231,13 +231,13 @@ struct ChunkUpload {
     /// with `dstnode status`.
     private func failure(_ reason: String) async throws -> ObjectStoreError {
         let full = fanOut.fullNodes
-        guard !full.isEmpty else { return .slowDown(reason) }
+        guard !full.isEmpty else { return .slowDown(.other(reason)) }
         for _ in 0..<ObjectStoreLimits.fullReportPollsMax {
             let health = writing.cluster.snapshot.health
             guard full.contains(where: { health[$0]?.acceptsWrites == true }) else { break }
             try await writing.clocks.sleep(for: ObjectStoreLimits.fullReportPause)
         }
-        return .slowDown(writing.isClusterFull ? ObjectStoreError.clusterFull : reason)
+        return .slowDown(writing.isClusterFull ? .clusterFull : .other(reason))
     }
 
     /// Cancels the write and deletes the copies of a chunk that will never be referenced.

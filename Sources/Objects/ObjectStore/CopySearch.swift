@@ -94,7 +94,7 @@ struct CopySearch {
         let answers = failures.map { "\($0.node): \($0.failure)" }.joined(separator: "; ")
         let text = "chunk \(chunk): \(answers)"
         guard !failures.isEmpty, failures.allSatisfy(\.failure.isAnswer) else {
-            return .slowDown(text)
+            return .slowDown(.other(text))
         }
         guard !isDeleted, let node = silent.first ?? unasked?.last else { return .damaged(text) }
         return .slowDown(

@@ -26,7 +26,7 @@ package protocol CatalogueDoor: Sendable {
 package enum CatalogueDoorError: Error, Hashable, Sendable {
     /// The command was not applied and never will be: no leader, no connection, or overload. It is
     /// safe to retry.
-    case unavailable(String)
+    case unavailable(SlowDownCause)
     /// The command may have been applied, or may still be applied later.
     case uncertain(String)
 }

@@ -149,7 +149,7 @@ package final class MemoryBudget: Sendable {
         guard await waitForRoom(bytes, isLarge: isLarge, client: client) else {
             if Mutation.isOn(.refusedKeepsMemory) { state.withLock { $0.usedBytes += bytes } }
             if !Task.isCancelled { state.withLock { $0.refusals += 1 } }
-            throw .slowDown(ObjectStoreError.memoryInUse)
+            throw .slowDown(.memoryInUse)
         }
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
     }

@@ -163,8 +163,9 @@ extension ObjectService {
             }
         }
         throw .slowDown(
-            "bucket \(bucket.name) has more uploads in progress than one request aborts; "
-                + "delete it again to continue")
+            .other(
+                "bucket \(bucket.name) has more uploads in progress than one request aborts; "
+                    + "delete it again to continue"))
     }
 
     /// Aborts one page of the bucket's open uploads.

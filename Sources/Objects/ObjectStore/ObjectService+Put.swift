@@ -109,7 +109,7 @@ extension ObjectService {
             guard try await lookUp(.named(bucket.name)).id != bucket.id else { throw .noSuchBucket }
             // The name belongs to a new bucket, but the chunks' owner records identify the deleted
             // one. The client must send the bytes again.
-            throw .slowDown("bucket \(bucket.name) was deleted and created again during the upload")
+            throw .slowDown(.bucketRecreated(name: bucket.name))
         } catch {
             writer.discard(stored)
             throw error

@@ -163,7 +163,7 @@ package final class ObjectService: Sendable {
     {
         let isLarge: Bool = bytes > ObjectStoreLimits.smallStreamBytesMax
         guard let held = budget.reserveNow(min(bytes, budget.largeBytesMax), isLarge: isLarge)
-        else { throw .slowDown(ObjectStoreError.memoryInUse) }
+        else { throw .slowDown(.memoryInUse) }
         return held
     }
 

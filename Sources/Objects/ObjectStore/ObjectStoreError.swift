@@ -32,6 +32,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case accessDenied
     /// 403 QuotaExceeded with this message.
     case quotaExceeded(String)
+    /// The same for the quota of the bucket owner's account.
+    case accountQuotaExceeded(String)
     /// 409 BucketAlreadyExists: the bucket has another owner.
     case bucketAlreadyExists
     /// 409 BucketAlreadyOwnedByYou.
@@ -80,8 +82,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
 
     // MARK: Server errors
     /// 503 SlowDown: a transient failure such as overload, no quorum, or a node that failed during
-    /// the request. Either nothing was committed or a retry is harmless. The text is for the log.
-    case slowDown(String)
+    /// the request. Either nothing was committed or a retry is harmless.
+    case slowDown(SlowDownCause)
     /// 500 InternalError: the operation may or may not have been committed, and the client retries.
     /// The text is for the log.
     case uncertain(String)
@@ -93,13 +95,4 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     /// again.
     package static let versionChanged = Self.preconditionFailed(
         condition: "the version as it was read")
-
-    /// The text of ``slowDown(_:)`` when too few storage nodes have free space. Clients see it too.
-    package static let clusterFull =
-        "The cluster is full. Add storage nodes or disk space, or delete objects."
-
-    /// The text of ``slowDown(_:)`` when too few coordinators have free space. Clients see it too.
-    package static let coordinatorsFull =
-        "The cluster is full: the coordinators are out of disk space. Enlarge their disks, or "
-        + "delete objects."
 }

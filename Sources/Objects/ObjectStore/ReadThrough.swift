@@ -77,21 +77,13 @@ extension BucketInfo {
 }
 
 extension ObjectStoreError {
-    /// The prefix of ``slowDown(_:)`` when a migration's source failed to serve a request. Clients
-    /// see only the prefix; the details that follow are for the log.
-    package static let sourceFailed =
-        "This bucket is being migrated, and its source did not serve the request. Retry later, or "
-        + "ask the administrator to check the migration."
-
-    package static func source(_ detail: String) -> Self {
-        .slowDown("\(sourceFailed) Cause: \(detail)")
-    }
+    /// A migration's source failed to serve a request. `detail` is for the log.
+    package static func source(_ detail: String) -> Self { .slowDown(.source(.other(detail))) }
 
     package static let migrationNotLoaded = source("this gateway has not loaded the migration yet")
-    /// The source replaced the object during a read. ``ObjectService`` restarts the operation.
-    package static let changedAtSource = source("the object kept changing while it was read")
+    package static let changedAtSource: Self = .slowDown(.source(.objectChanged))
 
     package var isSourceFailure: Bool {
-        if case .slowDown(let text) = self { text.hasPrefix(Self.sourceFailed) } else { false }
+        if case .slowDown(.source) = self { true } else { false }
     }
 }

@@ -24,7 +24,8 @@ extension S3Error {
         case .upgradeNotFinished: self = .needsVersion(FeatureVersion.recovery, for: "This request")
         case .noSuchUpload: self.init(.noSuchUpload)
         case .accessDenied: self.init(.accessDenied)
-        case .quotaExceeded(let text): self.init(.quotaExceeded, text)
+        case .quotaExceeded(let text), .accountQuotaExceeded(let text):
+            self.init(.quotaExceeded, text)
         case .bucketAlreadyExists: self.init(.bucketAlreadyExists)
         case .bucketAlreadyOwnedByYou: self.init(.bucketAlreadyOwnedByYou)
         case .bucketNotEmpty: self.init(.bucketNotEmpty)
@@ -53,13 +54,12 @@ extension S3Error {
         case .invalidRequest(let text): self.init(.invalidRequest, text)
         case .invalidArgument(let text): self.init(.invalidArgument, text)
         case .kms(let error): self = error
-        case .slowDown(ObjectStoreError.clusterFull):
-            self.init(.slowDown, ObjectStoreError.clusterFull)
-        case .slowDown(ObjectStoreError.coordinatorsFull):
-            self.init(.slowDown, ObjectStoreError.coordinatorsFull)
-        case .slowDown where error.isSourceFailure:
-            self.init(.serviceUnavailable, ObjectStoreError.sourceFailed)
-        case .slowDown: self.init(.slowDown)
+        case .slowDown(let cause):
+            switch cause {
+            case .clusterFull, .coordinatorsFull: self.init(.slowDown, cause.summary)
+            case .source: self.init(.serviceUnavailable, cause.summary)
+            default: self.init(.slowDown)
+            }
         case .uncertain, .damaged: self.init(.internalError)
         }
     }
@@ -77,7 +77,8 @@ extension ObjectStoreError {
     /// error.
     package var complaint: (text: String, isDamage: Bool)? {
         switch self {
-        case .slowDown(let text), .uncertain(let text): (text, false)
+        case .slowDown(let cause): (cause.description, false)
+        case .uncertain(let text): (text, false)
         case .damaged(let text): (text, true)
         default: nil
         }

@@ -25,10 +25,10 @@ struct RefusalHistoryTests {
         return history.report(at: MonotonicTime(milliseconds: second * 1000))
     }
 
-    @Test mutating func `refusals are a problem only while they go on`() {
-        refuse(.slowDown(ObjectStoreError.memoryInUse), at: 0, 100, 105)
+    @Test mutating func `refusals are a problem only while they continue`() {
+        refuse(.slowDown(.memoryInUse), at: 0, 100, 105)
         #expect(report(at: 105).problems.isEmpty && report(at: 105).notes.count == 1)
-        refuse(.slowDown(ObjectStoreError.memoryInUse), at: 110)
+        refuse(.slowDown(.memoryInUse), at: 110)
         #expect(report(at: 111).problems.first?.contains("Raise GATEWAY_MEMORY") == true)
         #expect(report(at: 130).problems.isEmpty)
         #expect(
@@ -45,7 +45,7 @@ struct RefusalHistoryTests {
     }
 
     @Test mutating func `the newest quotas are notes, and displace no other cause`() {
-        refuse(.slowDown(ObjectStoreError.clockAhead), at: 0)
+        refuse(.slowDown(.clockAhead), at: 0)
         for second in 1...UInt64(12) {
             refuse(.quotaExceeded(""), bucket: "b\(second)", at: second)
         }

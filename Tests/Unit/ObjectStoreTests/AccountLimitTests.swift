@@ -63,7 +63,7 @@ import Testing
         let caller = Caller(transfer: transfer)
         var held: [MemoryBudget.Reservation] = []
         for _ in 0..<fit { held.append(try await budget.reserve(mebibytes << 20, for: caller)) }
-        await #expect(throws: ObjectStoreError.slowDown(ObjectStoreError.shareInUse)) {
+        await #expect(throws: ObjectStoreError.slowDown(.shareInUse)) {
             try await budget.reserve(mebibytes << 20, for: caller)
         }
         held.removeLast()

@@ -42,9 +42,9 @@ struct FullClusterTests {
     }
 
     @Test(arguments: [20_000, 7 << 20])
-    func `the first refused write says that the cluster is full`(bytes: Int) async throws {
+    func `the first refused write reports that the cluster is full`(bytes: Int) async throws {
         let error = try await refusal(bytes: bytes, reporting: 3)
-        #expect(error == .slowDown(ObjectStoreError.clusterFull))
+        #expect(error == .slowDown(.clusterFull))
     }
 
     @Test(arguments: [0, 1])

@@ -46,7 +46,8 @@ extension BackupProducer: BackupChunkSource {
                 if case .damaged(let reason) = error {
                     return .unreadable(reason: Self.shortened(reason))
                 }
-                let reason = if case .slowDown(let text) = error { text } else { "\(error)" }
+                let reason =
+                    if case .slowDown(let cause) = error { cause.description } else { "\(error)" }
                 throw BackupError.source(
                     "a chunk is unavailable (\(reason)); check `dstnode status`. The next backup "
                         + "continues with what was copied")

@@ -17,6 +17,7 @@ struct MigrationFault: Error, Equatable {
 
     let kind: Kind
     let text: String
+    private(set) var isClusterFull: Bool = false
 
     init(_ kind: Kind, _ text: String) {
         self.kind = kind
@@ -29,12 +30,15 @@ struct MigrationFault: Error, Equatable {
         case SourceError.unavailable(let text):
             self.init(.source, "the source is unavailable: \(text)")
         case SourceError.refused(let text), SourceError.unreadable(let text),
-            ObjectStoreError.quotaExceeded(let text), ObjectStoreError.damaged(let text),
+            ObjectStoreError.quotaExceeded(let text),
+            ObjectStoreError.accountQuotaExceeded(let text), ObjectStoreError.damaged(let text),
             ObjectStoreError.invalidBucketState(let text),
             ObjectStoreError.invalidRequest(let text):
             self.init(.permanent, text)
-        case ObjectStoreError.slowDown(let text), ObjectStoreError.uncertain(let text):
-            self.init(.cluster, text)
+        case ObjectStoreError.slowDown(let cause):
+            self.init(.cluster, cause.description)
+            isClusterFull = cause == .clusterFull
+        case ObjectStoreError.uncertain(let text): self.init(.cluster, text)
         case ObjectStoreError.noSuchBucket:
             self.init(.permanent, "the bucket has been deleted in this cluster")
         case ObjectStoreError.kms(let error): self.init(error)

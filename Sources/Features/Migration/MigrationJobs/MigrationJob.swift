@@ -26,7 +26,8 @@ struct MigrationJob: Sendable {
                 return try await work(&attempts)
             } catch {
                 try Task.checkCancellation()
-                let reason = MigrationFault(error).text
+                let fault = MigrationFault(error)
+                let reason = fault.text
                 if journal.update({ $0.wait(because: reason, at: context.clocks.wall) }) {
                     context.logger.warning("migration waits", metadata: ["reason": "\(reason)"])
                     backoff.reset()
@@ -34,7 +35,7 @@ struct MigrationJob: Sendable {
                 try await journal.save()
                 try await context.clocks.sleep(for: backoff.next())
                 for _ in 0..<Self.fullSecondsMax
-                where reason == ObjectStoreError.clusterFull && context.objects.isClusterFull {
+                where fault.isClusterFull && context.objects.isClusterFull {
                     try await context.clocks.sleep(for: .seconds(1))
                 }
             }

@@ -101,11 +101,11 @@ struct MigrationPreflight: Sendable {
         if let reason = context.holdReason {
             refusals.append(MigrationFault(.cluster, reason).sentence)
         }
-        if context.objects.isClusterFull { refusals.append(ObjectStoreError.clusterFull) }
+        if context.objects.isClusterFull { refusals.append(SlowDownCause.clusterFull.summary) }
         let coordinators = state.nodes(of: .coordinator).filter(\.isMember)
         let short = coordinators.count { state.liveness[$0.id]?.isShortOfRoom == true }
         if 2 * short >= max(1, coordinators.count) {
-            refusals.append(ObjectStoreError.coordinatorsFull)
+            refusals.append(SlowDownCause.coordinatorsFull.summary)
         }
         return refusals
     }

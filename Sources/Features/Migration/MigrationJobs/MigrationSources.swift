@@ -71,7 +71,7 @@ final class MigrationSources: ImportDirectory {
                 return RefusingSource(reason: MigrationFault(error).text)
             }
         } catch {
-            throw .slowDown(MigrationFault(error).text)
+            throw .slowDown(.other(MigrationFault(error).text))
         }
     }
 
@@ -88,7 +88,7 @@ final class MigrationSources: ImportDirectory {
             if wanted == known { return }
             note(try await catalogue.change { if $0.id == id { try $0.remember(hidden) } })
         } catch {
-            throw .slowDown(MigrationFault(error).text)
+            throw .slowDown(.other(MigrationFault(error).text))
         }
     }
 
@@ -96,7 +96,7 @@ final class MigrationSources: ImportDirectory {
         do {
             return try await migration().hidden(in: bucket.name)
         } catch {
-            throw .slowDown(MigrationFault(error).text)
+            throw .slowDown(.other(MigrationFault(error).text))
         }
     }
 

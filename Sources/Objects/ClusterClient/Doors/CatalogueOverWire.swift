@@ -5,7 +5,8 @@ import NIOCore
 import ObjectStore
 import SwiftProtobuf
 
-/// The catalogue's door, over the node protocol: finds the range of a bucket, asks its leader.
+/// Implements ``CatalogueDoor`` over the node protocol: finds a bucket's range, and sends the
+/// request to its leader.
 package struct CatalogueOverWire: CatalogueDoor {
     private let client: CatalogueClient
     private let follower: ClusterFollower
@@ -89,11 +90,11 @@ package struct CatalogueOverWire: CatalogueDoor {
 extension CatalogueDoorError {
     fileprivate init(_ error: CatalogueClientError, isCommand: Bool) {
         switch error {
-        case .unavailable(let text), .overloaded(let text): self = .unavailable(text)
-        case .full: self = .unavailable(ObjectStoreError.coordinatorsFull)
+        case .unavailable(let text), .overloaded(let text): self = .unavailable(.other(text))
+        case .full: self = .unavailable(.coordinatorsFull)
         case .uncertain(let text): self = .uncertain(text)
-        // A command whose answer is garbage may have been applied all the same.
-        case .malformed(let text): self = isCommand ? .uncertain(text) : .unavailable(text)
+        // A command whose response cannot be decoded may still have been applied.
+        case .malformed(let text): self = isCommand ? .uncertain(text) : .unavailable(.other(text))
         }
     }
 }

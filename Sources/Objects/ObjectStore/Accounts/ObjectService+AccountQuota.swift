@@ -63,8 +63,8 @@ extension ObjectService {
     }
 
     private static func exceeded(_ account: AccountQuotas.Account) -> ObjectStoreError {
-        .quotaExceeded(
-            "\(ObjectStoreError.accountQuota) of \(account.quota) bytes would be exceeded. Delete "
+        .accountQuotaExceeded(
+            "The bucket owner's account quota of \(account.quota) bytes would be exceeded. Delete "
                 + "objects or versions, abort multipart uploads, or have the quota raised.")
     }
 }

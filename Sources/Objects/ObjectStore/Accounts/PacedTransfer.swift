@@ -54,7 +54,7 @@ package struct MemoryShare: Sendable {
             defer { group.cancelAll() }
             return await group.next() ?? nil
         }
-        guard let reservation else { throw .slowDown(ObjectStoreError.shareInUse) }
+        guard let reservation else { throw .slowDown(.shareInUse) }
         return reservation
     }
 }

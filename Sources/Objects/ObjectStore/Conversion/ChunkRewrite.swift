@@ -103,9 +103,9 @@ struct ChunkRewrite {
             return try await body()
         } catch ObjectStoreError.damaged(let reason) {
             throw Unreadable(reason: reason)
-        } catch ObjectStoreError.slowDown(let reason) where hasNodeDown {
+        } catch ObjectStoreError.slowDown(let cause) where hasNodeDown {
             // A reader throws SlowDown, not damage, while a node that is down might have the data.
-            throw Unreadable(reason: reason)
+            throw Unreadable(reason: cause.description)
         }
     }
 

@@ -177,7 +177,7 @@ struct FragmentSearch {
         let text =
             "chunk \(chunk): fewer than \(layout.profile.dataCount) of its "
             + "\(layout.profile.width) fragments can be read\(answers.joined())"
-        if snapshot.health.isEmpty { return .slowDown(text) }
+        if snapshot.health.isEmpty { return .slowDown(.other(text)) }
         guard !isDeleted, let node = unresponsive(in: snapshot).first else { return .damaged(text) }
         return .slowDown("\(text); a storage node has not responded: \(node)")
     }

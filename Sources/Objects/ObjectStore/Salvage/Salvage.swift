@@ -160,8 +160,8 @@ package struct Salvage: Sendable {
             do {
                 result.action = try await copy(plan, to: key)
             } catch let error as ObjectStoreError {
-                if error == .slowDown(ObjectStoreError.clusterFull) { throw error }
-                if error == .slowDown(ObjectStoreError.coordinatorsFull) { throw error }
+                if error == .slowDown(.clusterFull) { throw error }
+                if error == .slowDown(.coordinatorsFull) { throw error }
                 result.action = .failed
                 result.notes.append(Self.text(error))
             }
@@ -222,7 +222,8 @@ package struct Salvage: Sendable {
     /// The reason of a failure, for operators.
     package static func text(_ error: any Error) -> String {
         switch error as? ObjectStoreError {
-        case .slowDown(let text), .uncertain(let text), .damaged(let text): text
+        case .slowDown(let cause): cause.description
+        case .uncertain(let text), .damaged(let text): text
         case .noSuchBucket: "the bucket for the copies was deleted"
         case .quotaExceeded: "the bucket for the copies has reached its quota"
         case .noSuchUpload: "another salvage aborted the upload of the copy"

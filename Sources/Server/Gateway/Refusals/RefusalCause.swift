@@ -21,20 +21,17 @@ enum RefusalCause: Hashable, Sendable {
         case .quotaExceeded:
             bucket().map { (.quota(bucket: $0), "bucket \($0) would exceed its quota") }
         case .tooManyBuckets: (.bucketLimit, "the cluster has reached its bucket limit")
-        case .slowDown(ObjectStoreError.clusterFull), .slowDown(ObjectStoreError.coordinatorsFull),
-            .slowDown(ObjectStoreError.fenceAdopted):
-            nil
-        case .slowDown(ObjectStoreError.memoryInUse): (.memory, ObjectStoreError.memoryInUse)
-        case .slowDown(ObjectStoreError.clockAhead): (.clockAhead, ObjectStoreError.clockAhead)
-        case .slowDown(let text) where text.hasPrefix(ObjectStoreError.chunkTooOld):
-            (.chunkTooOld, ObjectStoreError.chunkTooOld)
-        case .slowDown(let text) where error.isSourceFailure:
-            (
-                .migrationSource,
-                "the migration's source did not serve them."
-                    + text.dropFirst(ObjectStoreError.sourceFailed.count)
-            )
-        case .slowDown(let text), .uncertain(let text): (.peers, text)
+        case .slowDown(let cause):
+            switch cause {
+            case .clusterFull, .coordinatorsFull, .fenceAdopted: nil
+            case .memoryInUse: (.memory, cause.summary)
+            case .clockAhead: (.clockAhead, cause.summary)
+            case .chunkTooOld: (.chunkTooOld, cause.summary)
+            case .source(let failure):
+                (.migrationSource, "the migration's source did not serve them. Cause: \(failure)")
+            case .shareInUse, .bucketRecreated, .other: (.peers, cause.description)
+            }
+        case .uncertain(let text): (.peers, text)
         default: nil
         }
     }

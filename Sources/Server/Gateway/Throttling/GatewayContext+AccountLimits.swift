@@ -40,7 +40,7 @@ extension GatewayContext {
         }
         do {
             return try await body(request)
-        } catch ObjectStoreError.slowDown(ObjectStoreError.shareInUse) where !Task.isCancelled {
+        } catch ObjectStoreError.slowDown(.shareInUse) where !Task.isCancelled {
             throw refuse(exchange, ticket, by: .bandwidth)
         } catch {
             guard let limit = ticket.refusal else { throw error }

@@ -102,7 +102,9 @@ import Testing
         it.before(nil)
     }
 
-    @Test func `bad objects are reported, leave nothing behind, and stop no other`() async throws {
+    @Test func `bad objects are reported, leave nothing behind, and block no other object`()
+        async throws
+    {
         let it = try await ImportFixture()
         let (bytes, long) = (pattern(20_000), String(repeating: "x", count: 1_025))
         let wrong = ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4]).proto
@@ -164,7 +166,7 @@ import Testing
                 snapshot.health[node]?.isFull = true
             }
         }
-        await #expect(throws: ObjectStoreError.slowDown(ObjectStoreError.clusterFull)) {
+        await #expect(throws: ObjectStoreError.slowDown(.clusterFull)) {
             try await it.pass()
         }
     }

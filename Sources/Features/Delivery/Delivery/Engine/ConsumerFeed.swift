@@ -102,7 +102,8 @@ extension ObjectStoreError {
     /// Of a failed call of the ``ChangeLog``.
     var reason: String {
         switch self {
-        case .slowDown(let text), .uncertain(let text), .damaged(let text): text
+        case .slowDown(let cause): cause.description
+        case .uncertain(let text), .damaged(let text): text
         case .noSuchBucket: "the bucket or its configuration was removed"
         default: "\(self)"
         }

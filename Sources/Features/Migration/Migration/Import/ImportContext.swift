@@ -86,7 +86,7 @@ package struct ImportContext: Sendable {
 
     private static func isTransient(_ error: ObjectStoreError) -> Bool {
         switch error {
-        case .slowDown(ObjectStoreError.clusterFull), .slowDown(ObjectStoreError.coordinatorsFull):
+        case .slowDown(.clusterFull), .slowDown(.coordinatorsFull):
             false
         case .slowDown, .uncertain, .badDigest, .incompleteBody: true
         default: false

@@ -49,7 +49,8 @@ enum ImportFault: Error, Equatable {
             .failed("it has a retention or legal hold, but the bucket has no object lock here")
         case .kms(let error) where error.status < 500:
             .failed("its SSE-KMS key cannot be used: \(error.message)")
-        case .slowDown(let text) where text.hasPrefix(ObjectStoreError.chunkTooOld): .failed(text)
+        case .slowDown(.chunkTooOld(let detail)):
+            .failed(SlowDownCause.chunkTooOld(detail: detail).description)
         case .damaged(let text), .invalidRequest(let text): .failed(text)
         default: nil
         }

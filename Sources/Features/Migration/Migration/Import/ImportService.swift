@@ -78,7 +78,7 @@ package struct ImportService: Sendable {
             return .source(text)
         // The client's own change has not been attempted, and can be retried.
         case ObjectStoreError.uncertain(let text), ObjectStoreError.invalidBucketState(let text):
-            return .slowDown(text)
+            return .slowDown(.other(text))
         default: return error as? ObjectStoreError ?? .slowDown("cancelled")
         }
     }

@@ -33,8 +33,7 @@ extension ImportService {
 }
 
 extension ObjectStoreError {
-    /// The operation continues with local data.
-    static let migrationEnded = source("the migration has ended")
+    static let migrationEnded: Self = .slowDown(.source(.migrationEnded))
 
     init(readingThrough error: SourceError) {
         switch error {

@@ -133,8 +133,8 @@ struct BucketSlice: Sendable {
             probe.limit = 2
             _ = try await source.list(probe)
             return text
-        case ObjectStoreError.damaged(let text), ObjectStoreError.slowDown(let text):
-            return "it cannot be read here: \(text)"
+        case ObjectStoreError.damaged(let text): return "it cannot be read here: \(text)"
+        case ObjectStoreError.slowDown(let cause): return "it cannot be read here: \(cause)"
         case ObjectStoreError.kms(let error): return "it cannot be read here: \(error.message)"
         case let error as ObjectStoreError: return "it cannot be read here: \(error)"
         default: throw error
