@@ -20,7 +20,7 @@ extension FuzzTarget: CustomTestStringConvertible {
     }
 
     @Test(arguments: FuzzTarget.all)
-    func `any input is taken`(target: FuzzTarget) async throws {
+    func `every fuzz target survives the generated inputs`(target: FuzzTarget) async throws {
         let file = try #require(InputFile(of: target))
         let areHeld = await onThread {
             var maker = InputMaker(seeds: target.seeds())
@@ -46,7 +46,9 @@ extension FuzzTarget: CustomTestStringConvertible {
     ]
 
     @Test(arguments: found)
-    func `an input that once stopped a target is taken`(name: String, input: [UInt8]) throws {
+    func `an input that once crashed a fuzz target no longer does`(name: String, input: [UInt8])
+        throws
+    {
         try #require(FuzzTarget.all.first { $0.name == name }).run(input)
     }
 

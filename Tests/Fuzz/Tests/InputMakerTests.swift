@@ -13,7 +13,7 @@ import Testing
         return inputs
     }
 
-    @Test func `inputs are the same each time`() {
+    @Test func `generated inputs are deterministic`() {
         let (once, again) = (inputs(300), inputs(300))
         #expect(once == again)
     }
@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test(arguments: FuzzTarget.all)
-    func `what a target begins with is the same each time`(target: FuzzTarget) {
+    func `a fuzz target's seed inputs are deterministic`(target: FuzzTarget) {
         let (once, again) = (target.seeds(), target.seeds())
         #expect(!once.isEmpty && once == again)
     }

@@ -22,7 +22,7 @@ import Testing
         #expect(action(request) == .administer)
     }
 
-    @Test func `a body can need more than its route`() {
+    @Test func `a request body can require more rights than its route`() {
         func setting(_ name: String) -> AdminAction {
             action("POST /settings", body: #"{"name": "\#(name)", "value": "1"}"#)
         }

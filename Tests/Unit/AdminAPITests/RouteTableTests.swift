@@ -38,7 +38,7 @@ import Testing
         #expect(found.matches(adminAPI.cluster.drain) && found.resource == name && !found.isForced)
     }
 
-    @Test func `a strict body takes the fields of its type`() throws {
+    @Test func `a strict body accepts only the fields of its type`() throws {
         let route = adminAPI.users.create
         #expect(
             try route.decode(Array(#"{"name": "a", "reuseName": true}"#.utf8)).reuseName == true)

@@ -22,7 +22,7 @@ struct FormatTests {
         #expect(source.outcome.withLock { $0 } == "complete")
     }
 
-    @Test func `files are encrypted, each time under another key`() async throws {
+    @Test func `files are encrypted, each time with a different key`() async throws {
         var contents: [[UInt8]] = []
         for second: Int64 in [0, 1] {
             let id = try await fixture.write(FakeSource(second: second)).id
@@ -32,7 +32,7 @@ struct FormatTests {
         #expect(!contents[0].starts(with: "the system range".utf8))
     }
 
-    @Test func `any listed key opens a backup, and no other`() async throws {
+    @Test func `any listed key decrypts a backup, and no other`() async throws {
         try await fixture.write(FakeSource())
         let other = [UInt8](2...33)
         #expect(await restoring(keys: [other, Fixture.key]) == "none")

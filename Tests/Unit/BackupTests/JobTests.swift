@@ -38,7 +38,7 @@ struct JobTests {
     ]
 
     @Test(arguments: faults.indices)
-    func `a broken stream leaves only the earlier backup`(fault: Int) async throws {
+    func `a broken stream leaves only the earlier backup in the target`(fault: Int) async throws {
         let earlier = FakeSource()
         try await fixture.write(earlier)
         let before = fixture.names

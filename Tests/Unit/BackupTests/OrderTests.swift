@@ -26,7 +26,8 @@ struct OrderTests {
         #expect(!fixture.names.contains("\(last)"))
     }
 
-    @Test func `dates of an earlier release that contradict the catalogue need an ID`() async throws
+    @Test func `a backup ID is required if dates of an earlier release contradict the catalogue`()
+        async throws
     {
         let wrong = try await write(second: 9, index: 1, version: FeatureVersion.integrity)
         let last = try await write(second: 5, index: 2, version: FeatureVersion.integrity)

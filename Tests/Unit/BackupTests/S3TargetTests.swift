@@ -64,7 +64,9 @@ struct S3TargetTests {
         #expect(transport.lines.count == 1)
     }
 
-    @Test func `a large file goes in equal parts, and an error in a 200 fails it`() async throws {
+    @Test func `a large file is uploaded in equal parts, and an error in a 200 fails it`()
+        async throws
+    {
         let transport = ScriptedTransport { request, _ in
             if request.target.hasSuffix("?uploads") {
                 return reply(200, "<R><UploadId>u</UploadId></R>")

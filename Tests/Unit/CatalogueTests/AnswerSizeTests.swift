@@ -32,7 +32,7 @@ struct AnswerSizeTests {
         #expect(try answer.serializedData().count < 200)
     }
 
-    @Test mutating func `an answer with bodies ends by its size`() throws {
+    @Test mutating func `a response with bodies is limited by its size`() throws {
         let (create, upload) = make.createUpload("k")
         _ = try store.apply(create)
         let size = Limits.partBytesMax

@@ -58,7 +58,7 @@ struct BackupRecordTests {
         }
     }
 
-    @Test mutating func `a failure to prune is recorded from version 5 on`() throws {
+    @Test mutating func `a failure to prune is recorded from feature version 5 on`() throws {
         try begin("a", after: "")
         try change("a", .completeBytes(1))
         #expect(try change("a", .pruneFailure("in use")) == .invalidCommand)
@@ -67,7 +67,8 @@ struct BackupRecordTests {
         #expect(try records.map(\.pruneFailure) == ["in use"])
     }
 
-    @Test mutating func `a backup with data needs version 4, and no pin afterwards`() throws {
+    @Test mutating func `a backup with data needs feature version 4, and no pin afterwards`() throws
+    {
         for id in ["before", "after"] {
             try apply { ($0.beginBackup.record.id, $0.beginBackup.record.data) = (id, .init()) }
             try apply {

@@ -37,7 +37,7 @@ struct CatalogueRulesTests {
         }
     }
 
-    @Test func `rules that are in force stay, and never fall`() throws {
+    @Test func `the active feature version persists and never decreases`() throws {
         var make = CommandMaker()
         let store = try open("a")
         #expect(store.rules == 1)
@@ -54,7 +54,7 @@ struct CatalogueRulesTests {
         #expect(try open("a").rules == Self.next)
     }
 
-    @Test func `all replicas go over at the same entry`() throws {
+    @Test func `all replicas switch feature version at the same log entry`() throws {
         let log = try entries()
         let (before, after) = (Array(log[..<4]), Array(log[4...]))
         let whole = try open("whole")
@@ -78,7 +78,7 @@ struct CatalogueRulesTests {
         #expect(try late.contentDigest() == digest)
     }
 
-    @Test func `a program that does not know the rules touches nothing`() throws {
+    @Test func `a binary that does not support the feature version changes nothing`() throws {
         let log = try entries()
         let store = try open("new")
         _ = try store.apply(log)
@@ -101,7 +101,7 @@ struct CatalogueRulesTests {
         #expect(try upgraded.contentDigest() == open("new").contentDigest())
     }
 
-    @Test func `the system range has the same gate`() throws {
+    @Test func `the system range enforces the same feature version check`() throws {
         var make = CommandMaker()
         let store = try SystemStore.open(path: scratch.file("system"), rules: .simulatedNext)
         let initialize = make.system {

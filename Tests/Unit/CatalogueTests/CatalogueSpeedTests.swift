@@ -56,7 +56,7 @@ struct CatalogueSpeedTests {
         }
     }
 
-    @Test func `small puts and gets`() throws {
+    @Test func `benchmark of small puts and gets`() throws {
         var make = CommandMaker()
         try load(10_000, batch: 1, make: &make)
         try load(20_000, batch: 16, target: 60, make: &make)
@@ -72,7 +72,7 @@ struct CatalogueSpeedTests {
         }
     }
 
-    @Test func `listings of a million keys`() throws {
+    @Test func `benchmark of listings of a million keys`() throws {
         var make = CommandMaker()
         let count = 1_000_000
         for tenth in 0..<10 {

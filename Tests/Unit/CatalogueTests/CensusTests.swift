@@ -110,7 +110,8 @@ struct CensusTests {
         #expect(try (status.damaged, status.unreadable) == (0, 0))
     }
 
-    @Test mutating func `a census neither replaces nor clears what reading has found`() throws {
+    @Test mutating func `a census neither replaces nor clears damage that a read has found`() throws
+    {
         let chunks = try put("a", chunks: 2)
         try record("a", chunks[0]) { $0.damage = .corrupt }
         try record("a", chunks[1]) { $0.damage = .noCopy }

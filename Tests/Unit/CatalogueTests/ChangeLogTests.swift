@@ -157,7 +157,7 @@ struct ChangeLogTests {
         #expect(try drain().map(\.version) == [pending])
     }
 
-    @Test func `a rule that is put back catches up, but not on what preceded it`() throws {
+    @Test func `a rule that is re-added catches up, but not on changes that preceded it`() throws {
         try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
         try bucket.set(.enabled)
         try bucket.put("existing")

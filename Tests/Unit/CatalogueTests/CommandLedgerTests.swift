@@ -35,7 +35,8 @@ struct CommandLedgerTests {
         return try connection.integer("SELECT count(*) FROM commands") ?? 0
     }
 
-    @Test mutating func `commands are known for the window and refused after it`() throws {
+    @Test mutating func `commands are deduplicated within the window and refused after it`() throws
+    {
         let early = make.putInline("early", "1")
         let first = try store.apply(early)
         // Not quite ten minutes.
@@ -47,7 +48,7 @@ struct CommandLedgerTests {
         #expect(try rowCount() < 600 + 2 * CatalogueLimits.ledgerBlock)
     }
 
-    @Test mutating func `one clock that is ahead makes nobody forget`() throws {
+    @Test mutating func `one clock that is ahead does not expire the ledger's entries`() throws {
         let put = make.put("k")
         let first = try store.apply(put)
         for _ in 0..<600 {
@@ -61,7 +62,10 @@ struct CommandLedgerTests {
     }
 
     /// It takes the window along, but not the right to write from everybody else.
-    @Test mutating func `a clock that is alone for long, and ahead, locks nobody out`() throws {
+    @Test
+    mutating func `a long run of commands from a clock that is ahead blocks no other proposer`()
+        throws
+    {
         let early = make.putInline("early", "1")
         _ = try store.apply(early)
         let day: Int64 = 24 * 3600 * 1000
@@ -91,7 +95,10 @@ struct CommandLedgerTests {
     }
 
     /// For as long as that clock had been ahead, nobody else could write.
-    @Test mutating func `who is behind a clock that was ahead is told what time to take`() throws {
+    @Test
+    mutating func `a command that is too old after a clock jump gets a timestamp to retry with`()
+        throws
+    {
         let start = make.time
         make.time += 24 * 3600 * 1000
         // For longer than commands are remembered.

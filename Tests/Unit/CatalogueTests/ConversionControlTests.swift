@@ -6,7 +6,7 @@ import Testing
 @testable import Catalogue
 
 struct ConversionControlTests {
-    @Test func `the lease changes hands only when it is released or was not renewed`() throws {
+    @Test func `the lease changes owner only when it is released or was not renewed`() throws {
         let scratch = try ScratchDirectory(isInMemory: true)
         let store = try SystemStore.open(path: scratch.file("system"))
         var make = CommandMaker()

@@ -8,7 +8,7 @@ import Testing
 /// The power goes at every write, sync, renaming and removal of a store's files.
 struct CrashPointTests {
     @Test(arguments: CrashScript.all.keys.sorted())
-    func `the power may go at any point and leave anything`(workload: String) throws {
+    func `the store recovers from a power cut at any point`(workload: String) throws {
         guard CrashPlace.isWanted(workload: workload) else { return }
         var check = try CrashCheck(workload)
         try check.run(CrashScript.all[workload]!)

@@ -41,7 +41,9 @@ struct HoldTests {
 
     private var state: ProtoChanges { get throws { try store.changes(since: 0) } }
 
-    @Test mutating func `before its version a command is treated like undecodable bytes`() throws {
+    @Test mutating func `before its feature version a command is treated like undecodable bytes`()
+        throws
+    {
         try apply { $0.raiseRules.version = UInt32(FeatureVersion.firstRelease) }
         _ = try store.writeSnapshot(to: scratch.file("snapshot"))
         let other = try SystemStore.open(path: scratch.file("other"))

@@ -73,7 +73,7 @@ final class IAMTableTests {
         directory[account: account].all(.user).map(\.name)
     }
 
-    @Test func `entities need version 4`() throws {
+    @Test func `entities need feature version 4`() throws {
         #expect(try change("a", put: [user("u")]) == .invalidCommand)
         #expect(try load().accounts.isEmpty)
     }

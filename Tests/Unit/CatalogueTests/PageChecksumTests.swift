@@ -29,7 +29,7 @@ struct PageChecksumTests {
         #expect(try unlessDamaged { try store.writeSnapshot(to: path + ".snapshot") } == nil)
     }
 
-    @Test func `damage to any page gives errors, and never another answer`() throws {
+    @Test func `damage to any page gives errors, and never a wrong result`() throws {
         let sample = try SampleRange()
         var random = SeededRandom(seed: 1)
         for page in sample.pages {

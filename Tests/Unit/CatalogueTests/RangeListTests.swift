@@ -43,7 +43,7 @@ struct RangeListTests {
     }
 
     @Test(arguments: 0..<25 as Range<UInt64>)
-    func `pages agree with the obvious model`(seed: UInt64) throws {
+    func `pages agree with a reference model`(seed: UInt64) throws {
         var make = CommandMaker(seed: seed)
         let alphabet: [UInt8] = [0x2F, 0x61, 0x62, 0x2F, 0x7A, 0xF4]
         var keys: Set<Data> = []
@@ -98,7 +98,7 @@ struct RangeListTests {
         #expect(row.checksumIsComposite)
     }
 
-    @Test func `an entry after which to go on may be anything`() throws {
+    @Test func `a listing can start after any key, stored or not`() throws {
         var make = CommandMaker()
         try fill(["a", "b/1", "b/2", "c", "d/1"].map { Data($0.utf8) }, make: &make)
         #expect(try store.list(after: "b").objects.map(\.key).count == 4)
@@ -115,7 +115,7 @@ struct RangeListTests {
         #expect(try store.list(limit: 4).isTruncated)
     }
 
-    @Test func `keys of nothing but the highest byte end the scan`() throws {
+    @Test func `keys that consist only of 0xFF bytes end the scan`() throws {
         var make = CommandMaker()
         let high = Data([0xFF, 0xFF])
         try fill([high, high + [0xFF], high + [1]], make: &make)
@@ -128,7 +128,7 @@ struct RangeListTests {
         #expect(!page.isTruncated)
     }
 
-    @Test func `a common prefix is passed over, not read`() throws {
+    @Test func `the keys under a common prefix are skipped, not read`() throws {
         var make = CommandMaker()
         try fill(
             (0..<3000).map { Data("dir/\(String(format: "%06d", $0))".utf8) } + [Data("e".utf8)],

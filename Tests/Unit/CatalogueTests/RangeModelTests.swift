@@ -82,7 +82,9 @@ struct RangeModelTests {
     }
 
     @Test(arguments: 0..<12 as Range<UInt64>)
-    func `agrees with a dictionary, however often commands come`(seed: UInt64) throws {
+    func `the store agrees with a dictionary model, however often commands are repeated`(
+        seed: UInt64
+    ) throws {
         let scratch = try ScratchDirectory()
         let store = try RangeStore.open(
             path: scratch.file("range"), range: RangeID(rawValue: 1))
@@ -169,7 +171,7 @@ struct RangeModelTests {
     }
 
     @Test(arguments: 0..<8 as Range<UInt64>)
-    func `replicas end with the same content, however the log is cut`(seed: UInt64) throws {
+    func `replicas end with the same content, however the log is batched`(seed: UInt64) throws {
         let scratch = try ScratchDirectory()
         var random = SeededRandom(seed: seed &+ 99)
         let entries = try Self.log(seed: seed, count: 400).enumerated().map {

@@ -16,7 +16,7 @@ struct RangeObjectTests {
         store = try RangeStore.open(path: scratch.file("range"), range: RangeID(rawValue: 1))
     }
 
-    @Test mutating func `what was put is found, head and body`() throws {
+    @Test mutating func `a stored object is read back with its head and body`() throws {
         let command = make.put("a/b", size: 20 << 20, etag: "x")
         let result = try store.apply(command)
         #expect(result.failure == .none)
@@ -29,7 +29,7 @@ struct RangeObjectTests {
         #expect(try store.get("a/b", bucket: 2).failure == .noSuchKey)
     }
 
-    @Test mutating func `new metadata leaves the body where it is`() throws {
+    @Test mutating func `a metadata update does not move the body`() throws {
         let body = make.chunked(300 << 20)
         let put = make.range {
             $0.putObject.bucket = 1
@@ -79,7 +79,7 @@ struct RangeObjectTests {
         #expect(try store.apply(replace(&make, etag: "x")).failure == .noSuchBucket)
     }
 
-    @Test mutating func `inline bodies of any size come back, the empty one too`() throws {
+    @Test mutating func `inline bodies of any size round-trip, including the empty one`() throws {
         for size in [0, 1, 255, 256, 4096, Limits.inlineBytesMax] {
             let text = String(repeating: "x", count: size)
             #expect(try store.apply(make.putInline("k\(size)", text)).failure == .none)
@@ -118,7 +118,7 @@ struct RangeObjectTests {
         #expect(try store.ask { $0.listGarbage.limit = 1 }.garbage.fenceS == 7)
     }
 
-    @Test mutating func `removed objects leave room in the file`() throws {
+    @Test mutating func `removed objects leave reusable space in the file`() throws {
         let text = String(repeating: "x", count: 8_000)
         for number in 0..<20 { _ = try store.apply(make.putInline("k\(number)", text)) }
         let before = try store.reusableBytes
@@ -142,7 +142,8 @@ struct RangeObjectTests {
         #expect(try store.apply(delete).deletedCount == 1)
     }
 
-    @Test mutating func `a delete counts what was there and queues its chunks`() throws {
+    @Test mutating func `a delete counts the objects that existed and queues their chunks`() throws
+    {
         let put = make.put("a")
         _ = try store.apply(put)
         _ = try store.apply(make.putInline("b", "text"))
@@ -154,7 +155,7 @@ struct RangeObjectTests {
         #expect(usage.objectBytes == 0)
     }
 
-    @Test mutating func `missing copies are queued with the object that names them`() throws {
+    @Test mutating func `missing copies are queued with the object that references them`() throws {
         var put = make.put("a")
         let node = Data(NodeID.random(using: &make.random).bytes)
         put.putObject.missing = [
@@ -182,7 +183,7 @@ struct RangeObjectTests {
         #expect(try store.usage().repairCount == 0)
     }
 
-    @Test mutating func `a command that comes twice is applied once and answers the same`() throws {
+    @Test mutating func `a repeated command is applied once and returns the same result`() throws {
         let put = make.put("k", etag: "1", ifNoneMatch: true)
         let first = try store.apply(put)
         let delete = make.delete("k")
@@ -199,7 +200,7 @@ struct RangeObjectTests {
         #expect(try store.apply(refused).failure == .noSuchKey)
     }
 
-    @Test mutating func `a fence stands only where nothing is, and then for ever`() throws {
+    @Test mutating func `a bucket fence needs an empty bucket, and is permanent`() throws {
         _ = try store.apply(make.put("k", bucket: 7))
         #expect(
             try store.apply(make.range { $0.fenceBucket.bucket = 7 }).failure == .bucketNotEmpty)
@@ -227,7 +228,7 @@ struct RangeObjectTests {
         #expect(try store.apply(make.put("k", bucket: 7)).failure == .noSuchBucket)
     }
 
-    @Test mutating func `what breaks a limit is an invalid command, never a trap`() throws {
+    @Test mutating func `a command that breaks a limit is invalid, and never traps`() throws {
         var commands = [make.range { _ in }, make.put("")]
         commands.append(make.put(String(repeating: "k", count: 1025)))
         commands.append(make.range { $0.putObject.key = Data("no body".utf8) })

@@ -56,7 +56,7 @@ struct RangeRepairTests {
         }
     }
 
-    @Test func `an empty bucket that may have lost its settings is named`() throws {
+    @Test func `an empty bucket that may have lost its settings is reported`() throws {
         let sample = try SampleRange()
         let root = try SQLiteConnection(path: sample.path, mode: .readWrite, cacheKiB: 64)
             .integer("SELECT rootpage FROM sqlite_schema WHERE name = 'bucket_usage'")

@@ -62,7 +62,7 @@ struct RangeUploadTests {
         #expect(try store.apply(late).failure == .noSuchUpload)
     }
 
-    @Test mutating func `the parts from a byte on are found`() throws {
+    @Test mutating func `parts are found by byte offset`() throws {
         let upload = try begin("k")
         for number in 1...30 as ClosedRange<UInt32> {
             _ = try store.apply(
@@ -128,7 +128,7 @@ struct RangeUploadTests {
         #expect(Set(try store.garbage().flatMap(\.chunks)) == Set(expected))
     }
 
-    @Test mutating func `an aborted upload's parts are handed out in batches`() throws {
+    @Test mutating func `an aborted upload's parts are returned in batches`() throws {
         let upload = try begin("k")
         var chunks: [Data] = []
         // 300 parts of 8 chunks each: more than one batch holds.
@@ -169,7 +169,8 @@ struct RangeUploadTests {
         #expect(try store.usage().uploadCount == 0)
     }
 
-    @Test mutating func `uploads are stale when neither they nor a part of them is new`() throws {
+    @Test mutating func `an upload is stale when neither it nor any of its parts is recent`() throws
+    {
         var old: [Data] = []
         for key in ["a", "b", "c"] { old.append(try begin(key)) }
         make.time += 10_000

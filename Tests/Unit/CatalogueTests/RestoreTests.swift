@@ -80,7 +80,7 @@ struct RestoreTests {
         }
     }
 
-    @Test func `it never changes a bucket that clients can use`() throws {
+    @Test func `a restore never changes a bucket that clients can use`() throws {
         try new.put()
         #expect(try step(.open(.init())).failure == .bucketNotEmpty)
         #expect(try step(.discard(true)).failure == .bucketNotEmpty)
@@ -106,7 +106,8 @@ struct RestoreTests {
         #expect(try append([row("b")], at: 1, token: 2) == .none)
     }
 
-    @Test func `its uploads do not go stale, and cancelling queues every chunk`() throws {
+    @Test func `a restore's uploads do not go stale, and cancelling it queues every chunk`() throws
+    {
         var (locked, upload, part) = (row("a"), row("b"), row("b"))
         locked.version.head.legalHold = .on
         part.partOf = Data(count: 16)

@@ -54,7 +54,7 @@ import Testing
         return (differing, rows)
     }
 
-    @Test func `replicas agree whatever their batches, notes and wording`() throws {
+    @Test func `replicas agree despite different batches, notes and stored error texts`() throws {
         let edit = """
             UPDATE facts SET value = x'02' WHERE name = 'note';
             UPDATE commands SET result = x'120178';
@@ -96,7 +96,9 @@ import Testing
         #expect(found.differing == ["later"])
     }
 
-    @Test func `a digest sees its own index, and a read error spoils nothing else`() throws {
+    @Test func `a digest is taken at its own log index, and a read error affects nothing else`()
+        throws
+    {
         let (batched, single) = (try replica("a"), try replica("b"))
         // The root page of a table that the batch does not write to.
         let file = try SQLiteConnection(path: scratch.file("a"), mode: .readOnly, cacheKiB: 64)

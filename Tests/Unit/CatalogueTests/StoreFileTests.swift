@@ -32,7 +32,7 @@ struct StoreFileTests {
         #expect(try store.apply([]).isEmpty)
     }
 
-    @Test func `index and note come back with the content`() throws {
+    @Test func `the applied index and the note persist with the content`() throws {
         let path = scratch.file("a")
         let store = try RangeStore.open(path: path, range: range)
         _ = try store.apply(entries(3), note: [1, 2])
@@ -50,7 +50,7 @@ struct StoreFileTests {
         #expect(again.note == [3])
     }
 
-    @Test func `entries follow without a gap`() throws {
+    @Test func `entries must be applied without a gap`() throws {
         let store = try RangeStore.open(path: scratch.file("a"), range: range)
         _ = try store.apply(entries(2))
         for first in [1, 2, 4] as [UInt64] {
@@ -128,7 +128,7 @@ struct StoreFileTests {
     }
 
     /// Whoever got one ended at it, again and again, while the damaged replica went on.
-    @Test func `a damaged store gives no snapshot, and says why`() throws {
+    @Test func `a damaged store refuses to write a snapshot, and reports why`() throws {
         let path = scratch.file("a")
         let store = try RangeStore.open(path: path, range: range)
         _ = try store.apply(entries(400))
@@ -154,7 +154,7 @@ struct StoreFileTests {
         #expect(!FileManager.default.fileExists(atPath: target))
     }
 
-    @Test func `a copy in steps has none of the commits between them`() throws {
+    @Test func `a stepwise copy excludes the commits made between its steps`() throws {
         let store = try RangeStore.open(path: scratch.file("a"), range: range)
         var later = try entries(300)[...]
         _ = try store.apply(Array(later.prefix(100)))
@@ -172,7 +172,7 @@ struct StoreFileTests {
         #expect(try copy.text("PRAGMA quick_check(1)") == "ok")
     }
 
-    @Test func `questions go on while a snapshot is installed`() async throws {
+    @Test func `queries continue while a snapshot is installed`() async throws {
         let source = try RangeStore.open(path: scratch.file("a"), range: range)
         _ = try source.apply(entries(100))
         let target = try RangeStore.open(path: scratch.file("b"), range: range)
@@ -251,7 +251,7 @@ struct StoreFileTests {
 
     /// Files live longer than programs: who changes the tables makes a new version and the way from
     /// the old one.
-    @Test func `the tables of these versions are these`() throws {
+    @Test func `each schema version has a fixed schema`() throws {
         func digest(_ tables: [String]) -> String {
             Hex.encode(Digest.of(Array(tables.joined(separator: "\n").utf8), .sha256))
         }

@@ -153,7 +153,7 @@ struct SweepModelTests {
     }
 
     @Test(arguments: 0..<16 as Range<UInt64>)
-    func `what is named is never swept, and all else is in the end`(seed: UInt64) throws {
+    func `referenced chunks are never swept, and all others eventually are`(seed: UInt64) throws {
         let world = try World(seed: seed)
         for _ in 0..<600 {
             try world.step()

@@ -22,7 +22,9 @@ struct SweepTests {
         UInt32(1_700_000_000 + seconds)
     }
 
-    @Test mutating func `a chunk is named from its command to the end of its garbage`() throws {
+    @Test mutating func `a chunk is referenced from its commit until its garbage is collected`()
+        throws
+    {
         let put = make.put("k", size: 20 << 20)
         let chunks = put.putObject.body.chunkIDs
         #expect(try store.unnamed(chunks, fence: fence(-10), make: &make).isEmpty)
@@ -36,7 +38,7 @@ struct SweepTests {
         #expect(try store.unnamed(chunks, make: &make) == chunks)
     }
 
-    @Test mutating func `parts are named until each of them is gone`() throws {
+    @Test mutating func `parts stay referenced until each of them is collected`() throws {
         let (create, upload) = make.createUpload("k")
         _ = try store.apply(create)
         var chunks: [[Data]] = []
@@ -64,7 +66,9 @@ struct SweepTests {
         #expect(try store.unnamed(chunks.flatMap { $0 }, make: &make) == chunks.flatMap { $0 })
     }
 
-    @Test mutating func `what was born before the fence is not named any more`() throws {
+    @Test mutating func `a chunk created before the sweep fence can no longer be referenced`()
+        throws
+    {
         let early = make.put("early")
         let late = make.put("late")
         let (create, upload) = make.createUpload("k")
@@ -86,7 +90,9 @@ struct SweepTests {
         #expect(try store.unnamed(early.putObject.body.chunkIDs, make: &make).isEmpty)
     }
 
-    @Test mutating func `only chunks born before the fence are judged`() throws {
+    @Test mutating func `only chunks created before the sweep fence can be reported unreferenced`()
+        throws
+    {
         let old = make.chunk()
         make.time += 60_000
         let new = make.chunk()

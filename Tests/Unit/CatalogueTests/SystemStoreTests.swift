@@ -62,7 +62,9 @@ struct SystemStoreTests {
         ).failure
     }
 
-    @Test mutating func `nothing happens before the cluster is there, and it is made once`() throws
+    @Test
+    mutating func `commands are refused until the cluster is initialized, which happens once`()
+        throws
     {
         #expect(try put(Self.node(1, label: "s1")) == .invalidCommand)
         #expect(try store.changes(since: 0).cluster.isEmpty)
@@ -87,7 +89,7 @@ struct SystemStoreTests {
         #expect(state.revision == 1)
     }
 
-    @Test mutating func `two living nodes do not share a label`() throws {
+    @Test mutating func `two live nodes cannot share a name`() throws {
         try initialize()
         #expect(try put(Self.node(1, label: "s1")) == .none)
         #expect(try put(Self.node(2, label: "s1")) == .duplicateNodeLabel)
@@ -99,7 +101,7 @@ struct SystemStoreTests {
         #expect(try set(9, .lost) == .noSuchNode)
     }
 
-    @Test mutating func `a node changes its address but not its place in the cluster`() throws {
+    @Test mutating func `a node can change its address but not its place in the cluster`() throws {
         try initialize()
         _ = try put(Self.node(1, label: "s1"))
         _ = try set(1, .draining)
@@ -123,7 +125,10 @@ struct SystemStoreTests {
         #expect(try set(1, .member) == .noSuchNode)
     }
 
-    @Test mutating func `gateways lost long ago make room, nodes that kept data do not`() throws {
+    @Test
+    mutating func
+        `long-lost gateways are evicted from a full node table, and nodes with data stay`() throws
+    {
         try initialize()
         #expect(try put(Self.node(1, label: "s1")) == .none)
         #expect(try set(1, .lost) == .none)
@@ -161,7 +166,9 @@ struct SystemStoreTests {
         #expect(try put(gateway(0)) == .none)
     }
 
-    @Test mutating func `who is given up while it drains goes on with that`() throws {
+    @Test mutating func `the catalogue records that a node was draining when it was marked lost`()
+        throws
+    {
         try initialize()
         func isRemembered(_ store: SystemStore) throws -> Bool? {
             try store.changes(since: 0).nodes.first { $0.label == "s1" }?.wasDraining
@@ -187,7 +194,7 @@ struct SystemStoreTests {
         #expect(try isRemembered(store) == false)
     }
 
-    @Test mutating func `partitions change at their epoch or not at all`() throws {
+    @Test mutating func `a partition change applies only at the expected epoch`() throws {
         try initialize()
         for number in 1...4 as ClosedRange<UInt8> {
             _ = try put(Self.node(number, label: "s\(number)"))
@@ -309,7 +316,9 @@ struct SystemStoreTests {
         }.joinTokens.tokens
     }
 
-    @Test mutating func `join tokens are listed, revoked, and go long after they expire`() throws {
+    @Test mutating func `join tokens are listed, revoked, and deleted long after they expire`()
+        throws
+    {
         try initialize()
         #expect(try putToken(1) == .none)
         #expect(try putToken(1) == .invalidCommand)
@@ -330,7 +339,7 @@ struct SystemStoreTests {
         #expect(found.joinToken.role == .gateway)
     }
 
-    @Test mutating func `a file of version 1 learns join tokens`() throws {
+    @Test mutating func `a file of version 1 gains the table of join tokens`() throws {
         try initialize()
         store.close()
         let connection = try SQLiteConnection(
@@ -347,7 +356,7 @@ struct SystemStoreTests {
         old.close()
     }
 
-    @Test mutating func `followers hear of deletions, or get everything`() throws {
+    @Test mutating func `followers receive the deletions, or else the full state`() throws {
         try initialize()
         for id in ["k1", "k2"] {
             _ = try store.apply(
@@ -375,7 +384,7 @@ struct SystemStoreTests {
         try store.apply(make.system { $0.putAccessKey.key = key }).failure
     }
 
-    @Test mutating func `a new seal neither enables a key nor brings it back`() throws {
+    @Test mutating func `re-encrypting an access key neither enables nor recreates it`() throws {
         try initialize()
         let new = ProtoAccessKey.with {
             $0.id = "k"
@@ -396,7 +405,7 @@ struct SystemStoreTests {
         #expect(try store.changes(since: 0).accessKeys.isEmpty)
     }
 
-    @Test mutating func `the deletions kept are bounded`() throws {
+    @Test mutating func `the number of recorded deletions is bounded`() throws {
         try initialize()
         let start = try store.changes(since: 0).revision
         var entries: [CatalogueEntry] = []

@@ -83,7 +83,7 @@ final class UserAndDocumentTests {
         try store.ask { (query: inout ProtoSystemQuery) in query.getDocuments.subject = subject }
     }
 
-    @Test func `before version 3 the store behaves as release 0.1.0`() throws {
+    @Test func `before feature version 3 the store behaves as release 0.1.0`() throws {
         #expect(try createUser("alice") == .invalidCommand)
         #expect(try createKey("K", user: "", policy: "{}") == .invalidCommand)
         #expect(try change(1, put: [document(.policy)]).failure == .invalidCommand)
@@ -113,7 +113,9 @@ final class UserAndDocumentTests {
         #expect(changes.deletedUsers.isEmpty && changes.users.map(\.name) == ["alice"])
     }
 
-    @Test func `a user goes with its keys and their policies, but not before its buckets`() throws {
+    @Test func `a user is deleted with its keys and their policies, but not before its buckets`()
+        throws
+    {
         try upgrade()
         try createUser("alice")
         try createKey("A", user: "alice", policy: "{}")
@@ -132,7 +134,7 @@ final class UserAndDocumentTests {
         #expect(try documents(.accessKey("A")).documents.documents.isEmpty)
     }
 
-    @Test func `resealing neither widens nor revives a restricted key`() throws {
+    @Test func `re-encryption neither widens nor revives a restricted key`() throws {
         try upgrade()
         try createKey("A", user: "", policy: "{}")
         var key = try store.changes(since: 0).accessKeys[0]
@@ -145,7 +147,7 @@ final class UserAndDocumentTests {
         #expect(try run { $0.putAccessKey.key = key }.failure == .noSuchAccessKey)
     }
 
-    @Test func `documents come and go with their bucket, and change only at the given revision`()
+    @Test func `documents are deleted with their bucket, and change only at the given revision`()
         throws
     {
         try upgrade()
@@ -202,7 +204,9 @@ final class UserAndDocumentTests {
     @Test(arguments: [
         ProtoDocumentKind.acceleration, .mfaDelete, .transitionMinimum, .namesRequesters,
     ])
-    func `a kind of version 4 is unknown until then`(kind: ProtoDocumentKind) throws {
+    func `a document kind of feature version 4 is unknown before that version`(
+        kind: ProtoDocumentKind
+    ) throws {
         try upgrade()
         let (new, unknown) = ([document(kind)], try change(1, put: [document(.unknown)]))
         #expect(try change(1, put: new) == unknown)
@@ -241,7 +245,7 @@ final class UserAndDocumentTests {
         #expect(try list("").count == 6)
     }
 
-    @Test func `account limits need version 4, an account and valid values`() throws {
+    @Test func `account limits need feature version 4, an account and valid values`() throws {
         func set(_ account: String, rate: UInt64 = 1) throws -> ProtoCatalogueFailure {
             try run {
                 $0.setAccountLimits.account = account
@@ -257,7 +261,7 @@ final class UserAndDocumentTests {
         #expect(try set("alice", rate: 0) == .invalidCommand)
     }
 
-    @Test func `the default ownership needs version 4 and a known value`() throws {
+    @Test func `the default ownership needs feature version 4 and a known value`() throws {
         func set(_ name: String) throws -> ProtoCatalogueFailure {
             try run { $0.setDefaultOwnership.ownership = name }.failure
         }

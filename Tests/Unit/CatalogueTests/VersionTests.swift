@@ -62,7 +62,7 @@ struct VersionTests {
         #expect(try bucket.set(.enabled) == .noSuchBucket)
     }
 
-    @Test func `an id of another history names nothing`() throws {
+    @Test func `a version id from another history matches no version`() throws {
         let restored = try VersionedBucket()
         restored.make = CommandMaker(seed: 2)
         for one in [bucket, restored] { try one.set(.enabled) }
@@ -149,7 +149,7 @@ struct VersionTests {
         #expect(try bucket.put().failure == .none)
     }
 
-    @Test func `a listing continues behind versions that were deleted meanwhile`() throws {
+    @Test func `a listing continues after versions that were deleted meanwhile`() throws {
         try bucket.put()
         try bucket.set(.enabled)
         for _ in 0..<4 { try bucket.put() }
@@ -170,7 +170,7 @@ struct VersionTests {
     }
 
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
-    func `random changes leave what a list of versions would`(seed: UInt64) throws {
+    func `random changes agree with a model list of versions`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         var model: [String: [Entry]] = [:]
         var written: Set<Data> = []

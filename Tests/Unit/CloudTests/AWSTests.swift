@@ -47,7 +47,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
 @Suite struct AWSTests {
     private let endpoint = CloudEndpoint(isSecure: true, host: "ec2.eu-west-1.amazonaws.com")
 
-    @Test func `a list is asked for as botocore asks`() {
+    @Test func `a list request matches the one that botocore sends`() {
         let request = AWSInstances.list(endpoint, cluster: "c1", token: nil)
         #expect(
             String(decoding: request.body, as: UTF8.self)
@@ -58,7 +58,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
         #expect(String(decoding: next.body, as: UTF8.self).hasSuffix("&NextToken=a%2B%2F%3D"))
     }
 
-    @Test func `a page is read with what matters of it`() throws {
+    @Test func `the relevant fields of a page are parsed`() throws {
         let text = """
             <?xml version="1.0"?>
             <DescribeInstancesResponse xmlns="http://ec2.amazonaws.com/doc/2016-11-15/">
@@ -86,7 +86,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
         #expect(page.nextToken == "n")
     }
 
-    @Test func `pages are followed, also behind an empty one`() async throws {
+    @Test func `pages are followed, even after an empty one`() async throws {
         let world = world { request, _ in
             let body = String(decoding: request.body, as: UTF8.self)
             if body.contains("NextToken=b") { return page(["i-3"]) }
@@ -99,14 +99,14 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
         #expect(list.callCount == 3 && !list.isPartial)
     }
 
-    @Test func `pages without an end are a partial list`() async throws {
+    @Test func `endless pagination yields a partial list`() async throws {
         let world = world { _, _ in page(["i-1"], token: "again") }
         let list = try await AWSClient(shell: world.shell).instances(
             cluster: "c", world.shell.round())
         #expect(list.callCount == CloudLimits.pagesMax && list.isPartial)
     }
 
-    @Test func `expired credentials are fetched anew, once`() async throws {
+    @Test func `expired credentials are fetched again, once`() async throws {
         let good = world { _, index in
             // The first credentials have a number; their token is refused.
             index < 5 ? fault(400, "ExpiredToken") : page(["i-1"])
@@ -124,7 +124,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
         #expect(bad.paths.count { $0.hasSuffix("amazonaws.com/") } == 2)
     }
 
-    @Test func `credentials are kept until five minutes before their end`() async throws {
+    @Test func `credentials are cached until five minutes before they expire`() async throws {
         let world = world { _, _ in page([]) }
         let client = AWSClient(shell: world.shell)
         func ask() async throws -> Int {
@@ -164,7 +164,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
                 "ec2.eu-west-1.amazonaws.com", status: 400, detail: "InvalidParameterValue: m")
         ),
         (.text("<html>"), .malformed("ec2.eu-west-1.amazonaws.com", what: "invalid XML")),
-    ]) func `errors say what to do`(reply: CloudReply, expected: CloudError) async {
+    ]) func `errors state the remedy`(reply: CloudReply, expected: CloudError) async {
         let world = world { _, _ in reply }
         let failure = await error {
             _ = try await AWSClient(shell: world.shell).instances(
@@ -173,7 +173,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
         #expect(failure == expected)
     }
 
-    @Test func `a session that is not known any more is replaced`() async throws {
+    @Test func `a session that is no longer recognized is replaced`() async throws {
         let world = CloudWorld { request, index in
             switch request.target {
             case "/latest/api/token": .success(.text("session-\(index)"))
@@ -189,7 +189,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
         #expect(world.paths.map { $0.prefix(3) } == ["PUT", "GET", "PUT", "GET"])
     }
 
-    @Test func `version 1 of the metadata service is never asked`() async {
+    @Test func `version 1 of the metadata service is never used`() async {
         let world = CloudWorld { _, _ in .success(.text("", status: 403)) }
         let failure = await error {
             _ = try await AWSClient(shell: world.shell).identity(world.shell.round())
@@ -230,7 +230,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
     }
 
     @Test(arguments: 0..<200 as Range<UInt64>)
-    func `no reply stops the process`(seed: UInt64) {
+    func `no response crashes the process`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var body = page(["i-1", "i-2"], token: "t").body
         for _ in 0..<Int.random(in: 1...6, using: &random) {

@@ -29,7 +29,7 @@ private func world(
 @Suite struct AzureTests {
     private let endpoint = CloudEndpoint(isSecure: true, host: "management.azure.com")
 
-    @Test func `lists are of one resource group`() {
+    @Test func `lists are limited to one resource group`() {
         #expect(
             AzureMachines.machines(endpoint, identity).target
                 == "/subscriptions/s-1/resourceGroups/g%201/providers/Microsoft.Compute"
@@ -60,7 +60,7 @@ private func world(
         #expect(throws: CloudError.self) { try AzureMachines.next(link, of: first) }
     }
 
-    @Test func `the next page is asked of the same host`() throws {
+    @Test func `the next page is requested from the same host`() throws {
         let first = AzureMachines.machines(endpoint, identity)
         let next = try AzureMachines.next("https://Management.azure.com:443/y?z=1", of: first)
         #expect(next?.target == "/y?z=1" && next?.endpoint == endpoint)
@@ -68,7 +68,7 @@ private func world(
         #expect(try AzureMachines.next("", of: first) == nil)
     }
 
-    @Test func `machines and addresses are joined without case`() async throws {
+    @Test func `machines and addresses are joined case-insensitively`() async throws {
         let world = world { request, _ in
             if request.target.contains("virtualMachines") {
                 return .text(
@@ -122,7 +122,7 @@ private func world(
         #expect("\(failure!)".contains("lacks Microsoft.Network/networkInterfaces/read; grant it"))
     }
 
-    @Test func `a round goes on where the last one failed`() async throws {
+    @Test func `a round resumes where the last one failed`() async throws {
         let world = world { request, index in
             // 0 identity, 1 token, 2 machines, 3 interfaces, 4 identity, 5 interfaces, …
             request.target.contains("networkInterfaces") && index == 3
@@ -162,7 +162,7 @@ private func world(
         #expect("\(failure!)".contains("DISCOVERY_AZURE_CLIENT_ID"))
     }
 
-    @Test func `a zone has its region before it`() async throws {
+    @Test func `a zone is prefixed with its region`() async throws {
         let world = world { _, _ in .text("") }
         let identity = try await AzureClient(shell: world.shell, clientID: nil).identity(
             world.shell.round())

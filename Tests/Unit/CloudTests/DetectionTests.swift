@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `each cloud answers in its own way`() async {
+    @Test func `each cloud is detected by its metadata response`() async {
         let google = CloudReply.text("p", status: 200, ["metadata-flavor": "Google"])
         #expect(await detected(aws: .text("AQAEAFAKE==")) == .success(.aws))
         #expect(await detected(gcp: google) == .success(.gcp))
@@ -39,7 +39,7 @@ import Testing
         #expect(await detected() == .failure(.noCloud))
     }
 
-    @Test func `strangers are no cloud`() async {
+    @Test func `an unrelated server is not detected as a cloud`() async {
         let page = CloudReply.text("<html><body>welcome to this network</body></html>")
         #expect(await detected(aws: page, gcp: page, azure: page) == .failure(.noCloud))
         let refusal = CloudReply.text("no", status: 404)

@@ -72,7 +72,7 @@ import Testing
         #expect(bodies.last?.contains("LifecycleActionResult=CONTINUE") == true)
     }
 
-    @Test func `AWS: failures pass or are named`() async throws {
+    @Test func `AWS: failures are retried or reported`() async throws {
         let fake = try FakeCloud("aws", state: Self.awsState)
         let clouds = try aws(fake)
         try await fake.set(
@@ -175,7 +175,7 @@ import Testing
         #expect(stolen == .foreignLink("http://127.0.0.1:9"))
     }
 
-    @Test func `the cloud is found out`() async throws {
+    @Test func `the cloud provider is detected`() async throws {
         let fake = try FakeCloud("azure")
         // Somebody listens at the other two, but in another way.
         let clouds = CloudClients(
@@ -189,7 +189,9 @@ import Testing
         #expect(detected == .azure)
     }
 
-    @Test func `a reply has limits`() async throws {
+    @Test func `an oversized response, a timeout and a refused connection are distinct errors`()
+        async throws
+    {
         let fake = try FakeCloud(
             "aws", state: #"{"role": "\#(String(repeating: "r", count: 9000))"}"#)
         let base = try #require(CloudEndpoint(fake.endpoint))

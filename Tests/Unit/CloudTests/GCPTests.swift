@@ -28,7 +28,7 @@ extension CloudReply {
 }
 
 @Suite struct GCPTests {
-    @Test func `a list is asked for in one filter language`() {
+    @Test func `a list request uses a single filter syntax`() {
         let request = GCPInstances.list(
             CloudEndpoints().compute, project: "p-1", cluster: "c1", token: "a/b")
         #expect(request.endpoint.description == "https://compute.googleapis.com")
@@ -39,7 +39,7 @@ extension CloudReply {
                 + "&returnPartialSuccess=true&pageToken=a%2Fb")
     }
 
-    @Test func `a page is read, with zones that are only a warning`() throws {
+    @Test func `a page is parsed, including zones that contain only a warning`() throws {
         let page = try GCPInstances.page(
             .text(
                 """
@@ -60,14 +60,14 @@ extension CloudReply {
         #expect(page.warnings == ["zones/europe-west1-d: UNREACHABLE"])
     }
 
-    @Test func `zones that do not answer make a partial list`() async throws {
+    @Test func `unreachable zones yield a partial list`() async throws {
         let world = world { _, _ in .text(#"{"unreachables":["zones/x"]}"#) }
         let list = try await GCPClient(shell: world.shell).instances(
             cluster: "c", world.shell.round())
         #expect(list.isPartial && list.notes == ["zones/x did not respond"])
     }
 
-    @Test func `a stranger at the metadata address is not believed`() async {
+    @Test func `an unrelated server at the metadata address is not trusted`() async {
         let world = world(flavor: [:]) { _, _ in .text("{}") }
         let failure = await error {
             _ = try await GCPClient(shell: world.shell).instances(
@@ -76,7 +76,7 @@ extension CloudReply {
         #expect(failure == .notThisCloud(.gcp))
     }
 
-    @Test func `a token that is refused is fetched anew, once`() async throws {
+    @Test func `a token that is refused is fetched again, once`() async throws {
         let world = world { request, _ in
             request[header: "authorization"] == "Bearer t1"
                 ? .text(#"{"error":{"message":"expired","status":"UNAUTHENTICATED"}}"#, status: 401)
@@ -87,7 +87,7 @@ extension CloudReply {
         #expect(list.callCount == 2)
     }
 
-    @Test func `a token is used until five minutes before its end`() async throws {
+    @Test func `a token is used until five minutes before it expires`() async throws {
         let world = world { _, _ in .text("{}") }
         let client = GCPClient(shell: world.shell)
         func ask() async throws -> Int {
@@ -110,7 +110,7 @@ extension CloudReply {
             503, "backend",
             .unavailable("compute.googleapis.com", status: 503, detail: "backend: m", after: nil)
         ),
-    ]) func `errors say what to do`(status: Int, reason: String, expected: CloudError) async {
+    ]) func `errors state the remedy`(status: Int, reason: String, expected: CloudError) async {
         let world = world { _, _ in
             .text(
                 #"{"error":{"code":1,"message":"m","errors":[{"reason":"\#(reason)"}]}}"#,

@@ -10,7 +10,7 @@ import Testing
     @Test(arguments: [
         (404, "", false), (200, "InService", false), (200, "Terminated", true),
         (200, "Warmed:Stopped", false), (200, "Terminated\n", true),
-    ]) func `Auto Scaling says where the instance is going`(
+    ]) func `the Auto Scaling target state signals a termination`(
         status: Int, text: String, isEnd: Bool
     ) throws {
         let notice = try AWSLifecycle.notice(state: .text(text, status: status), "h")
@@ -44,7 +44,7 @@ import Testing
         #expect(AWSLaunchHook.state(of: name) == state)
     }
 
-    @Test func `Spot says when`() throws {
+    @Test func `a Spot notice carries the interruption deadline`() throws {
         #expect(try AWSLifecycle.notice(spot: .text("", status: 404), "h") == nil)
         let notice = try AWSLifecycle.notice(
             spot: .text(#"{"action":"terminate","time":"2023-11-14T22:13:20Z"}"#), "h")
@@ -56,7 +56,9 @@ import Testing
     }
 
     @Test(arguments: [(LifecycleResult.safe, "CONTINUE"), (.unsafe, "ABANDON")])
-    func `a hook is answered as it ended`(result: LifecycleResult, word: String) {
+    func `a lifecycle hook is completed with the given result`(
+        result: LifecycleResult, word: String
+    ) {
         let hook = AWSAutoScaling.Hook(name: "h", group: "g 1", instanceID: "i-1")
         let request = AWSAutoScaling.complete(endpoint, hook, result)
         #expect(
@@ -65,7 +67,7 @@ import Testing
                 + "&AutoScalingGroupName=g%201&InstanceId=i-1&LifecycleActionResult=\(word)")
     }
 
-    @Test func `Google says it by two values`() {
+    @Test func `GCP signals a stop and a preemption in two metadata values`() {
         #expect(GCPLifecycle.notice(stopState: .text("", status: 404)) == nil)
         #expect(GCPLifecycle.notice(stopState: .text("PENDING_STOP"))?.kind == .stopping)
         #expect(GCPLifecycle.notice(preempted: .text("FALSE")) == nil)
@@ -80,7 +82,7 @@ import Testing
             notBefore: "Tue, 14 Nov 2023 22:13:20 GMT")
     }
 
-    @Test func `Azure's events concern whoever they name`() {
+    @Test func `an Azure event applies only to the machines that it lists`() {
         let events = [
             event("1", "Terminate", ["vm-2"]), event("2", "Reboot", ["VM-1"]),
             event("3", "Terminate", ["vm-1", "vm-2"]),

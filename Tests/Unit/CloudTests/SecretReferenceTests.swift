@@ -27,7 +27,9 @@ import Testing
         ("azure:https://v.vault.azure.net:8443/secrets/n", "azure:https"),
         ("azure:https://v.vault.azure.net/keys/n", "azure:https"),
         ("azure:https://x@v.vault.azure.net/secrets/n", "azure:https"),
-    ]) func `others are refused with the form to write`(text: String, advice: String) {
+    ]) func `other forms are refused, and the error shows the expected form`(
+        text: String, advice: String
+    ) {
         #expect {
             try SecretReference(text)
         } throws: { error in

@@ -36,7 +36,7 @@ import Testing
         #expect(owners == keys(64).map { LeaseClaim.preferred(for: $0, among: [other, me]) })
     }
 
-    @Test("a holder releases when it is idle, is no longer preferred, or keeps failing")
+    @Test("a gateway releases its lease when idle, no longer preferred, or failing")
     func releases() {
         let rig = SchedulerRig()
         func end(preferred first: NodeID, then later: NodeID, mayYield: Bool = false) -> String? {
@@ -57,7 +57,7 @@ import Testing
         #expect(end(preferred: me, then: me, mayYield: true) == "stalled 120")
     }
 
-    @Test("a new holder keeps the time of a failure until a delivery succeeds")
+    @Test("a new lease owner keeps the time of a failure until a delivery succeeds")
     func health() {
         let rig = SchedulerRig()
         let inherited = ProtoTargetHealth.with { ($0.failure, $0.failingSinceMs) = ("old", 7) }

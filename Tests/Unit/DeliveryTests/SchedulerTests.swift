@@ -75,7 +75,7 @@ import Testing
         #expect(rig.deliveredCount == 300)
     }
 
-    @Test("refusals fit an acknowledgement, and the key goes on")
+    @Test("refusals fit an acknowledgement, and the key's delivery continues")
     func refusals() {
         let rig = SchedulerRig()
         let long = String(repeating: "€", count: 600)
@@ -144,7 +144,7 @@ import Testing
         #expect(rig.delivered["k"]?.last == 2 && rig.scheduler.isIdle)
     }
 
-    @Test("a scan that cannot go on backs off, and ends with its consumer's progress")
+    @Test("a scan that cannot continue backs off, and ends with its consumer's progress")
     func scans() {
         let rig = SchedulerRig(.replication)
         rig.template.progress.scan.startedMs = 1

@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test(arguments: ErasureProfile.all)
-    func `any K slots give all the others`(profile: ErasureProfile) {
+    func `any K slots reconstruct all the others`(profile: ErasureProfile) {
         let data = (0..<profile.dataCount).map { random(70, seed: $0) }
         let all = data + ReedSolomon.encoder(for: profile).computed(count: 70, from: data)
         for mask in 0..<1 << profile.width where mask.nonzeroBitCount == profile.dataCount {

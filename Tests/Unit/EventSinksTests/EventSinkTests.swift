@@ -81,7 +81,7 @@ import Testing
         #expect(properties.filter { expected[$0.key] != nil } == expected)
     }
 
-    @Test func `a server's words are redacted, escaped and cut`() throws {
+    @Test func `a server's error text is redacted, escaped and truncated`() throws {
         let settings = try SinkSettings(definition("redis://h|stream=s|!password=hunter2"), .redis)
         #expect(settings.sanitized("bad hunter2\u{1B}[2J\n") == #"bad [secret]\u001b[2J\n"#)
         #expect(settings.sanitized(String(repeating: "x", count: 9000)).count == 400)

@@ -136,7 +136,8 @@ struct AccessStoreTests {
         #expect(try await policy() == "restored")
     }
 
-    @Test func `an outdated or unavailable document denies, and is not remembered`() async throws {
+    @Test func `an outdated or unavailable document denies access and is not cached`() async throws
+    {
         commit("old", revision: 5)
         watch()
         _ = try await policy()
@@ -165,7 +166,9 @@ struct AccessStoreTests {
         await #expect(throws: S3Error.self) { try await store.policy(ofKey: "K", revision: 5) }
     }
 
-    @Test func `a change is planned again after a concurrent one, but not for ever`() async throws {
+    @Test func `a change is replanned after a concurrent one, a limited number of times`()
+        async throws
+    {
         watch()
         let seen = try await bucket()
         commit("theirs", revision: 5)
@@ -186,7 +189,9 @@ struct AccessStoreTests {
         #expect(error?.code == .operationAborted)
     }
 
-    @Test func `before version 3 nothing is public and nothing can be changed`() async throws {
+    @Test func `before feature version 3 nothing is public and nothing can be changed`()
+        async throws
+    {
         watch(version: FeatureVersion.firstRelease)
         #expect(store.blocksPublicAccess && !store.isActive)
         let error = await #expect(throws: S3Error.self) {

@@ -12,7 +12,7 @@ import Testing
 @testable import Gateway
 
 @Suite struct AdminTests {
-    @Test func `a key is sealed for the cluster and opened again`() throws {
+    @Test func `an access key's secret is encrypted for the cluster and decrypted again`() throws {
         let secrets = [[UInt8](repeating: 1, count: 32), [UInt8](repeating: 2, count: 32)]
         let old = AccessKeys(root: nil, sealKeys: { AccessKeySeal.keys(of: [secrets[1]]) })
         let new = AccessKeys(root: nil, sealKeys: { AccessKeySeal.keys(of: secrets) })
@@ -30,7 +30,9 @@ import Testing
         AccessKeys(root: nil, sealKeys: { [] }).update(["A": key])
     }
 
-    @Test func `a key is sealed anew, so that the older secret can go`() throws {
+    @Test func `an access key is re-encrypted so that the older cluster secret can be retired`()
+        throws
+    {
         let (old, new) = ([UInt8](repeating: 1, count: 32), [UInt8](repeating: 2, count: 32))
         func keys(_ secrets: [UInt8]...) -> AccessKeys {
             AccessKeys(root: nil, sealKeys: { AccessKeySeal.keys(of: secrets) })
@@ -56,7 +58,7 @@ import Testing
         #expect(after.entry("A")?.secret == "word")
     }
 
-    @Test func `a key is known as soon as there is what opens it`() throws {
+    @Test func `an access key is usable as soon as its decryption key is available`() throws {
         let seals = AccessKeySeal.keys(of: [[UInt8](repeating: 1, count: 32)])
         let known = Mutex<[[UInt8]]>([])
         let keys = AccessKeys(root: nil, sealKeys: { known.withLock { $0 } })
@@ -75,7 +77,7 @@ import Testing
         #expect(keys.entry("A")?.secret == "word")
     }
 
-    @Test func `only the root key opens the admin API`() async throws {
+    @Test func `only the root key can use the admin API`() async throws {
         try await GatewayWorld.with { world in
             var key = ProtoAccessKey()
             key.id = "USERKEY"
@@ -101,7 +103,7 @@ import Testing
         }
     }
 
-    @Test func `a report says who leads and what is wrong`() {
+    @Test func `a status report shows the leaders and the problems`() {
         var reply = ProtoStatusReply()
         reply.isSystemLeader = true
         reply.partitionsMoving = 3
@@ -121,7 +123,7 @@ import Testing
         #expect(report.problems.count == 1)
     }
 
-    @Test func `a report names missing copies once they should have been made`() {
+    @Test func `a status report lists missing copies once their repair is overdue`() {
         var group = ProtoGroupStatus()
         group.range = 1
         group.missingCopies = 7
@@ -137,7 +139,7 @@ import Testing
         #expect(late.problems.first?.hasPrefix("7 copies of chunks are missing") == true)
     }
 
-    @Test func `a report names storage nodes that are nearly full`() {
+    @Test func `a status report lists storage nodes that are nearly full`() {
         var state = ClusterState()
         let isTaken = state.apply(
             .with { changes in

@@ -160,7 +160,9 @@ struct AuditLogTests {
     }
 
     @Test(arguments: [AuditLog.Overflow.drop, .block])
-    func `a rejected batch is given up only under drop`(overflow: AuditLog.Overflow) async throws {
+    func `a rejected batch is discarded only under the drop policy`(overflow: AuditLog.Overflow)
+        async throws
+    {
         let rejection = AuditSinkError("400", isRejection: true)
         let sink = ScriptedSink(failures: [rejection, rejection, rejection])
         let log = log(sink, overflow)

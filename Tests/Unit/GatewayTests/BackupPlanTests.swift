@@ -54,7 +54,7 @@ struct BackupPlanTests {
         #expect(!plan.isDue([record(0)], at: minute(9), rotatedMilliseconds: rotated))
     }
 
-    @Test func `failures are retried sooner, with a growing pause`() {
+    @Test func `failures are retried sooner, with a growing backoff`() {
         #expect(plan.isDue([record(0, .failed)], at: minute(1)))
         let failures = Array(repeating: record(0, .failed), count: 3)
         #expect(!plan.isDue(failures, at: minute(3)))
@@ -90,7 +90,7 @@ struct BackupPlanTests {
         #expect(plan.pruned(records, stored: found, newest: id(4)).isEmpty)
     }
 
-    @Test func `the pins of kept backups are extended, and on hold all are kept`() {
+    @Test func `the pins of kept backups are extended, and during a hold all pins are`() {
         let records = [record(0), record(1), record(2), record(3, isScheduled: false)]
         #expect(plan.pinsToExtend(records, at: minute(200), isOnHold: false).isEmpty)
         let later = minute(3 * 24 * 60)
@@ -104,7 +104,7 @@ struct BackupSummaryTests {
         BackupSummary(records: records, pinnedBytes: [:]).status(at: time).problems.joined()
     }
 
-    @Test func `no schedule is no problem, however old the last backup is`() {
+    @Test func `without a schedule, an old last backup is not a problem`() {
         #expect(problem([], at: minute(0)) == "")
         #expect(problem([record(0, isScheduled: false)], at: minute(900_000)) == "")
     }
@@ -127,7 +127,7 @@ struct BackupSummaryTests {
         #expect(problem([first, second, record(2)], at: minute(120)) == "")
     }
 
-    @Test func `a backup that is missing or cannot be read back is not called good`() {
+    @Test func `a backup that is missing or unreadable is not reported as good`() {
         var records = [record(0), record(1)]
         func status(missing: Set<String>) -> BackupStatus {
             BackupSummary(records: records, pinnedBytes: [:])
@@ -187,7 +187,7 @@ struct TargetInspectionTests {
         #expect(absence(records, marker: "b", present: [0, 1]).contains("was replaced"))
     }
 
-    @Test func `the target of an earlier release is known by its backups`() {
+    @Test func `the target of an earlier release is recognized by its backups`() {
         #expect(absence([record(0), record(1)], marker: nil, present: [0]) == "")
         #expect(absence([record(0), record(1)], marker: nil, present: []).contains("is absent"))
         // The first backup after the upgrade records the identity before it writes the marker.

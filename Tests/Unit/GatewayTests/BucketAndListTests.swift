@@ -9,7 +9,7 @@ import Testing
         try XMLReader.read(response.body)
     }
 
-    @Test func `the life of a bucket`() async throws {
+    @Test func `a bucket is created, used and deleted`() async throws {
         try await GatewayWorld.with { world in
             #expect(try await world.ask("HEAD", "/bucket").status == 404)
             let made = try await world.ask("PUT", "/bucket")
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test func `regions and settings`() async throws {
+    @Test func `bucket regions and settings are served`() async throws {
         try await GatewayWorld.with { world in
             func create(_ region: String) async throws -> RawConnection.Response {
                 try await world.ask(
@@ -56,7 +56,7 @@ import Testing
     }
 
     /// As MinIO does, whose clients have been told all sorts of regions.
-    @Test func `without a region of its own a gateway takes any`() async throws {
+    @Test func `a gateway without a configured region accepts any region`() async throws {
         try await GatewayWorld.with(region: nil) { world in
             let root = GatewayWorld.rootKey
             for region in ["minio", "eu-west-1"] {
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    @Test func `listings, page by page`() async throws {
+    @Test func `listings are paginated`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let keys = ["a", "b/1", "b/2", "c d", "é+/x", "z&<>"]
@@ -117,7 +117,7 @@ import Testing
         }
     }
 
-    @Test func `an object has one time, whoever tells it`() async throws {
+    @Test func `HEAD, listings and copy results report the same modification time`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             _ = try await world.ask("PUT", "/bucket/a", body: [1])

@@ -65,13 +65,17 @@ import Wire
     }
 
     /// One clock was a day ahead for a while; all others were locked out for a day.
-    @Test func `a command that is older than the ledger is made newer`() async throws {
+    @Test func `a command that is older than the ledger is retried with a newer timestamp`()
+        async throws
+    {
         let (result, times) = try await propose(isFirstLost: false)
         #expect(result.failure == .none)
         #expect(times == [1_000, Self.forgottenBefore + 1_000])
     }
 
-    @Test func `one that may have run is not proposed as a new one`() async throws {
+    @Test func `a command that may have been applied is not retried with a newer timestamp`()
+        async throws
+    {
         let (result, times) = try await propose(isFirstLost: true)
         #expect(result.failure == .commandTooOld)
         #expect(times == [1_000, 1_000])

@@ -5,7 +5,7 @@ import Testing
 @testable import AdminServer
 
 @Suite struct CatalogueOutlookTests {
-    @Test func `a range is named from four fifths of the supported size`() {
+    @Test func `a range is reported from four fifths of the supported size`() {
         let notes = [79_999_999, 80_000_000, 100_000_001].map {
             CatalogueOutlook.note(on: RangeID(rawValue: 2), objects: $0)
         }
@@ -14,7 +14,7 @@ import Testing
         #expect(notes[2]?.contains("above the supported") == true)
     }
 
-    @Test func `a disk is named if a copy does not fit, or it fills within two weeks`() {
+    @Test func `a disk is reported if a copy does not fit, or it fills within two weeks`() {
         func note(free: UInt64, largest: UInt64 = 10, loss: UInt64 = 0) -> String? {
             CatalogueOutlook.note(
                 on: .with {

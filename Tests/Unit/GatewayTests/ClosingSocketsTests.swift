@@ -5,7 +5,9 @@ import Testing
 @testable import Gateway
 
 @Suite(.timeLimit(.minutes(1))) struct ClosingSocketsTests {
-    @Test func `a gateway is not done while its kernel holds the rest of an answer`() async throws {
+    @Test func `a gateway's shutdown waits while the kernel holds unsent response bytes`()
+        async throws
+    {
         try await GatewayWorld.with { world in
             // More than the client has room for; so little that the kernel takes it at once.
             let body = [UInt8](repeating: 7, count: HTTPLimits.unawaitedBytesMax)
@@ -27,7 +29,7 @@ import Testing
         }
     }
 
-    @Test func `tables that can not be read are not taken for empty ones`() throws {
+    @Test func `unreadable socket tables are not treated as empty`() throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
@@ -48,7 +50,7 @@ import Testing
         ("0100007F:A1B2 0100007F:2328 04 00002000:00000000", 0),
         (": : 04 :", 0),
     ])
-    func `only what is closed and has bytes to send is counted`(line: String, count: Int) {
+    func `only closed sockets with unsent bytes are counted`(line: String, count: Int) {
         let table = "  sl  local_address rem_address   st tx_queue rx_queue\n   0: \(line) 04:00\n"
         #expect(ClosingSockets.count(on: 9000, in: table) == count)
     }

@@ -130,7 +130,7 @@ import Wire
         }
     }
 
-    @Test func `a chunk goes out and comes back, block by block`() async throws {
+    @Test func `a chunk is written and read back, block by block`() async throws {
         let bytes = sealed(20, last: 1000)
         try await withSide { side in
             let node = side.stubs[0].id
@@ -146,7 +146,7 @@ import Wire
         }
     }
 
-    @Test func `what a node answers comes through`() async throws {
+    @Test func `a storage node's error status reaches the caller`() async throws {
         try await withSide { side in
             let stub = side.stubs[0]
             let bytes = sealed(1, last: 0)
@@ -168,7 +168,7 @@ import Wire
         }
     }
 
-    @Test func `a call that breaks off gives what came before`() async throws {
+    @Test func `an interrupted call returns the bytes received so far`() async throws {
         try await withSide { side in
             let stub = side.stubs[0]
             let bytes = sealed(8, last: 0)
@@ -188,7 +188,9 @@ import Wire
         }
     }
 
-    @Test func `silence ends at the deadline, absence at once`() async throws {
+    @Test func `a call fails at the deadline if the node hangs, and at once if it is unknown`()
+        async throws
+    {
         try await withSide { side in
             let stub = side.stubs[0]
             stub.mood.withLock { $0 = .silent }
@@ -209,7 +211,7 @@ import Wire
         }
     }
 
-    @Test func `errands reach the nodes`() async throws {
+    @Test func `discard requests and bad-copy reports reach the nodes`() async throws {
         try await withSide(2) { side in
             let (first, _, _) = side.request(1)
             let (second, _, _) = side.request(1)

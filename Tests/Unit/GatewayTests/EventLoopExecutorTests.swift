@@ -7,7 +7,7 @@ import Testing
 @testable import Gateway
 
 @Suite(.timeLimit(.minutes(2))) struct EventLoopExecutorTests {
-    @Test func `a task stays on its loop except for the work that it sends away`() async throws {
+    @Test func `a task stays on its event loop except for work that it offloads`() async throws {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let task = Task(executorPreference: EventLoopExecutor(loop)) {
             var isOnLoop = [loop.inEventLoop]

@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test(arguments: [(100, 1), (0, 2)])
-    func `a limited number of misses share a fetch`(lifetime: Int, calls: Int) async throws {
+    func `a limited number of cache misses share a fetch`(lifetime: Int, calls: Int) async throws {
         let cache = makeCache(milliseconds: lifetime)
         vault.state.withLock { $0.isPaused = true }
         async let first = refusal(cache)
@@ -87,7 +87,7 @@ import Testing
         #expect(vault.calls == calls)
     }
 
-    @Test func `old keys leave memory`() async {
+    @Test func `old keys are evicted from memory`() async {
         let cache = makeCache()
         for now in 0..<10 as Range<UInt64> {
             #expect(await refusal(cache, "k\(now)", at: now) == nil)

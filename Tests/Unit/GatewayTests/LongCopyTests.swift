@@ -61,7 +61,9 @@ import Testing
         return try XMLReader.read(answer.body).text(of: "UploadId") ?? ""
     }
 
-    @Test func `a client hears of a long copy before it is done`() async throws {
+    @Test func `a client receives the start of the response before a long copy is done`()
+        async throws
+    {
         try await GatewayWorld.with(silenceMax: .milliseconds(10)) { world in
             let connection = try await RawConnection.open(world.port)
             let document = try await copy(world, to: "/bucket/b", on: connection)
@@ -89,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func `so does the copy of a part`() async throws {
+    @Test func `a part copy that fails late also ends the connection`() async throws {
         try await GatewayWorld.with(silenceMax: .milliseconds(10)) { world in
             let upload = "/bucket/k?uploadId=\(try await begin(world))"
             let connection = try await RawConnection.open(world.port)
@@ -101,7 +103,7 @@ import Testing
         }
     }
 
-    @Test func `an upload that can't be completed says so in its document`() async throws {
+    @Test func `a failed upload completion is reported in the response document`() async throws {
         try await GatewayWorld.with(silenceMax: .milliseconds(10)) { world in
             let upload = try await begin(world)
             let part = try await world.ask(

@@ -30,7 +30,7 @@ import Testing
             "POST", "/bucket/k?uploadId=\(upload)", headers, body: Array(document.utf8))
     }
 
-    @Test func `an object in parts`() async throws {
+    @Test func `a multipart upload produces an object`() async throws {
         try await GatewayWorld.with { world in
             let upload = try await begin(world, [("content-type", "a/b"), ("x-amz-meta-x", "1")])
             var tags: [(Int, String)] = []
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test func `what is wrong with parts`() async throws {
+    @Test func `invalid parts and part lists get the matching S3 errors`() async throws {
         try await GatewayWorld.with { world in
             let upload = try await begin(world)
             func put(_ number: String, _ body: [UInt8]) async throws -> RawConnection.Response {
@@ -106,7 +106,7 @@ import Testing
         }
     }
 
-    @Test func `parts are copied, and the whole is summed`() async throws {
+    @Test func `parts are copied, and the whole object is checksummed`() async throws {
         try await GatewayWorld.with { world in
             let upload = try await begin(
                 world,

@@ -12,7 +12,7 @@ import Testing
     }
 
     @Test(arguments: sizes)
-    func `what goes in comes out`(size: Int) async throws {
+    func `an object is read back as it was written`(size: Int) async throws {
         try await GatewayWorld.with { world in
             #expect(try await world.ask("PUT", "/bucket").status == 200)
             let body = pattern(size)
@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test func `one connection serves many requests, also sent at once`() async throws {
+    @Test func `one connection serves many requests, including pipelined ones`() async throws {
         try await GatewayWorld.with { world in
             let connection = try await RawConnection.open(world.port)
             try await connection.send(world.request("PUT", "/bucket"))
@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func `a range is sent only of the object that the client knows`() async throws {
+    @Test func `a range is served only if the object matches If-Range`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let etag = try await world.ask("PUT", "/bucket/k", body: [1, 2, 3])["etag"] ?? ""
@@ -131,7 +131,7 @@ import Testing
         }
     }
 
-    @Test func `conditions on reads and writes`() async throws {
+    @Test func `conditional reads and writes are honoured`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let put = try await world.ask("PUT", "/bucket/k", body: [1, 2, 3])
@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test func `answers are changed as the reader wishes`() async throws {
+    @Test func `a reader can override response headers`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             _ = try await world.ask("PUT", "/bucket/k", body: [1])

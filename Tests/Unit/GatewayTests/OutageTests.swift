@@ -48,13 +48,13 @@ import Testing
             .joined(separator: "\n")
     }
 
-    @Test func `a survivor tells a gateway without state who is missing`() {
+    @Test func `a gateway without state learns the missing coordinators from a survivor`() {
         let text = problems([reply(from: 1)])
         #expect(text.contains("missing: c2 (host2:9000), c3 (host3:9000)"))
         #expect(text.contains("`dstnode recover` on c1"))
     }
 
-    @Test func `coordinators from before a restore are named as such`() {
+    @Test func `coordinators from before a restore are reported as superseded`() {
         var survey = ClusterSurvey([], watched: ClusterState(), isFresh: false)
         let node = NodeID(high: 0, low: 1)
         (survey.superseded, survey.addresses) = ([node], [node: "host1:9000"])

@@ -5,7 +5,9 @@ import Testing
 @testable import Gateway
 
 @Suite struct RefusalTests {
-    @Test func `nothing without a signature but the node's own`() async throws {
+    @Test func `only the health, readiness and metrics endpoints work without a signature`()
+        async throws
+    {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             for target in ["/", "/bucket", "/bucket/k", "/-/admin/v1/keys"] {
@@ -31,7 +33,7 @@ import Testing
         "GET /health HTTP/1.1\r\nconnection: upgrade\r\nupgrade: h2c\r\nhost: x\r\n\r\n",
         "CONNECT x:1 HTTP/1.1\r\nhost: x:1\r\n\r\n",
     ])
-    func `a client that offers another protocol gets its answer and the end`(
+    func `a request to upgrade the protocol gets a response, then the connection closes`(
         _ request: String
     ) async throws {
         try await GatewayWorld.with { world in
@@ -43,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `a head beyond all bounds is answered, and what comes behind it dropped`()
+    @Test func `an oversized request head gets 400, and the remaining bytes are dropped`()
         async throws
     {
         try await GatewayWorld.with { world in
@@ -57,7 +59,7 @@ import Testing
 
     /// More than kernels hold: it waited until it had been idle for 75 seconds.
     @Test(.timeLimit(.minutes(1)))
-    func `a client that sends a head without end is not kept waiting`() async throws {
+    func `a client that sends an endless request head is not kept waiting`() async throws {
         try await GatewayWorld.with { world in
             let connection = try await RawConnection.open(world.port)
             let field = [UInt8](repeating: 0x61, count: 64 << 20)
@@ -66,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func `wrong keys and signatures`() async throws {
+    @Test func `wrong keys and signatures are refused`() async throws {
         try await GatewayWorld.with { world in
             let root = GatewayWorld.rootKey
             for (id, secret, region, code) in [
@@ -81,7 +83,7 @@ import Testing
         }
     }
 
-    @Test func `a body is asked for only after the head is accepted`() async throws {
+    @Test func `100 Continue is sent only after the request head is accepted`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let expect = [("expect", "100-continue"), ("content-length", "5")]
@@ -115,7 +117,7 @@ import Testing
         }
     }
 
-    @Test func `a body that is not what was said is not stored`() async throws {
+    @Test func `a body that does not match its headers is not stored`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let body = Array("hello".utf8)
@@ -135,7 +137,7 @@ import Testing
         }
     }
 
-    @Test func `a client that goes away stores nothing`() async throws {
+    @Test func `nothing is stored if the client disconnects`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let connection = try await RawConnection.open(world.port)
@@ -147,7 +149,7 @@ import Testing
         }
     }
 
-    @Test func `what a client has given up is not done later`() async throws {
+    @Test func `a write that its client abandoned is not committed later`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             world.chunks.hold()
@@ -164,7 +166,7 @@ import Testing
         }
     }
 
-    @Test func `limits of sizes`() async throws {
+    @Test func `size limits are enforced`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let long = String(repeating: "k", count: 1025)
@@ -186,7 +188,7 @@ import Testing
         }
     }
 
-    @Test func `garbage closes the connection and harms nobody`() async throws {
+    @Test func `a malformed request closes only its own connection`() async throws {
         try await GatewayWorld.with { world in
             for text in [
                 "GET / HTTP/1.1\r\nno colon here\r\n\r\n", "GET\r\n\r\n",
@@ -200,7 +202,7 @@ import Testing
         }
     }
 
-    @Test func `a gateway that hears nothing refuses`() async throws {
+    @Test func `a gateway that has lost contact with the coordinators returns 503`() async throws {
         try await GatewayWorld.with { world in
             world.setFresh(false)
             let response = try await world.ask("GET", "/")
@@ -208,7 +210,7 @@ import Testing
         }
     }
 
-    @Test func `too many requests at once are told to slow down`() async throws {
+    @Test func `too many concurrent requests get SlowDown`() async throws {
         try await GatewayWorld.with(inFlightMax: 1) { world in
             _ = try await world.ask("PUT", "/bucket")
             let slow = try await RawConnection.open(world.port)

@@ -4,7 +4,7 @@ import Testing
 @testable import Gateway
 
 @Suite struct RequestMetricsTests {
-    @Test func `errors are told apart by whose fault they are`() {
+    @Test func `errors are classified as client, throttling or server errors`() {
         typealias Kind = RequestMetrics.ErrorKind
         #expect(Kind(status: 200, code: "") == nil)
         #expect(Kind(status: 304, code: "NotModified") == nil)

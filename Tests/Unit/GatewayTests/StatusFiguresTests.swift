@@ -75,7 +75,7 @@ import Testing
         #expect(RoomReport.usableBytes(free: [1_000, 1_000], copies: 3) == 0)
     }
 
-    @Test func `the node whose clock is off is the one that is reported`() {
+    @Test func `the node with the skewed clock is the one that is reported`() {
         let nodes = ids(1, 2, 3, 4)
         func problems(_ skews: Int64...) -> [NodeID: String] {
             ClockReport.problems(of: Dictionary(uniqueKeysWithValues: zip(nodes, skews)))

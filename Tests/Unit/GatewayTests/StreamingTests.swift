@@ -36,7 +36,7 @@ import Testing
     }
 
     @Test(arguments: ChecksumAlgorithm.allCases)
-    func `every framing with every checksum`(algorithm: ChecksumAlgorithm) async throws {
+    func `every body framing works with every checksum`(algorithm: ChecksumAlgorithm) async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             if let version = algorithm.featureVersion {
@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test func `signed chunks, and what happens to them on the way`() async throws {
+    @Test func `signed chunks are accepted, and refused if corrupted or truncated`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             let mode = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD"
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test func `presigned requests`() async throws {
+    @Test func `presigned requests are served`() async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             func ask(
@@ -104,7 +104,9 @@ import Testing
         }
     }
 
-    @Test func `a presigned URL asks for what headers would`() async throws {
+    @Test func `a presigned URL's query parameters act like the corresponding headers`()
+        async throws
+    {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             func put(

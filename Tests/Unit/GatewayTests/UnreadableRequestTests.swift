@@ -20,7 +20,9 @@ import Testing
     }
 
     /// An earlier request was cut off, complete as it was.
-    @Test func `a connection ends after its answers, and waits for them without reading`() throws {
+    @Test func `after a parse error, a connection stops reading and closes after its responses`()
+        throws
+    {
         let reads = Reads()
         let channel = EmbeddedChannel()
         let pipeline = channel.pipeline.syncOperations
@@ -49,7 +51,9 @@ import Testing
         #expect(throws: HTTPParserError.invalidMethod) { try channel.throwIfErrorCaught() }
     }
 
-    @Test func `an upload is stored though its client sends more than it said`() async throws {
+    @Test func `an upload is stored even if its client sends more than the declared length`()
+        async throws
+    {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
             world.chunks.hold()

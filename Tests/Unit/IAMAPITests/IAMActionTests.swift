@@ -63,7 +63,7 @@ struct IAMActionTests {
         #expect(try model.run("\(get):8443").texts("Url") == ["https://idp.example:8443"])
     }
 
-    @Test func `what is in use is not deleted`() throws {
+    @Test func `an entity that is in use is not deleted`() throws {
         let (user, group, policy) = (
             "User&UserName=ann", "Group&GroupName=g", "Policy&\(ownPolicy)"
         )
@@ -106,7 +106,8 @@ struct IAMActionTests {
         #expect(ids == ["v6", "v4", "v3", "v2", "v1"])
     }
 
-    @Test func `tenants leave keys for others and for administrators`() throws {
+    @Test func `a tenant cannot use up the access keys of other tenants and administrators`() throws
+    {
         for _ in 1..<IAMLimits.keysPerAccountMax { model.addKey(of: "acme") }
         try model.run("CreateAccessKey")
         model.refuses("CreateAccessKey&UserName=ann", .limitExceeded)

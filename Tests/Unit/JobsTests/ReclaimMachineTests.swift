@@ -68,7 +68,9 @@ struct ReclaimMachineTests {
     }
 
     @Test(arguments: Copy.allCases, Copy.allCases)
-    func `a run that follows two crashes ends as one without`(first: Copy, second: Copy) {
+    func `a run after two crashes ends in the same state as an uninterrupted one`(
+        first: Copy, second: Copy
+    ) {
         for request in Self.requests {
             var whole = Drives([first, second])
             let count = whole.run(request).count
@@ -83,7 +85,7 @@ struct ReclaimMachineTests {
         }
     }
 
-    @Test func `only a finished take-over with equal copies leaves nothing`() {
+    @Test func `only a finished takeover with equal copies also removes the metadata`() {
         var drives = Drives([.equal, .equal])
         _ = drives.run(.init())
         #expect(drives.keys.isEmpty && drives.hasMetadata)
@@ -91,7 +93,7 @@ struct ReclaimMachineTests {
         #expect(!drives.hasMetadata)
     }
 
-    @Test func `a run that deletes nothing keeps the way back`() {
+    @Test func `a refused or dry run deletes nothing, so a rollback stays possible`() {
         let refusals: [(ReclaimMachine.Situation, ReclaimMachine.Refusal?)] = [
             (.init(isFinished: true), .filesMustStay), (.init(lacksConsent: true), .noConsent),
             (.init(lacksDrive: true), .missingDrive), (.init(isCancelled: true), .cancelled),

@@ -23,7 +23,7 @@ struct StoredHeadersTests {
         #expect(lost("content-disposition", [0xE9], header: "\u{FFFD}") == "content-disposition")
     }
 
-    @Test func `a header that the copy does not know counts as lost`() {
+    @Test func `a header that the import does not recognize counts as lost`() {
         #expect(lost("x-minio-meta-a", [0x61], metadata: "a") == nil)
         for name in ["x-minio-meta-a", "x-amz-meta-a", "future-header"] {
             #expect(lost(name, [0x61]) == name)

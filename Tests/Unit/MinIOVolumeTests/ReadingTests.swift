@@ -90,7 +90,7 @@ struct ReadingTests {
         #expect(try await one.store().get("k") == [1, 2, 3])
     }
 
-    @Test func `what cannot be read is listed and fails`() async throws {
+    @Test func `an unreadable object is listed, and reading it fails`() async throws {
         for name in ["compression", "server-side-encryption-sealed-key", "transition-status"] {
             try one.put(name, [TestVersion(metadata: ["X-Minio-Internal-\(name)": "complete"])])
         }
@@ -107,7 +107,7 @@ struct ReadingTests {
         for key in keys { #expect(await failure { try await store.get(key) } == "unreadable") }
     }
 
-    @Test func `no name leads out of a bucket, or to another key`() async throws {
+    @Test func `no name escapes its bucket or resolves to another key`() async throws {
         try one.put("secret", bucket: ".minio.sys")
         for key in ["a/b", "a/"] { try one.put(key) }
         #expect(symlink("../.minio.sys", "\(one.root)/0/bucket/link") == 0)
@@ -126,7 +126,7 @@ struct ReadingTests {
     }
 
     @Test(arguments: ["0", "0/bucket", "0/.minio.sys/format.json"])
-    func `a drive that is lost later is not empty`(path: String) async throws {
+    func `a drive that is lost later is not treated as empty`(path: String) async throws {
         try one.putSystem("buckets/bucket/.metadata.bin", ["Created": WallTime(milliseconds: 0)])
         let store = try one.store()
         try one.delete(path)
@@ -169,7 +169,7 @@ struct ReadingTests {
         #expect(try await one.store().document("policy", of: "bucket") == .absent)
     }
 
-    @Test func `damaged settings are not absent`() async throws {
+    @Test func `damaged settings are not treated as absent`() async throws {
         let store = try one.store()
         #expect(try await store.document("object-lock", of: "bucket") == .absent)
         try one.write("0/.minio.sys/buckets/bucket/.metadata.bin/xl.meta", [])

@@ -31,7 +31,7 @@ struct AuditSettingTests {
         #expect(!(loaded.report + "\(loaded.configuration)").contains("hush"))
     }
 
-    @Test func `a setting of another sink is warned of`() throws {
+    @Test func `a setting of another sink causes a warning`() throws {
         let warnings = try loadGateway(["AUDIT_ROTATE_KEEP": "3"]).warnings
         #expect("\(warnings)".contains("AUDIT_ROTATE_KEEP: has no effect"))
     }

@@ -58,7 +58,7 @@ private enum JoinTokenText {
         #expect(loaded.warnings.isEmpty)
     }
 
-    @Test func `a flag beats the environment beats YAML beats the default`() throws {
+    @Test func `the precedence is flag, environment, YAML, default`() throws {
         let directory = try TemporaryDirectory()
         let yaml = try directory.file(
             "node.yaml", "zone: yaml\ncluster_name: yaml\nlog_level: debug\n")
@@ -119,7 +119,7 @@ private enum JoinTokenText {
         #expect(configuration.zone == "default")
     }
 
-    @Test func `an unknown key is named with its line and what was meant`() throws {
+    @Test func `an unknown key is reported with its line and a suggestion`() throws {
         let directory = try TemporaryDirectory()
         let yaml = try directory.file(
             "node.yaml",
@@ -135,7 +135,7 @@ private enum JoinTokenText {
             ])
     }
 
-    @Test func `everything that is wrong is said at once`() throws {
+    @Test func `all problems are reported at once`() throws {
         let found = try problems(
             flags: ["listen_address": "0.0.0.0"],
             environment: [
@@ -214,7 +214,7 @@ private enum JoinTokenText {
         #expect(try load(environment: environment).warnings.map(\.description) == refused)
     }
 
-    @Test func `variables of the scripts and of others are none of our business`() throws {
+    @Test func `variables of the scripts and of other software are ignored`() throws {
         let environment = [
             "DST_HOME": "/x", "DST_CAPACITY": "1GB", "DST_TESTS": "1", "NODE_OPTIONS": "x",
             "DST_CLUSTER_SEEDS": "9", "DST_CLUSTER_SECONDS": "9",
@@ -236,7 +236,7 @@ private enum JoinTokenText {
         #expect(loaded.report.contains("AKEXAMPLE"))
     }
 
-    @Test func `sled is another word for the default, with a warning`() throws {
+    @Test func `sled is an alias of the default backend, with a warning`() throws {
         let loaded = try load(
             environment: coordinator.merging(["STORAGE_BACKEND": "sled"]) { $1 })
         #expect(loaded.warnings.count == 1)
@@ -270,7 +270,7 @@ private enum JoinTokenText {
         #expect(missing.first?.contains("can't be read") == true, "\(missing)")
     }
 
-    @Test func `a secret comes from the service manager where nobody else gives it`() throws {
+    @Test func `a secret comes from the service manager if no other source sets it`() throws {
         let directory = try TemporaryDirectory()
         let file = try directory.file("cluster-secret", otherSecret + "\n")
         // A unit names the secrets of all roles; those of others are empty.
@@ -374,7 +374,7 @@ private enum JoinTokenText {
         #expect(try problems(environment: wrong).count == 1)
     }
 
-    @Test func `a slip of the pen is found, nonsense is not`() {
+    @Test func `a typo gets a suggestion, and an unrelated word does not`() {
         let words = ["seed_nodes", "s3_region", "zone"]
         #expect(Suggestion.nearest(to: "sede_nodes", among: words) == "seed_nodes")
         #expect(Suggestion.nearest(to: "region", among: words) == nil)

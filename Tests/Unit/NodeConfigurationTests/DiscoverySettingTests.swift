@@ -71,21 +71,21 @@ private func problems(_ more: [String: String]) throws -> [String] {
             "no such setting; known: DISCOVERY_METHOD, DISCOVERY_DNS_NAMES"
         ),
         (["DISCOVERY_AZURE_CLIENT": "x"], "did you mean DISCOVERY_AZURE_CLIENT_ID?"),
-    ]) func `what can't work is refused with what to write`(
+    ]) func `an unworkable setting is refused with the remedy`(
         settings: [String: String], text: String
     ) throws {
         let problems = try problems(settings)
         #expect(problems.contains { $0.contains(text) }, "\(problems)")
     }
 
-    @Test func `what a platform names after its services is nobody's setting`() throws {
+    @Test func `variables that a platform derives from service names are ignored`() throws {
         _ = try load([
             "DISCOVERY_METHOD": "cloud", "DISCOVERY_SERVICE_HOST": "10.0.0.1",
             "DISCOVERY_PORT_80_TCP": "x", "DISCOVERY_URL": "x",
         ])
     }
 
-    @Test func `what is not used is said`() throws {
+    @Test func `an unused setting causes a warning`() throws {
         let loaded = try load([
             "DISCOVERY_METHOD": "cloud", "SEED_NODES": "a:9000", "DISCOVERY_DNS_NAMES": "c:9000",
         ])

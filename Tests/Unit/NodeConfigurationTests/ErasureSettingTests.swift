@@ -17,7 +17,7 @@ struct ErasureSettingTests {
         ).configuration.erasureCoding
     }
 
-    @Test func `the default is told apart from a value`() throws {
+    @Test func `the default is distinguished from an explicit value`() throws {
         #expect(try load([:]) == nil)
         #expect(try load(["ERASURE_CODING": "OFF"]) == .off)
         #expect(try load(["ERASURE_CODING": "3+2"])?.description == "3+2")

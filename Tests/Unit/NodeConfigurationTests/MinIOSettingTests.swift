@@ -141,7 +141,7 @@ struct MinIOSettingTests {
         #expect(node.dataPath.hasSuffix("/.dstorage") && node.settings[.http.corsOrigins] == ["*"])
     }
 
-    @Test func `the variant's own volume gives way to a mounted one`() throws {
+    @Test func `a mounted volume takes precedence over the image's anonymous volume`() throws {
         for (volumes, drive) in [(["/data"], "/data"), (["/data", "/export"], "/export")] {
             let loaded = try load(
                 nil, "DEFAULTS_PROFILE=minio", volumes: volumes, isDataAnonymous: true)
@@ -174,7 +174,7 @@ struct MinIOSettingTests {
         #expect("\(shared.warnings)".contains("an application's env_file"))
     }
 
-    @Test func `a hidden node is never passed over`() throws {
+    @Test func `a node in a hidden directory is never overlooked`() throws {
         let directory = try TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }
         for name in ["d1/.dstorage", "d2", "d3/gateway"] {
@@ -189,14 +189,14 @@ struct MinIOSettingTests {
         #expect(refusal { try load(command) }.contains("holds two nodes"))
     }
 
-    @Test func `service links are passed over`() throws {
+    @Test func `service link variables are ignored`() throws {
         let links =
             "MINIO_PORT=tcp://127.0.0.1:1 MINIO_SERVICE_HOST=127.0.0.1 MINIO_KMS_SERVICE_PORT=1 "
             + "MINIO_KMS_PORT_1_TCP_PROTO=tcp"
         #expect(try load(nil, links).warnings.isEmpty)
     }
 
-    @Test func `a single role neither reads nor refuses them`() throws {
+    @Test func `a single-role node neither reads nor refuses MinIO's variables`() throws {
         let key = "00112233445566778899aabbccddeeff0123456789abcdeffedcba9876543210"
         let loaded = try load(
             nil,

@@ -37,14 +37,14 @@ struct StoredMinIOSettingTests {
         "audit_webhook endpoint=u", "api root_access=on requests_max=0",
         "notify_amqp enable=off url=u",
     ])
-    func `defaults and what is switched off need no word`(line: String) {
+    func `defaults and disabled settings are not reported`(line: String) {
         #expect(settings(line).refusals.isEmpty && settings(line).ignored.isEmpty)
     }
 
     @Test(arguments: [
         "site region=secret", "future key=secret", "notify_amqp enable=on url=secret",
     ])
-    func `any other setting is named without its value`(line: String) {
+    func `any other setting is reported without its value`(line: String) {
         let text = "\(settings(line).ignored)"
         #expect(text.contains(line.prefix { $0 != " " }) && !text.contains("secret"))
     }
@@ -64,7 +64,7 @@ struct StoredMinIOSettingTests {
         #expect(found.ignored.isEmpty)
     }
 
-    @Test func `the stored part of a target that variables declare is named`() {
+    @Test func `the stored part of a target that variables declare is reported`() {
         let found = settings(
             "notify_webhook:a auth_token=t",
             "MINIO_NOTIFY_WEBHOOK_ENABLE_a=on MINIO_NOTIFY_WEBHOOK_ENDPOINT_a=http://a")

@@ -124,7 +124,7 @@ private func utf16(_ text: String) -> [UInt8] {
         #expect(found.contains { $0.contains(#"'/da\u200bta'"#) }, "\(found)")
     }
 
-    @Test func `a node that already lives in a padded directory stays there`() throws {
+    @Test func `a node whose data is in a whitespace-padded directory keeps using it`() throws {
         let directory = try TemporaryDirectory()
         let path = directory.path + "/data"
         func createNode(_ name: String) throws {

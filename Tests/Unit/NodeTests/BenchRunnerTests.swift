@@ -122,7 +122,7 @@ private final class TinyHandler: ChannelInboundHandler {
         }
     }
 
-    @Test func `a server that is not there is a failure, not a hang`() async throws {
+    @Test func `an unreachable server is a failure, not a hang`() async throws {
         let runner = try await runner(HostPort(host: "127.0.0.1", port: 1))
         let result = try await runner.run(
             BenchPhase(

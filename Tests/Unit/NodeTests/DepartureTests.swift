@@ -53,7 +53,7 @@ private final class Watch: LifecycleWatch {
             deadline: deadline.map { WallTime(milliseconds: $0) })
     }
 
-    @Test func `nothing is said before leaders and load balancers had time`() {
+    @Test func `no verdict is given until leaders and load balancers have had time to react`() {
         let (watch, _) = watch(notice())
         #expect(watch.decide(notice(), nil, since: clocks.monotonic) == nil)
         let begun = clocks.monotonic
@@ -61,7 +61,7 @@ private final class Watch: LifecycleWatch {
         #expect(watch.decide(notice(), nil, since: begun) == .safe)
     }
 
-    @Test func `who holds something is never called safe`() {
+    @Test func `a node with a departure blocker is never reported as safe`() {
         let (watch, _) = watch(notice())
         let begun = clocks.monotonic
         clocks.advance(DepartureLimits.settleMilliseconds)
@@ -76,7 +76,7 @@ private final class Watch: LifecycleWatch {
         #expect(watch.decide(notice(), "it holds", since: begun) == .unsafe)
     }
 
-    @Test func `the cloud is answered once`() async throws {
+    @Test func `the cloud's notice is acknowledged once`() async throws {
         let (watch, cloud) = watch(notice())
         let running = Task { await watch.run() }
         while cloud.answers.withLock({ $0.isEmpty }) {
@@ -90,7 +90,7 @@ private final class Watch: LifecycleWatch {
         #expect(cloud.answers.withLock { $0 } == [.safe])
     }
 
-    @Test func `nobody counts on a node any more when the cloud hears that it may go`()
+    @Test func `the shutdown notice is sent before the cloud's notice is acknowledged`()
         async throws
     {
         let cloud = Watch(notice())
@@ -114,7 +114,7 @@ private final class Watch: LifecycleWatch {
         #expect(answersBefore.withLock { $0 } == [0])
     }
 
-    @Test func `a restart is no departure`() async throws {
+    @Test func `a restart is not a departure`() async throws {
         let (watch, cloud) = watch(LifecycleNotice(kind: .maintenance, detail: "reboot"))
         let running = Task { await watch.run() }
         clocks.advance(DepartureLimits.settleMilliseconds)

@@ -19,7 +19,7 @@ import Testing
         return found
     }
 
-    @Test func `peers stand in order, and nobody is silent about the rest`() {
+    @Test func `peers are sorted, and skipped peers and failed sources are reported`() {
         let outcomes = [
             DiscoveryOutcome(name: "dns", result: .failure(.unavailable("down"))),
             DiscoveryOutcome(name: "aws", result: .success(found())),
@@ -34,13 +34,13 @@ import Testing
             ])
     }
 
-    @Test func `a flag names the output`() throws {
+    @Test func `a flag selects the output format`() throws {
         #expect(try DiscoverCommand.parse([]).output == .text)
         #expect(try DiscoverCommand.parse(["--output", "json"]).output == .json)
         #expect(throws: (any Error).self) { try DiscoverCommand.parse(["--output", "yaml"]) }
     }
 
-    @Test func `figures name their source`() {
+    @Test func `metrics are labelled with their source`() {
         var report = DiscoveryReport(sources: [])
         var source = DiscoveryReport.Source(name: "aws")
         source.error = "down"

@@ -4,7 +4,7 @@ import Testing
 @testable import NodeAssembly
 
 struct DiskMachineTests {
-    @Test func `disks come, go, hang and are swapped, and the process crashes anywhere`() {
+    @Test func `the machine survives added, removed, hung and swapped disks, and any crash`() {
         var starts = 0
         for seed in 1...max(supervisorSeeds, 1_000) {
             var shelf = SimulatedShelf(seed: seed)

@@ -38,7 +38,7 @@ private final class Disk: Sendable {
         while !isTrue() { try await Task.sleep(for: .milliseconds(1)) }
     }
 
-    @Test func `a disk that does not answer is a problem until it does`() async throws {
+    @Test func `an unresponsive disk is a problem until it responds`() async throws {
         let probe = DiskProbe(clocks: clocks) { [disk] () throws(DurableFileError) in
             try disk.write()
         }

@@ -34,7 +34,7 @@ struct DiskRulesTests {
         #expect(rules.mountProblem(of: disk(1, on: 4), among: [mounted]) == nil)
     }
 
-    @Test func `a trial allows a shared file system and no other conflict`() {
+    @Test func `trial mode allows a shared file system and no other conflict`() {
         let first = disk(1, on: 2, cluster: 7)
         #expect(rules.conflict(first, disk(2, on: 3)) == nil)
         #expect(rules.conflict(first, disk(2, on: 2)) != nil)

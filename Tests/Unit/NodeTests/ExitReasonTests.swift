@@ -14,7 +14,7 @@ import Wire
 @Suite struct ExitReasonTests {
     private struct Other: Error {}
 
-    @Test func `what somebody must change ends with 78`() {
+    @Test func `an error that needs an operator exits with code 78`() {
         let errors: [any Error] = [
             DataDirectoryError.full(path: "/d"), DataDirectoryError.readOnly(path: "/d"),
             PortListenerError.addressInUse("0.0.0.0:9000"), TrustError.badSecret("too short"),
@@ -33,7 +33,7 @@ import Wire
         }
     }
 
-    @Test func `what may pass ends with 75, what failed with 1`() {
+    @Test func `a transient error exits with code 75, and any other failure with 1`() {
         let taken = ExitReason(HeartbeatRefused(reason: "NODE_ID 's1' belongs", isFinal: false))
         #expect(taken.exitCode.rawValue == 75)
         #expect(taken.description == "NODE_ID 's1' belongs")
@@ -47,7 +47,7 @@ import Wire
         for error in errors { #expect(ExitReason(error).exitCode.rawValue == 1, "\(error)") }
     }
 
-    @Test func `the reason says what to do`() {
+    @Test func `the exit reason states the remedy`() {
         let damaged = ExitReason(
             RaftHostError.log(.corrupt(file: "1.log", offset: 7, what: "checksum")))
         #expect(damaged.description.contains("1.log"))

@@ -56,7 +56,7 @@ private final class Hook: LaunchHook, Clocks {
         #expect(await hook.run { _ in false } == ["heartbeat 20"])
     }
 
-    @Test func `an instance that is not listed yet asks again`() async {
+    @Test func `an instance that is not listed yet polls again`() async {
         let hook = Hook {
             $0 < 100 ? .failure(.notFound("group")) : .success($0 < 130 ? .pending : .waiting)
         }

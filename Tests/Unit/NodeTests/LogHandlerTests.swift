@@ -26,7 +26,7 @@ private func logger(_ format: LineLogHandler.Format, into lines: Lines) -> Logge
 }
 
 @Suite struct LogHandlerTests {
-    @Test func `a line of text says time, level, place, message and facts`() {
+    @Test func `a text line has the time, level, label, message and metadata`() {
         let lines = Lines()
         var logger = logger(.text, into: lines)
         logger[metadataKey: "node"] = "s1"
@@ -39,7 +39,7 @@ private func logger(_ format: LineLogHandler.Format, into lines: Lines) -> Logge
             ])
     }
 
-    @Test func `a line of JSON is JSON whatever was sent to us`() throws {
+    @Test func `a JSON line is valid JSON whatever a client sent`() throws {
         let lines = Lines()
         let logger = logger(.json, into: lines)
         logger.error(
@@ -55,7 +55,7 @@ private func logger(_ format: LineLogHandler.Format, into lines: Lines) -> Logge
         #expect(line.utf8.count <= LineLogHandler.lineBytesMax)
     }
 
-    @Test func `a line of the journal has its level in front and no time`() {
+    @Test func `a journal line starts with its level and has no time`() {
         let lines = Lines()
         let logger = logger(.journal, into: lines)
         logger.info("chunk write", metadata: ["node": "s1"])
@@ -63,7 +63,7 @@ private func logger(_ format: LineLogHandler.Format, into lines: Lines) -> Logge
         #expect(lines.all == ["<6>storage: chunk write node=s1", "<2>storage: a\\nb"])
     }
 
-    @Test func `the journal is told from a pipe`() throws {
+    @Test func `the journal stream is distinguished from a pipe`() throws {
         var status = stat()
         try #require(fstat(STDERR_FILENO, &status) == 0)
         let named = "\(status.st_dev):\(status.st_ino)"

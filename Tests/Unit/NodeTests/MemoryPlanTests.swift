@@ -16,7 +16,7 @@ struct MemoryPlanTests {
         #expect(plan.gatewayBytes == 192 << 20 && plan.arenaCount == nil && plan.fits)
     }
 
-    @Test func `the documented limits fit, and lower ones name the least that does`() {
+    @Test func `the documented limits fit, and lower ones report the minimum that does`() {
         #expect(MemoryPlan(limitBytes: 256 << 20, for: roles(disks: 1)).fits)
         #expect(MemoryPlan(limitBytes: 512 << 20, for: roles(disks: 4)).fits)
         for disks in [0, 1, 4, 16] {
@@ -30,7 +30,7 @@ struct MemoryPlanTests {
         }
     }
 
-    @Test func `a budget that is set stays, and raises the least limit`() {
+    @Test func `an explicit budget is kept, and raises the minimum limit`() {
         let set = roles(disks: 1, gatewayBytes: 400 << 20)
         let plan = MemoryPlan(limitBytes: 512 << 20, for: set)
         #expect(plan.gatewayBytes == 400 << 20 && !plan.fits)

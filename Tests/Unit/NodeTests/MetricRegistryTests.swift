@@ -41,7 +41,7 @@ import Testing
         #expect(registry.text == expected)
     }
 
-    @Test func `labels without bound cost no memory`() {
+    @Test func `unbounded label values cost no memory`() {
         let registry = MetricRegistry(node: "n1")
         for index in 0..<MetricRegistry.seriesMax + 100 {
             registry.makeCounter(label: "c", dimensions: [("i", "\(index)")]).increment(by: 1)
@@ -49,7 +49,7 @@ import Testing
         #expect(registry.text.split(separator: "\n").count == MetricRegistry.seriesMax + 1)
     }
 
-    @Test func `what is destroyed is written no more`() {
+    @Test func `a destroyed metric is no longer exported`() {
         let registry = MetricRegistry(node: "n1")
         let counter = registry.makeCounter(label: "gone", dimensions: [])
         #expect(registry.text.contains(#"dst_gone_total{node="n1"} 0"#))

@@ -28,7 +28,7 @@ import Testing
         #expect(lines.contains(#"dst_x_microseconds_total{node="n"} 120000000.0"#))
     }
 
-    @Test func `without a quorum what is unknown is absent`() {
+    @Test func `without a quorum, unknown metrics are omitted`() {
         var report = ClusterReport(
             cluster: "", name: "", epoch: 0, replicationFactor: 3, nodes: [], ranges: [],
             partitions: .init(total: 4096, moving: 0, underReplicated: 0),

@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `a node without a network tells nobody its host name, and is started again`()
+    @Test func `a node without a network exits with code 75 instead of advertising its name`()
         throws
     {
         let error = try #require(try refusal(.closed, .closed))
@@ -38,19 +38,19 @@ import Testing
         #expect(try refusal(.here, .closed) != nil)
     }
 
-    @Test func `a node that has somebody to talk to goes on`() throws {
+    @Test func `a node that can reach a peer continues to start`() throws {
         #expect(try refusal(.here, .here) == nil)
         #expect(try refusal(.closed, .open) == nil)
     }
 
-    @Test func `a node that knows its address goes on`() throws {
+    @Test func `a node that knows its address continues to start`() throws {
         #expect(try refusal(.closed, .closed, address: "10.0.0.21") == nil)
         for name in ["ADVERTISE_ADDRESS", "LISTEN_ADDRESS"] {
             #expect(try refusal(.closed, .closed, [name: "10.0.0.21:9000"]) == nil)
         }
     }
 
-    @Test func `this machine is here`() {
+    @Test func `the loopback address is recognized as local`() {
         #expect(MissingNetwork.way(to: HostPort(host: "127.0.0.1", port: 9000)) == .here)
     }
 }

@@ -39,14 +39,14 @@ private final class Listener {
 @Suite struct NotifySocketTests {
     private let path = NSTemporaryDirectory() + "notify-\(UUID().uuidString.prefix(8))"
 
-    @Test func `a path is reached`() throws {
+    @Test func `a message reaches a socket at a path`() throws {
         defer { unlink(path) }
         let listener = try Listener(path)
         try NotifySocket(address: path).send("READY=1\nSTATUS=ready")
         #expect(listener.receive() == "READY=1\nSTATUS=ready")
     }
 
-    @Test func `an abstract name is reached`() throws {
+    @Test func `a message reaches a socket with an abstract name`() throws {
         let name = "@dst-notify-\(UUID().uuidString)"
         let listener = try Listener(name)
         try NotifySocket(address: name).send("WATCHDOG=1")
@@ -65,14 +65,14 @@ private final class Listener {
         }
     }
 
-    @Test func `nobody listening is an error and no wait`() throws {
+    @Test func `sending without a listener fails and does not block`() throws {
         let socket = try NotifySocket(address: path)
         #expect(throws: NotifySocket.Problem.system(call: "sendto", code: ENOENT)) {
             try socket.send("READY=1")
         }
     }
 
-    @Test func `a manager that does not read is an error and no wait`() throws {
+    @Test func `sending to a manager that does not read fails and does not block`() throws {
         defer { unlink(path) }
         let listener = try Listener(path)
         let socket = try NotifySocket(address: path)
@@ -82,7 +82,7 @@ private final class Listener {
         #expect(listener.receive() == "WATCHDOG=1")
     }
 
-    @Test func `the watchdog is for the process it names`() {
+    @Test func `the watchdog applies only to the process that it names`() {
         let usec = ["WATCHDOG_USEC": "30000000"]
         #expect(ServiceManager.watchdog(usec, process: 7) == .seconds(30))
         let mine = usec.merging(["WATCHDOG_PID": "7"]) { $1 }
@@ -92,7 +92,7 @@ private final class Listener {
         #expect(ServiceManager.watchdog(["WATCHDOG_USEC": "soon"], process: 7) == nil)
     }
 
-    @Test func `the loop tells all that changes and pings`() async throws {
+    @Test func `the loop reports every change and pings the watchdog`() async throws {
         defer { unlink(path) }
         let listener = try Listener(path)
         let manager = try #require(
@@ -118,7 +118,7 @@ private final class Listener {
         #expect(heard[1...] == ["WATCHDOG=1", "WATCHDOG=1"])
     }
 
-    @Test func `without a socket there is nobody to tell`() {
+    @Test func `without a socket there is no service manager to notify`() {
         for environment in [[:], ["NOTIFY_SOCKET": ""], ["NOTIFY_SOCKET": "nonsense"]] {
             let manager = ServiceManager(
                 environment: environment, clocks: SystemClocks(), logger: Logger(label: "test"))

@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    @Test func `a node ends when it has been unhealthy for half a minute, not sooner`() async {
+    @Test func `a node exits when it has been unhealthy for half a minute, not sooner`() async {
         let reason = Mutex<String?>(nil)
         // What each look finds.
         let found = Mutex(["slow", "slow", nil, "dead", "dead", "dead", "dead", "too late"])

@@ -63,19 +63,19 @@ private final class OneAnswer: Sendable {
             "the response is too large"
         ),
     ])
-    func `what a server says is read as it is`(said: String, read: String) async throws {
+    func `a server's response is returned unchanged`(said: String, read: String) async throws {
         let server = try OneAnswer(said)
         defer { server.stop() }
         #expect(await ask(server.address) == read)
     }
 
-    @Test func `a silent server costs no more than the limit`() async throws {
+    @Test func `a request to an unresponsive server ends at the timeout`() async throws {
         let server = try OneAnswer(nil)
         defer { server.stop() }
         #expect(await ask(server.address, within: .milliseconds(100)) == "the request timed out")
     }
 
-    @Test func `nobody there is said so`() async throws {
+    @Test func `a refused connection and an unknown host are reported`() async throws {
         let server = try OneAnswer(nil)
         server.stop()
         #expect(await ask(server.address) == "connect: Connection refused")

@@ -9,7 +9,7 @@ let supervisorSeeds =
     ProcessInfo.processInfo.environment["SUPERVISOR_SEEDS"].flatMap(UInt64.init) ?? 60
 
 struct ReplicaMachineTests {
-    @Test func `disks come, go, hang and return older, and the process crashes anywhere`() {
+    @Test func `replicas survive added, removed, hung and outdated disks, and any crash`() {
         var counts: [String: Int] = [:]
         for seed in 1...supervisorSeeds {
             var machine = SimulatedMachine(seed: seed)

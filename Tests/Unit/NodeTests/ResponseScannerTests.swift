@@ -30,7 +30,7 @@ import Testing
         ]
 
     @Test(arguments: 0..<5)
-    func `a response ends where it ends, however it is cut`(index: Int) throws {
+    func `the end of a response is found however the input is split`(index: Int) throws {
         let (text, isHead, expected) = Self.answers[index]
         let bytes = Array(text.utf8)
         for size in 1...bytes.count {
@@ -52,13 +52,13 @@ import Testing
     }
 
     @Test(arguments: ["garbage\r\n\r\n", "HTTP/1.1 200 OK\r\n\r\n"])
-    func `what is no response is refused`(text: String) {
+    func `a malformed response is refused`(text: String) {
         var scanner = ResponseScanner()
         var buffer = ByteBuffer(string: text)
         #expect(throws: (any Error).self) { try scanner.scan(&buffer, isHead: false) }
     }
 
-    @Test func `numbers are written with their digits`() {
+    @Test func `numbers are formatted with a fixed number of decimals`() {
         #expect(BenchResult.fixed(12.3, 2) == "12.30")
         #expect(BenchResult.fixed(0.0456, 3) == "0.046")
         #expect(BenchResult.fixed(1999.6, 0) == "2000")

@@ -37,7 +37,7 @@ private func at(_ seconds: Double) -> MonotonicTime {
             report.message(reading, now: at(30)) == "STATUS=starting: loading data from disk")
     }
 
-    @Test func `a node that is not healthy leaves the watchdog waiting`() {
+    @Test func `an unhealthy node does not ping the watchdog`() {
         var report = ServiceReport(watchdog: .seconds(30))
         #expect(report.pause == .seconds(1))
         #expect(report.message(ready, now: at(0)) == "READY=1\nWATCHDOG=1\nSTATUS=ready")
@@ -49,7 +49,7 @@ private func at(_ seconds: Double) -> MonotonicTime {
         #expect(report.message(ready, now: at(61)) == "WATCHDOG=1\nSTATUS=ready")
     }
 
-    @Test func `an unhealthy node is not called ready`() {
+    @Test func `an unhealthy node is not reported as ready`() {
         var report = ServiceReport(watchdog: nil)
         let broken = Facts(isOpen: true, problem: "the disk failed", unreadiness: nil)
         #expect(report.message(broken, now: at(0)) == "STATUS=unhealthy: the disk failed")
@@ -61,7 +61,7 @@ private func at(_ seconds: Double) -> MonotonicTime {
         #expect(report.pause == .milliseconds(100))
     }
 
-    @Test func `stopping is said once, and the watchdog is pinged on`() {
+    @Test func `stopping is reported once, and watchdog pings continue`() {
         var report = ServiceReport(watchdog: .seconds(3))
         _ = report.message(ready, now: at(0))
         var stopping = ready
@@ -71,14 +71,14 @@ private func at(_ seconds: Double) -> MonotonicTime {
         #expect(report.message(stopping, now: at(1)) == "WATCHDOG=1")
     }
 
-    @Test func `what was not delivered is said again`() {
+    @Test func `an undelivered notification is sent again`() {
         var report = ServiceReport(watchdog: .seconds(30))
         let first = report.message(ready, now: at(0))
         report.forget()
         #expect(report.message(ready, now: at(1)) == first)
     }
 
-    @Test func `a status is one short line whatever a peer says`() {
+    @Test func `a status is one short line whatever text a peer sends`() {
         let line = ServiceReport.oneLine("a\nREADY=1\u{7F}" + String(repeating: "x", count: 1000))
         #expect(line.hasPrefix("a READY=1 x"))
         #expect(line.utf8.count == ServiceReport.statusBytesMax)

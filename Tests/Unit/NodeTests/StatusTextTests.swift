@@ -23,7 +23,7 @@ import Testing
             partitions: .init(total: 4096, moving: 0, underReplicated: 0), problems: [])
     }
 
-    @Test func `a healthy cluster says so`() {
+    @Test func `a healthy cluster is reported as healthy`() {
         let text = StatusText.text(of: report)
         #expect(text.hasPrefix("cluster dstorage 00ff, 3 copies, map 7\n"))
         #expect(text.hasSuffix("all is well"))
@@ -94,7 +94,7 @@ import Testing
         #expect(text.hasSuffix("Next:        Run it again.") && !text.contains("hold release"))
     }
 
-    @Test func `one copy with a backup of only the catalogue leaves something to do`() {
+    @Test func `the summary advises action for one copy with a catalogue-only backup`() {
         var report = report
         let none = ClusterReport.FailureDomains(disks: 0, machines: 0, zones: 0)
         report.mayFail = .init(catalogue: none, chunks: none)
@@ -135,7 +135,7 @@ import Testing
         #expect(StatusText.text(of: report).contains("\nall is well so far: stop no storage node"))
     }
 
-    @Test func `whatever is wrong is said`() {
+    @Test func `every problem is reported`() {
         var report = report
         report.nodes[0].state = "down"
         report.nodes[1].problems = ["the disk is nearly full"]
@@ -171,7 +171,7 @@ import Testing
         #expect(StatusText.text(of: report).contains("stopped"))
     }
 
-    @Test func `a node that left is missed by nobody`() {
+    @Test func `a node that has left is not a problem`() {
         var report = report
         report.nodes[0].state = "down"
         report.nodes[0].membership = "left"
@@ -200,7 +200,7 @@ import Testing
         #expect(StatusText.text(of: report).contains("down, lost"))
     }
 
-    @Test func `a lost coordinator is missed while it has a vote, a lost gateway never`() {
+    @Test func `a lost coordinator is a problem while it is a voter, and a lost gateway never`() {
         var report = report
         report.nodes[1].state = "stopped"
         report.nodes[1].membership = "lost"

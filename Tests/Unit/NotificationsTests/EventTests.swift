@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    @Test func `a mirror is not told to delete an object whose old version expires`() {
+    @Test func `a mirror does not delete an object whose old version expires`() {
         let record = ProtoChangeRecord.with { ($0.kind, $0.isVersioned) = (.expire, true) }
         #expect(EventFormat.listen.name(of: record) == "LifecycleExpiration:Delete")
         #expect(EventFormat.minio.name(of: record) == "ObjectRemoved:Delete")

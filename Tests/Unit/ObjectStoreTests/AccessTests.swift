@@ -110,7 +110,7 @@ import Testing
         #expect(try await info("k").access == alice)
     }
 
-    @Test func `a pinned operation does not touch a bucket that took the name`() async throws {
+    @Test func `a pinned operation does not touch a new bucket of the same name`() async throws {
         let old = try await service.bucket("b")
         try await service.deleteBucket(old)
         let new = try await service.createBucket("b", owner: "alice")

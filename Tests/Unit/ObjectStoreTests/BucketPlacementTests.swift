@@ -29,13 +29,13 @@ import Testing
         #expect(ranges(of: 1, objects: [900, 500, 20, 700]) == [2])
     }
 
-    @Test func `empty buckets in a row are spread`() {
+    @Test func `consecutively created empty buckets are spread over the ranges`() {
         #expect(ranges(of: 8, objects: [0, 0, 0, 0]).sorted() == [0, 0, 1, 1, 2, 2, 3, 3])
         #expect(ranges(of: 4, objects: [1_100, 1_000, 1_200, 1_300]) == [1, 0, 2, 3])
         #expect(!ranges(of: 6, objects: [1_000_000, 0, 0, 0]).contains(0))
     }
 
-    @Test func `a range of unknown usage gets none, unless all are unknown`() {
+    @Test func `a range of unknown usage gets no bucket, unless all are unknown`() {
         #expect(ranges(of: 5, objects: [nil, 70, nil, nil]) == [1, 1, 1, 1, 1])
         #expect(Set(ranges(of: 200, objects: [nil, nil, nil, nil])).count == 4)
     }

@@ -18,7 +18,7 @@ struct CopyCheckTests {
         ).finding
     }
 
-    @Test func `a chunk is corrupt only if no node can have a good copy`() {
+    @Test func `a chunk is corrupt only if no node can have an intact copy`() {
         #expect(finding([.good, .absent, .unknown]) == nil)
         #expect(finding([.good, .corrupt, .corrupt])?.lacking.count == 2)
         #expect(finding([.corrupt, .absent, .undecryptable])?.damage == .corrupt)

@@ -11,7 +11,7 @@ import Testing
 
     @Test func `limits fit together`() { ObjectStoreLimits.check() }
 
-    @Test func `what an older key sealed opens after a rotation`() throws {
+    @Test func `data encrypted with an older key is decrypted after a rotation`() throws {
         let dataKey = pattern(32)
         let wrapped = KeyRing(current: first).wrap(dataKey, random: World.seeded(1))
         #expect(wrapped.sealed.count == 48)
@@ -19,7 +19,7 @@ import Testing
         #expect(opened == dataKey)
     }
 
-    @Test func `an unknown key and a changed record are told apart from good ones`() {
+    @Test func `an unknown key and a modified record are detected`() {
         var wrapped = KeyRing(current: first).wrap(pattern(32), random: World.seeded(1))
         #expect(throws: ObjectStoreError.self) { try KeyRing(current: second).unwrap(wrapped) }
         wrapped.sealed[3] ^= 1
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `a ring that misses a key says which to operators`() throws {
+    @Test func `a key ring that lacks a key reports which one`() throws {
         let wrapped = KeyRing(current: first).wrap(pattern(32), random: World.seeded(1))
         let ring = KeyRing(current: second)
         #expect(ring.problem == nil)
@@ -38,12 +38,12 @@ import Testing
         #expect(problem.contains(name))
     }
 
-    @Test func `the key's name is what the format says`() {
+    @Test func `the key ID is derived as the format specifies`() {
         let digest = Digest.of(first, .sha256)
         #expect(KeyRing.identifier(of: first).bigEndianBytes == Array(digest.prefix(8)))
     }
 
-    @Test func `block numbers make nonces`() {
+    @Test func `nonces are derived from block numbers`() {
         #expect(blockNonce(0) == [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0])
         #expect(blockNonce(0x0102_0304) == [0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4])
         #expect(blocksPerChunk == 128)
@@ -64,7 +64,7 @@ import Testing
         return record
     }
 
-    @Test func `an owner record comes back as it was`() throws {
+    @Test func `an owner record round-trips`() throws {
         let ring = KeyRing(current: first)
         let record = try record(ring)
         let sealed = record.sealed(by: ring, random: World.seeded(3))
@@ -106,7 +106,7 @@ import Testing
         #expect(try OwnerRecord(opening: sealed, by: ring) == record)
     }
 
-    @Test func `an owner record of fewer bytes than none is damaged`() throws {
+    @Test func `an owner record with a negative size is damaged`() throws {
         let ring = KeyRing(current: first)
         let nonce = [UInt8](repeating: 0, count: BlockCipher.nonceBytes)
         let header = [OwnerRecord.version] + ring.current.bigEndianBytes + nonce
@@ -135,7 +135,7 @@ import Testing
     }
 
     /// The layout in the page, byte for byte.
-    @Test func `the owner record's golden bytes`() throws {
+    @Test func `an owner record matches its golden bytes`() throws {
         let ring = KeyRing(current: first)
         let sealed = try record(ring).sealed(by: ring, random: World.seeded(3))
         let digest = Digest.of(sealed, .sha256)

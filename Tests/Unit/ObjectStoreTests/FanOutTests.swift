@@ -106,7 +106,9 @@ import Testing
         #expect(try await fanOut.decision() == .committed(missing: [nodes[2]]))
     }
 
-    @Test func `what is given up is cancelled, not lost, and no node's fault`() async throws {
+    @Test func `a cancelled write is reported as cancelled, and no node is avoided for it`()
+        async throws
+    {
         let fanOut = try startWrite()
         fanOut.cancel()
         // The nodes say so before the writer has woken up.

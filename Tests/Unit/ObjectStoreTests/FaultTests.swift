@@ -16,7 +16,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a reader that is held up until its chunks are gone gets the new object`() async throws {
+    func `a reader that stalls until its chunks are deleted gets the new object`() async throws {
         let world = try await world()
         try await world.put("k", pattern(100_000))
         for node in world.nodes { world.chunks.set(.silent, on: node) }
@@ -46,7 +46,7 @@ import Testing
         #expect(got == bytes)
     }
 
-    @Test func `a silent copy holds a small write up by its grace only`() async throws {
+    @Test func `an unresponsive node delays a small write only by the grace period`() async throws {
         let world = try await world()
         world.chunks.set(.silent, on: world.nodes[2])
         let before = world.clocks.monotonic.milliseconds
@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a copy that is late is not waited for again at once, and holds no memory`() async throws {
+    func `a late node is avoided for the next writes, and its copy holds no memory`() async throws {
         let world = World(nodeCount: 9)
         try await world.makeBucket()
         world.chunks.set(.silent, on: world.nodes[0])
@@ -79,7 +79,7 @@ import Testing
         #expect(world.catalogue.state.withLock { $0.missing.count } == missingCount)
     }
 
-    @Test func `a copy whose window stays closed is left behind`() async throws {
+    @Test func `a copy whose flow-control window stays closed is abandoned`() async throws {
         let world = try await world()
         world.chunks.set(.silent, on: world.nodes[0])
         let bytes = pattern(12 << 20)
@@ -92,7 +92,8 @@ import Testing
         #expect(got == bytes)
     }
 
-    @Test func `a small chunk that finds no quorum goes elsewhere`() async throws {
+    @Test func `a small chunk that misses its quorum is retried on another partition`() async throws
+    {
         let world = World(nodeCount: 9)
         try await world.makeBucket()
         for node in world.nodes.prefix(6) { world.chunks.set(.full, on: node) }
@@ -105,7 +106,8 @@ import Testing
         #expect(world.chunks.chunkCount == 20)
     }
 
-    @Test func `a chunk that fails within a stream's window and queue goes elsewhere`() async throws
+    @Test func `a chunk that fails within a stream's window and queue is retried elsewhere`()
+        async throws
     {
         let world = World(nodeCount: 9)
         try await world.makeBucket()
@@ -118,7 +120,7 @@ import Testing
         #expect(got == bytes)
     }
 
-    @Test func `a big chunk that loses its quorum late tells the client to retry`() async throws {
+    @Test func `a large chunk that loses its quorum late returns a retryable error`() async throws {
         let world = try await world()
         for node in world.nodes.prefix(2) {
             world.chunks.set(.dies(afterBytes: 3 << 20), on: node)
@@ -128,7 +130,7 @@ import Testing
         #expect(world.service.chunkWritesInFlight == 0)
     }
 
-    @Test func `no nodes: SlowDown, at once`() async throws {
+    @Test func `a write fails at once with SlowDown if all storage nodes are down`() async throws {
         let world = try await world()
         world.cluster.update { snapshot in
             for node in snapshot.health.keys { snapshot.health[node]?.state = .down }
@@ -141,7 +143,7 @@ import Testing
         try await world.put("small", pattern(100))
     }
 
-    @Test func `a node known to be down is not asked`() async throws {
+    @Test func `a node known to be down gets no requests`() async throws {
         let world = try await world()
         world.cluster.update { $0.health[world.nodes[0]]?.state = .down }
         try await world.put("k", pattern(20_000))
@@ -152,7 +154,7 @@ import Testing
     // MARK: Reading
 
     @Test(.timeLimit(.minutes(1)))
-    func `a read starts with the local copy, and leaves it if it is slow`() async throws {
+    func `a read starts with the local copy, and switches if it is slow`() async throws {
         let world = try await world()
         let bytes = pattern(100_000)
         try await world.put("k", bytes)
@@ -179,7 +181,7 @@ import Testing
         ModelChunks.Fault.unreachable, .silent, .dies(afterBytes: 200_000), .corrupt,
         .detectsCorruption, .forgetful,
     ])
-    func `a reader does not notice that a copy fails`(fault: ModelChunks.Fault) async throws {
+    func `a read succeeds when one copy fails`(fault: ModelChunks.Fault) async throws {
         let world = try await world()
         let bytes = pattern(10 << 20)
         try await world.put("k", bytes)
@@ -220,7 +222,7 @@ import Testing
         #expect(world.chunks.state.withLock { $0.fetchedBytes } < 13 << 20)
     }
 
-    @Test func `no good copy: an error, never wrong bytes`() async throws {
+    @Test func `a read without an intact copy fails and never returns wrong bytes`() async throws {
         let world = try await world()
         try await world.put("k", pattern(100_000))
         for node in world.nodes { world.chunks.set(.corrupt, on: node) }

@@ -34,7 +34,9 @@ import Testing
         #expect(pages == 4)
     }
 
-    @Test func `common prefixes count, and a marker passes over all of one`() async throws {
+    @Test func `common prefixes count as entries, and a marker skips a whole common prefix`()
+        async throws
+    {
         let world = try await world(["a", "b/1", "b/2", "b/3", "c/1", "d"])
         var request = ListRequest(bucket: "b")
         request.delimiter = Array("/".utf8)
@@ -50,7 +52,7 @@ import Testing
         #expect(!second.isTruncated && second.nextMarker.isEmpty)
     }
 
-    @Test func `a prefix and a start`() async throws {
+    @Test func `a listing honours its prefix and start key`() async throws {
         let world = try await world(["p/1", "p/2", "p/3", "q"])
         var request = ListRequest(bucket: "b")
         request.prefix = Array("p/".utf8)
@@ -61,7 +63,7 @@ import Testing
         #expect(page.objects[0].etag == Hex.encode(Digest.of(Array("p/2".utf8), .md5)))
     }
 
-    @Test func `no entries asked for: an empty, complete page`() async throws {
+    @Test func `a limit of zero returns an empty, complete page`() async throws {
         let world = try await world(["a"])
         var request = ListRequest(bucket: "b")
         request.limit = 0
@@ -74,7 +76,7 @@ import Testing
     }
 
     @Test(arguments: ["", "zz", "0", "02aa", String(repeating: "01", count: 2000)])
-    func `a made-up token is refused`(token: String) async throws {
+    func `an invalid continuation token is refused`(token: String) async throws {
         let world = try await world([])
         var request = ListRequest(bucket: "b")
         request.start = .continuing(token: token)
@@ -86,7 +88,7 @@ import Testing
 }
 
 @Suite struct BucketTests {
-    @Test func `made, found, listed, emptied, removed`() async throws {
+    @Test func `buckets are created, looked up, listed, emptied and deleted`() async throws {
         let world = World()
         try await world.makeBucket("one")
         try await world.makeBucket("two")
@@ -124,7 +126,7 @@ import Testing
         #expect(id == 1)
     }
 
-    @Test func `more buckets are listed than the catalogue tells at once`() async throws {
+    @Test func `a bucket listing spans several catalogue pages`() async throws {
         let world = World()
         let names = (0...ObjectStoreLimits.pageEntriesMax).map { "b\(10_000 + $0)" }
         for name in names { try await world.makeBucket(name) }
@@ -134,7 +136,7 @@ import Testing
         #expect(most.buckets.count == names.count - 1 && most.nextAfter == most.buckets.last?.name)
     }
 
-    @Test func `a bucket stays while nobody knows whether it is empty`() async throws {
+    @Test func `a bucket is not deleted while it is uncertain whether it is empty`() async throws {
         let world = World()
         try await world.makeBucket()
         try await world.put("k", [1])
@@ -145,7 +147,9 @@ import Testing
         #expect(world.catalogue.bucket(named: "b") != nil)
     }
 
-    @Test func `uploads under way keep no bucket, and an object keeps them`() async throws {
+    @Test func `open uploads do not block a bucket deletion, and survive a refused one`()
+        async throws
+    {
         let world = World()
         try await world.makeBucket()
         // More than are aborted at once.
@@ -166,7 +170,7 @@ import Testing
     }
 
     /// Each upload takes a command to abort: a thousand took longer than clients wait.
-    @Test func `a bucket with many uploads goes in several deletions, each short`() async throws {
+    @Test func `a bucket with many uploads is deleted over several short requests`() async throws {
         let world = World()
         try await world.makeBucket()
         for number in 0..<30 {
@@ -192,7 +196,9 @@ import Testing
         #expect(world.catalogue.bucket(named: "b") == nil)
     }
 
-    @Test func `an upload that is completed while its bucket is deleted keeps it`() async throws {
+    @Test func `an upload that completes during a bucket deletion prevents the deletion`()
+        async throws
+    {
         let world = World()
         try await world.makeBucket()
         let object = try world.address("k")
@@ -213,7 +219,7 @@ import Testing
         #expect(try await world.get("k") == [1, 2, 3])
     }
 
-    @Test func `a delete that was broken off is finished by the next`() async throws {
+    @Test func `an interrupted bucket deletion is finished by the next one`() async throws {
         let world = World()
         try await world.makeBucket()
         let bucket = try #require(world.catalogue.bucket(named: "b"))

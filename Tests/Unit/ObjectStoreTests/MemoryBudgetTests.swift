@@ -44,7 +44,7 @@ import Testing
         #expect(budget.waiterCount == 0 && held.count == 9)
     }
 
-    @Test func `room goes to those who wait, in order`() async throws {
+    @Test func `freed memory goes to waiters in arrival order`() async throws {
         var held = try await budget.reserve(7 * Self.large) as MemoryBudget.Reservation?
         let first = await waiter(for: 4 * Self.large)
         let second = await waiter(for: 2 * Self.large)
@@ -64,7 +64,7 @@ import Testing
         #expect(budget.usedBytes == taken.map(\.bytes).reduce(0, +))
     }
 
-    @Test func `who has gone waits no more`() async throws {
+    @Test func `a cancelled waiter leaves the queue`() async throws {
         var held = try await budget.reserve(7 * Self.large) as MemoryBudget.Reservation?
         let waiter = await waiter(for: Self.large)
         waiter.cancel()
@@ -77,7 +77,7 @@ import Testing
 
     /// Large ones took all places there were.
     @Test(.timeLimit(.minutes(1)))
-    func `small requests can wait however many large ones do`() async throws {
+    func `small requests can queue however many large ones are waiting`() async throws {
         var held = [try await budget.reserve(7 * Self.large)]
         for _ in 0..<4 { held.append(try await budget.reserve(Self.small)) }
         var line: [Task<MemoryBudget.Reservation, any Error>] = []
@@ -91,7 +91,9 @@ import Testing
         for waiter in line { waiter.cancel() }
     }
 
-    @Test func `nobody waits in vain, or behind too many`() async throws {
+    @Test func `a request is refused at once if it can never fit or the queue is full`()
+        async throws
+    {
         await #expect(throws: ObjectStoreError.self) { try await budget.reserve(8 * Self.large) }
         let held = try await budget.reserve(7 * Self.large)
         var waiters: [Task<MemoryBudget.Reservation, any Error>] = []

@@ -96,7 +96,7 @@ import Testing
     }
 
     /// Clients with slow lines take long with them, and may be many.
-    @Test func `a body that is here as a whole counts until nobody has it`() async throws {
+    @Test func `a buffered body counts against the budget until it is released`() async throws {
         let world = World(nodeCount: 3)
         try await world.makeBucket()
         let bytes = pattern(900_000)
@@ -126,7 +126,7 @@ import Testing
         #expect(fetches() == before)
     }
 
-    @Test func `over the budget the client is told to slow down`() async throws {
+    @Test func `a request over the memory budget gets SlowDown`() async throws {
         let world = World(nodeCount: 3)
         let service = ObjectService(
             cluster: world.cluster, catalogue: world.catalogue, chunks: world.chunks,
@@ -158,7 +158,7 @@ import Testing
 
     /// Two that had the memory for reading, and waited for that for writing, would do so in vain.
     @Test(.timeLimit(.minutes(1)))
-    func `copies take turns where there is memory for one`() async throws {
+    func `copies run one at a time if there is memory for only one`() async throws {
         let world = World(nodeCount: 3)
         let service = ObjectService(
             cluster: world.cluster, catalogue: world.catalogue, chunks: world.chunks,

@@ -41,7 +41,7 @@ import Testing
         #expect(result.isPartial && result.range == 1..<size && result.body.length == size - 1)
     }
 
-    @Test func `a small object is whole at once`() async throws {
+    @Test func `a small object is returned buffered, after one query and one fetch`() async throws {
         let world = try await world()
         try await world.put("k", pattern(100_000))
         let result = try await world.service.get(GetRequest(try world.address("k")))
@@ -51,7 +51,7 @@ import Testing
         #expect(world.chunks.state.withLock { $0.nodes.values.map(\.fetches).reduce(0, +) } == 1)
     }
 
-    @Test func `conditions of a read`() async throws {
+    @Test func `a read honours its conditions`() async throws {
         let world = try await world()
         let info = ObjectInfo(try await world.put("k", [1, 2, 3]).head)
         let got = try await world.get("k") { $0.conditions.ifMatch = [info.etag] }
@@ -73,7 +73,7 @@ import Testing
         #expect(part.range == 1..<2 && part.isPartial)
     }
 
-    @Test func `an object in one piece has one part`() async throws {
+    @Test func `an object from a single PUT has one part`() async throws {
         let world = try await world()
         try await world.put("k", [1, 2, 3])
         let got = try await world.get("k") { $0.partNumber = 1 }
@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    @Test func `a copy has the bytes, and what it was told of the rest`() async throws {
+    @Test func `a copy has the source's bytes and the requested attributes`() async throws {
         let world = try await world()
         let bytes = pattern(9 << 20)
         let name = ProtoNameValue.with {
@@ -154,7 +154,7 @@ import Testing
     }
 
     /// Only the commit found out, when all was copied and the answer to a long copy had begun.
-    @Test func `a copy whose condition fails already writes nothing`() async throws {
+    @Test func `a copy whose condition already fails writes nothing`() async throws {
         let world = try await world()
         try await world.put("k", pattern(200_000))
         let old = try await world.put("c", [1])
@@ -184,7 +184,7 @@ import Testing
         }
     }
 
-    @Test func `a copy to itself holds its conditions, and rewrites for another checksum`()
+    @Test func `a self-copy checks its conditions, and rewrites the body for another checksum`()
         async throws
     {
         let world = try await world()
@@ -220,7 +220,7 @@ import Testing
     }
 
     @Test(arguments: [ObjectChecksum.Algorithm?.none, .sha256])
-    func `a copy to itself undoes no write that came between`(
+    func `a self-copy does not undo a concurrent write`(
         checksum: ObjectChecksum.Algorithm?
     ) async throws {
         let world = try await world()

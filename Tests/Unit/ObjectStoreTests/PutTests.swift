@@ -12,7 +12,7 @@ import Testing
         0, 1, 8175, 8176, 8177, 16_384, 65_535, 65_536, 65_537, 262_144, 300_001, 1 << 20,
         (8 << 20) - 1, 8 << 20, (8 << 20) + 1, 17 << 20,
     ])
-    func `what is put is got back, whatever its size`(size: Int) async throws {
+    func `an object of any size is read back as it was written`(size: Int) async throws {
         let world = World()
         try await world.makeBucket()
         let bytes = pattern(size)
@@ -28,7 +28,7 @@ import Testing
         #expect(world.service.memoryBytesUsed == 0)
     }
 
-    @Test func `a slow client's body is cut into shorter chunks, and reads as any other`()
+    @Test func `a slow client's body is cut into shorter chunks, and reads back normally`()
         async throws
     {
         let world = World()
@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func `a chunk is as long as its client sends in a minute`() {
+    @Test func `the chunk size follows what the client sends in a minute`() {
         func chunk(_ bytes: Int, _ milliseconds: UInt64) -> Int {
             ChunkPace(
                 bytes: bytes, from: MonotonicTime(milliseconds: 5),
@@ -68,7 +68,7 @@ import Testing
         ObjectStoreLimits.check()
     }
 
-    @Test func `headers, metadata and checksum come back`() async throws {
+    @Test func `headers, metadata and checksum round-trip`() async throws {
         let world = World()
         try await world.makeBucket()
         let bytes = pattern(10_000)
@@ -93,7 +93,7 @@ import Testing
         #expect(head.range == 0..<10_000 && !head.isPartial)
     }
 
-    @Test func `the owner record names the object, the write and its key`() async throws {
+    @Test func `the owner record identifies the object, the write and its key`() async throws {
         let world = World()
         try await world.makeBucket()
         try await world.put("dir/k", pattern(9 << 20))
@@ -109,7 +109,8 @@ import Testing
     }
 
     @Test(arguments: [100, 20_000, 9 << 20])
-    func `a body that is not what was declared leaves nothing behind`(size: Int) async throws {
+    func `a body that does not match its declaration leaves nothing behind`(size: Int) async throws
+    {
         let world = World()
         try await world.makeBucket()
         let bytes = pattern(size)
@@ -175,7 +176,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `chunks stay when nobody knows whether they were named`(applies: Bool) async throws {
+    func `chunks are kept when the outcome of the commit is uncertain`(applies: Bool) async throws {
         let world = World()
         try await world.makeBucket()
         world.catalogue.failNext(.uncertain(applies: applies))
@@ -190,7 +191,9 @@ import Testing
     }
 
     /// As by a gateway whose machine stood still for longer than the ledger remembers.
-    @Test func `chunks stay when a command comes again after it was forgotten`() async throws {
+    @Test func `chunks are kept when a command is retried after the ledger has dropped it`()
+        async throws
+    {
         let world = World()
         try await world.makeBucket()
         world.catalogue.failNext(.forgotten)
@@ -203,7 +206,7 @@ import Testing
         #expect(got == pattern(30_000))
     }
 
-    @Test func `a client that goes away leaves nothing behind`() async throws {
+    @Test func `a client that disconnects leaves nothing behind`() async throws {
         let world = World()
         try await world.makeBucket()
         for node in world.nodes { world.chunks.set(.silent, on: node) }
@@ -220,7 +223,9 @@ import Testing
         #expect(world.service.memoryBytesUsed == 0)
     }
 
-    @Test func `a bucket deleted and made again meanwhile is not written into`() async throws {
+    @Test func `a write does not go into a bucket that was deleted and recreated meanwhile`()
+        async throws
+    {
         let world = World()
         try await world.makeBucket()
         let old = try #require(world.catalogue.bucket(named: "b"))

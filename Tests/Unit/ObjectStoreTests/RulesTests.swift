@@ -45,7 +45,7 @@ import Testing
             } == .proceed)
     }
 
-    @Test func `ranges are cut to the object, or refused`() throws {
+    @Test func `byte ranges are clamped to the object, or refused`() throws {
         #expect(try ByteRange.closed(2, 5).resolve(size: 10) == 2..<6)
         #expect(try ByteRange.closed(2, 500).resolve(size: 10) == 2..<10)
         #expect(try ByteRange.closed(2, .max).resolve(size: 10) == 2..<10)
@@ -78,7 +78,7 @@ import Testing
     private func snapshot() -> ClusterSnapshot { World(nodeCount: 5).cluster.snapshot }
 
     @Test(arguments: 0..<30 as Range<UInt64>)
-    func `a chunk goes where all nodes take it`(seed: UInt64) throws {
+    func `a chunk goes to a partition whose nodes all accept writes`(seed: UInt64) throws {
         var snapshot = snapshot()
         let nodes = snapshot.health.keys.sorted()
         snapshot.health[nodes[0]]?.state = .suspect
@@ -90,7 +90,9 @@ import Testing
         #expect(choice.absent.isEmpty && choice.ackedCountMin == 2)
     }
 
-    @Test func `with fewer nodes a quorum must do, and a moving partition never does`() throws {
+    @Test func `a partition with only a quorum is the fallback, and a moving one is never used`()
+        throws
+    {
         var snapshot = snapshot()
         let nodes = snapshot.health.keys.sorted()
         for node in nodes[..<3] { snapshot.health[node]?.state = .down }
@@ -127,7 +129,7 @@ import Testing
         #expect(Set(chosen).count > 2000)
     }
 
-    @Test func `the one partition that serves is found`() throws {
+    @Test func `the only writable partition is found`() throws {
         var snapshot = snapshot()
         for index in snapshot.partitions.indices where index != 77 {
             snapshot.partitions[index].nodes = []
@@ -205,7 +207,7 @@ import Testing
         #expect(position == end)
     }
 
-    @Test func `a body that is too short is damaged, not endless`() throws {
+    @Test func `reading a body that lacks chunks reports damage instead of looping`() throws {
         var cursor = try ReadCursor(body([100]), size: 200, range: 0..<200)
         _ = try cursor.next(blocksMax: 16)
         #expect(throws: ObjectStoreError.damaged("a body lacks chunks")) {

@@ -206,7 +206,7 @@ import Testing
     }
 
     @Test(arguments: 0..<3)
-    func `a body of unknown length is whole only with every chunk`(missing: Int) async throws {
+    func `a body of unknown length is complete only with every chunk`(missing: Int) async throws {
         let body = pattern((3 << 20) + 100)
         let hold = try await losing { try await world.put("k", body) { $0.length = nil } }
         let count = world.chunks.chunkCount
@@ -240,7 +240,7 @@ import Testing
         #expect(open.uploads.isEmpty, "the interrupted run's upload was aborted")
     }
 
-    @Test func `gaps are named, and a copy grows when parts turn up`() async throws {
+    @Test func `gaps are reported, and a copy grows when more parts are found`() async throws {
         let hold = try await losing {
             let upload = try await beginUpload()
             for number in [1, 3, 4] {
@@ -266,7 +266,7 @@ import Testing
         #expect(kept > 320 && rest?.value == String(repeating: "%E2%82%AC", count: 341 - kept))
     }
 
-    @Test func `little memory takes more passes, and misses nothing`() async throws {
+    @Test func `a salvage with little memory takes more passes, and misses nothing`() async throws {
         let keys = (10..<40).map { "k\($0)" }
         let hold = try await losing { for key in keys { try await world.put(key, pattern(9_000)) } }
         let observer = Observer()

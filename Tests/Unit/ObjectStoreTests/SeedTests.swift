@@ -11,7 +11,9 @@ import Testing
 /// sometimes silent. What was acknowledged is there, byte for byte; what failed did not happen.
 @Suite(.serialized) struct SeedTests {
     @Test(arguments: 0..<25 as Range<UInt64>)
-    func `agrees with a dictionary while nodes fail`(seed: UInt64) async throws {
+    func `the object store agrees with a dictionary model while nodes fail`(seed: UInt64)
+        async throws
+    {
         var play = Play(seed: seed)
         try await play.run()
     }

@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: [[0], [1], [2], [1, 3]])
-    func `damage that no checksum shows is read around`(slots: [Int]) async throws {
+    func `a read recovers from damage that no checksum detects`(slots: [Int]) async throws {
         let bytes = pattern(300 << 10)
         let world = try await stored(bytes)
         let chunk = world.storedChunks[0]

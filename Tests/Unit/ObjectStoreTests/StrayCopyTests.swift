@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: 0..<4)
-    func `a copy on a node that is no holder is read, and the holders hear of it`(
+    func `a stray copy is read, and reported to the replica nodes as a repair source`(
         place: Int
     ) async throws {
         leaveCopies(on: [others[place]])
@@ -49,13 +49,13 @@ import Testing
         #expect(sources.values.allSatisfy { $0.contains(others[place]) })
     }
 
-    @Test func `damage is told once every node has answered`() async {
+    @Test func `damage is reported only after every node has responded`() async {
         leaveCopies(on: [])
         #expect(await failure()?.isDamage == true)
         #expect(fetches(from: others) == [2, 2, 2, 2], "the object is looked up twice")
     }
 
-    @Test func `while a node is away the client shall come again, and not once it is removed`()
+    @Test func `a read error is retryable while a node is down, and final once it has left`()
         async
     {
         leaveCopies(on: [others[0]])
@@ -66,13 +66,13 @@ import Testing
         #expect(await failure()?.isDamage == true)
     }
 
-    @Test func `nodes that refuse at once hide no copy behind them`() async throws {
+    @Test func `unreachable nodes do not keep the search from finding a copy`() async throws {
         leaveCopies(on: [others[0]])
         for node in others.dropFirst() { world.chunks.set(.unreachable, on: node) }
         #expect(try await world.get("k") == bytes)
     }
 
-    @Test func `slow nodes end the search, and who was not asked may have a copy`() {
+    @Test func `a search that times out with nodes left to query does not report damage`() {
         var search = CopySearch(chunk, random: .system)
         var now: UInt64 = 0
         func step(after nodes: [NodeID]) -> CopySearch.Step {
@@ -92,7 +92,7 @@ import Testing
     }
 
     /// Else two that hang hide a copy from every reader.
-    @Test func `each node is the first to be asked by some search`() {
+    @Test func `the search order is random, so any node can be queried first`() {
         let firsts = (0..<200).flatMap { _ in
             var search = CopySearch(chunk, random: .system)
             for node in holders { search.note(.notFound, from: node) }
@@ -102,7 +102,7 @@ import Testing
         #expect(Set(firsts) == Set(others))
     }
 
-    @Test func `a copy is searched once, however many fetches it takes`() async throws {
+    @Test func `a stray copy is searched for once, however many fetches it takes`() async throws {
         let long = pattern(5 << 20)
         try await world.put("long", long)
         let chunk = try #require(Set(world.catalogue.named).subtracting([chunk]).first)
@@ -113,7 +113,7 @@ import Testing
         #expect(fetches(from: Array(others.dropFirst())).allSatisfy { $0 == 0 || $0 == 1 })
     }
 
-    @Test func `every holder is asked in each round, and nobody else while none answers`() async {
+    @Test func `each round queries all replica nodes, and no others while none responds`() async {
         for node in holders { world.chunks.set(.unreachable, on: node) }
         #expect(await failure()?.isDamage == false)
         #expect(fetches(from: holders) == [3, 3, 3])
@@ -121,7 +121,7 @@ import Testing
     }
 
     @Test(arguments: [ClusterSnapshot.Health.State.up, .down])
-    func `a restored map that names only replaced nodes hides no copy`(
+    func `a copy is found although a restored map lists only replaced nodes`(
         state: ClusterSnapshot.Health.State
     ) async throws {
         leaveCopies(on: [others[2]])
@@ -134,7 +134,7 @@ import Testing
         #expect(fetches(from: holders) == (state == .down ? [0, 0, 0] : [1, 1, 1]))
     }
 
-    @Test func `after a restore, holders that count as down are still asked in the end`()
+    @Test func `after a restore, replica nodes that count as down are still queried last`()
         async throws
     {
         world.cluster.update { snapshot in
@@ -144,7 +144,7 @@ import Testing
         #expect(try await world.get("k") == bytes)
     }
 
-    @Test func `what was deleted is neither looked for nor reported`() async {
+    @Test func `a deleted chunk is neither searched for nor reported`() async {
         world.chunks.discard([chunk], on: holders)
         world.cluster.update { $0.health[others[0]]?.state = .down }
         #expect(await failure()?.isDamage == true)
@@ -152,7 +152,7 @@ import Testing
         #expect(world.chunks.state.withLock { $0.sources }.isEmpty)
     }
 
-    @Test func `the holders are asked last: they may have taken the copy over meanwhile`() {
+    @Test func `replica nodes are queried again last, as they may have received the copy`() {
         var search = CopySearch(chunk, random: .system)
         func round() -> CopySearch.Step {
             for node in holders { search.note(.notFound, from: node) }

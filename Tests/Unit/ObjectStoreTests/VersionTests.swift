@@ -77,7 +77,7 @@ import Testing
         #expect(try await service.info(of: address, authorize: nil).tags == tags)
     }
 
-    @Test func `a bucket with object lock has it before it has a name`() async throws {
+    @Test func `a bucket with object lock is never visible without it`() async throws {
         world.catalogue.failNext(.unavailable)
         await #expect(throws: ObjectStoreError.self) {
             try await service.createBucket("b", owner: "root", withObjectLock: true)

@@ -14,13 +14,13 @@ import Testing
         return events.map { quorum.handle($0) }
     }
 
-    @Test func `all acked: committed, nothing missing`() {
+    @Test func `a write that all nodes acknowledge commits with no copy missing`() {
         #expect(
             play([.acked(nodes[0]), .acked(nodes[2]), .acked(nodes[1])])
                 == [.none, .startGrace, .commit(missing: [])])
     }
 
-    @Test func `one failed, two acked: committed at once, one missing`() {
+    @Test func `a write with two acks and one failure commits at once with one copy missing`() {
         #expect(
             play([.failed(nodes[1]), .acked(nodes[2]), .acked(nodes[0])])
                 == [.none, .none, .commit(missing: [nodes[1]])])
@@ -29,36 +29,36 @@ import Testing
                 == [.none, .startGrace, .commit(missing: [nodes[1]])])
     }
 
-    @Test func `the straggler gets its grace, and no more`() {
+    @Test func `a straggler is waited for only during the grace period`() {
         #expect(
             play([.acked(nodes[2]), .acked(nodes[0]), .gracePassed, .acked(nodes[1])])
                 == [.none, .startGrace, .commit(missing: [nodes[1]]), .none])
     }
 
-    @Test func `two failed: lost, once`() {
+    @Test func `two failures lose the quorum, which is reported once`() {
         #expect(
             play([.failed(nodes[1]), .failed(nodes[2]), .failed(nodes[0])])
                 == [.none, .lost, .none])
     }
 
-    @Test func `the same node again does not count`() {
+    @Test func `a second response from the same node does not count`() {
         #expect(
             play([.acked(nodes[0]), .acked(nodes[0]), .failed(nodes[0]), .acked(nodes[4])])
                 == [.none, .none, .none, .none])
     }
 
-    @Test func `no grace before a quorum`() {
+    @Test func `the grace period has no effect before a quorum`() {
         #expect(play([.acked(nodes[0]), .gracePassed]) == [.none, .none])
     }
 
-    @Test func `who is absent is missing`() {
+    @Test func `an absent node counts as a missing copy`() {
         #expect(
             play([.acked(nodes[0]), .acked(nodes[2])], absent: [nodes[1]])
                 == [.none, .commit(missing: [nodes[1]])])
         #expect(play([.failed(nodes[0])], absent: [nodes[1]]) == [.lost])
     }
 
-    @Test func `a quorum of nothing is a bug, not an error`() async {
+    @Test func `a quorum of zero nodes traps`() async {
         await #expect(processExitsWith: .failure) {
             _ = WriteQuorum(replicas: [], ackedCountMin: 0)
         }
@@ -66,7 +66,7 @@ import Testing
 
     /// The model: count, and look.
     @Test(arguments: 0..<200 as Range<UInt64>)
-    func `agrees with the obvious model`(seed: UInt64) {
+    func `the write quorum agrees with a reference model`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let count = Int.random(in: 1...5, using: &random)
         let replicas = Array(nodes.prefix(count))

@@ -50,7 +50,8 @@ func readFile(_ yaml: String) throws -> ProvisionFile {
     ]
 
     @Test(arguments: mistakes)
-    func `a mistake is named with its place and without secrets`(yaml: String, text: String) throws
+    func `a mistake is reported with its location and without secrets`(yaml: String, text: String)
+        throws
     {
         let error = try #require(throws: ConfigurationProblems.self) { try readFile(yaml) }
         #expect(error.description.contains(text))

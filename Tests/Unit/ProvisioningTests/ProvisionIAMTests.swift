@@ -47,7 +47,7 @@ import Testing
         #expect(!provider.hasConsole && provider.mappings.count == 1)
     }
 
-    @Test mutating func `a changed document pushes out the oldest version`() throws {
+    @Test mutating func `a changed document evicts the oldest version`() throws {
         for number in 2...7 {
             try apply(Self.file.replacing("Effect", with: "Sid: s\(number), Effect"))
         }
@@ -105,7 +105,8 @@ import Testing
         ("hunter22", "'${X}'", "use client_secret_env"),
         (": hunter22", ":hunter22", "console: unknown field"),
         (": hunter22", "_env: UNSET", "[1].console.client_secret_env: the variable UNSET"),
-    ]) func `a mistake is named with its place`(old: String, new: String, text: String) throws {
+    ]) func `a mistake is reported with its location`(old: String, new: String, text: String) throws
+    {
         let error = try #require(throws: ConfigurationProblems.self) {
             try readFile(Self.file.replacing(old, with: new))
         }

@@ -76,7 +76,7 @@ import Testing
         String(decoding: state.buckets["data"]?.documents[.policy] ?? [], as: UTF8.self)
     }
 
-    @Test mutating func `a default of SSE-KMS needs Vault, a key and version 4`() throws {
+    @Test mutating func `a default of SSE-KMS needs Vault, a key and feature version 4`() throws {
         let file = "buckets: [{name: data, encryption: {kms_key: k}}]"
         #expect(try plan(file).conflicts.joined().contains("KMS_VAULT_URL"))
         state = ProvisionState(featureVersion: 3)
@@ -127,7 +127,9 @@ import Testing
         #expect(plan.conflicts.joined().contains(text))
     }
 
-    @Test mutating func `a start leaves what an operator deleted or blocked`() throws {
+    @Test mutating func `provisioning at startup does not undo an operator's deletion or block`()
+        throws
+    {
         state.deletedUsers = ["app"]
         state.blocksPublicAccess = true
         #expect(try plan().conflicts.count == 2)

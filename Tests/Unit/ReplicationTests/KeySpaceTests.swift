@@ -8,14 +8,14 @@ struct KeySpaceTests {
     }
 
     @Test(arguments: ["/a", "/", "a//b", "a//", "a/./b", "..", "a/.."])
-    func `only an exact store takes a key that is no clean path`(key: String) {
+    func `only an exact store accepts a key that is not a clean path`(key: String) {
         #expect(takes("AmazonS3", key) && takes("nginx", key, exact: true))
         #expect(!takes("nginx", key) && !takes("SeaweedFS 4", key))
         #expect(!takes("MinIO", key, exact: true))
     }
 
     @Test(arguments: ["a", "a/", "a/b", "...", ".a/b.", "a.versions"])
-    func `every store takes an ordinary key`(key: String) {
+    func `every store accepts an ordinary key`(key: String) {
         #expect(takes("", key))
     }
 

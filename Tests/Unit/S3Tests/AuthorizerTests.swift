@@ -31,7 +31,7 @@ import Testing
         authorizer.decide(action, on: Self.resource, in: bucket, object: object)
     }
 
-    @Test func `a private bucket is its owner's alone`() {
+    @Test func `only its owner can access a private bucket`() {
         let bucket = BucketRules(owner: "alice")
         for action in PolicyAction.allCases {
             #expect(decide(authorizer("alice"), action, bucket) == .bucketOwner)
@@ -90,7 +90,7 @@ import Testing
         #expect(decide(authorizer("alice"), .putObjectAcl, bucket, object) == .bucketOwner)
     }
 
-    @Test func `blocks turn off what was public`() throws {
+    @Test func `public access blocks override public grants`() throws {
         var bucket = BucketRules(owner: "alice")
         let object = ObjectFacts.stored(ACL(owner: "alice", grants: [Self.publicRead]))
         let ignored = AccessDecision.publicGrantIgnored(Self.publicRead)
@@ -107,7 +107,7 @@ import Testing
         #expect(decide(authorizer("alice"), .listBucket, bucket) == .bucketOwner)
     }
 
-    @Test func `a bucket's grants give no object away`() {
+    @Test func `a bucket's grants give no read access to its objects`() {
         var bucket = BucketRules(owner: "alice")
         bucket.acl = ACL(
             owner: "alice", grants: [ACL.Grant(grantee: .user("bob"), permission: .fullControl)])

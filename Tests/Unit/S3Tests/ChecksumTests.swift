@@ -18,7 +18,7 @@ import Testing
         #expect(ChecksumCombine.fullObject(sums) == whole, "seed \(seed)")
     }
 
-    @Test func `hashes cannot be combined but hashed again`() {
+    @Test func `hashes have a composite checksum but no full-object checksum`() {
         let parts = ["a", "b"].map { ChecksumHasher.of(Array($0.utf8), .sha256) }
         #expect(ChecksumCombine.fullObject(parts.map { (checksum: $0, bytes: 1) }) == nil)
         let sum = ChecksumCombine.composite(parts)
@@ -27,7 +27,7 @@ import Testing
         #expect(ChecksumValue(algorithm: .sha256, text: sum.text) == sum)
     }
 
-    @Test func `known values`() {
+    @Test func `checksums match known values`() {
         let check = Array("123456789".utf8)
         #expect(ChecksumHasher.of(check, .crc32).text == "y/Q5Jg==")
         #expect(ChecksumHasher.of(check, .crc32c).text == "4waSgw==")
@@ -40,13 +40,13 @@ import Testing
         #expect(MultipartETag.of(["x"]) == nil)
     }
 
-    @Test(arguments: 0..<70) func `Base64 comes back`(count: Int) {
+    @Test(arguments: 0..<70) func `Base64 round-trips`(count: Int) {
         let bytes = (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 37) }
         #expect(Base64.decode(Base64.encode(bytes)) == bytes)
     }
 
     @Test(arguments: ["a", "ab", "abc", "a===", "ab=c", "!!!!", "AB==AB==", "AA=A", "AB=="])
-    func `Base64 that nobody writes is refused`(text: String) {
+    func `non-canonical Base64 is refused`(text: String) {
         #expect(Base64.decode(text) == nil)
     }
 
@@ -56,7 +56,7 @@ import Testing
         try BodyProtection(S3Headers(headers), payload: payload)
     }
 
-    @Test func `headers say how the body is protected`() throws {
+    @Test func `headers determine the body's integrity checks`() throws {
         let plain = try protection([("Content-Length", "5")])
         #expect(plain.bytes == 5 && plain.algorithm == nil)
         let summed = try protection([

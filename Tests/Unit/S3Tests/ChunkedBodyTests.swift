@@ -79,7 +79,7 @@ import Testing
         #expect(ChecksumHasher.of(payload, .crc32c).text == "sOO8/Q==")
     }
 
-    @Test func `a trailer by the letter of the specification is read too`() throws {
+    @Test func `a trailer that follows the specification literally is read too`() throws {
         let (signing, _) = signing("STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER", trailer: "x")
         let body = encode(
             .signedChunksWithTrailer, signing,
@@ -103,7 +103,7 @@ import Testing
         #expect(result.trailers["x-amz-checksum-crc32"] == "A")
     }
 
-    @Test func `every flipped bit and every cut is found`() throws {
+    @Test func `every flipped bit and every truncation is detected`() throws {
         let (signing, _) = signing("STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER", trailer: "x")
         var encoder = ChunkedBodyEncoder(mode: .signedChunksWithTrailer, signing: signing)
         let body =
@@ -126,7 +126,7 @@ import Testing
         }
     }
 
-    @Test func `chunks may not hold more or less than was said`() throws {
+    @Test func `chunks may not hold more or less than the declared length`() throws {
         let (signing, _) = signing("STREAMING-AWS4-HMAC-SHA256-PAYLOAD")
         let body = encode(.signedChunks, signing)
         for bytes in [0, 1, 66559, 66561] {
@@ -145,7 +145,7 @@ import Testing
         #expect(result == .incompleteBody)
     }
 
-    @Test func `lines without an end do not grow`() {
+    @Test func `an unterminated line is not buffered without limit`() {
         let (signing, _) = signing("STREAMING-UNSIGNED-PAYLOAD-TRAILER", trailer: "x")
         let line = [UInt8](repeating: UInt8(ascii: "0"), count: 100_000)
         #expect(

@@ -196,7 +196,7 @@ private func form(_ fields: [(String, String)], filename: String = "") throws ->
             salt: [UInt8](repeating: salt, count: SessionToken.saltBytes))
     }
 
-    @Test func `a token opens with its parent's secret only`() throws {
+    @Test func `a token can be decrypted only with its parent's secret`() throws {
         let read = try #require(SessionToken(token(content).text))
         #expect(read.parentKey == "parent/key")
         #expect(read.open(parentSecret: "secret") == content)

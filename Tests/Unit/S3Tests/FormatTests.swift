@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test(arguments: 0..<200 as Range<UInt64>)
-    func `dates come back`(seed: UInt64) {
+    func `dates round-trip`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let time = WallTime(
             milliseconds: Int64.random(in: -62_000_000_000...250_000_000_000, using: &random) * 1000
@@ -55,14 +55,14 @@ import Testing
 
     @Test(arguments: [
         "abc", "my.bucket-1", "000", "a1b",
-    ]) func `good bucket names`(name: String) { #expect(BucketName.isValid(name)) }
+    ]) func `valid bucket names are accepted`(name: String) { #expect(BucketName.isValid(name)) }
 
     @Test(arguments: [
         "", "ab", "Abc", "a_b", "-ab", "ab-", ".ab", "a..b", "192.168.5.4",
         "a/b", "bücket", String(repeating: "a", count: 64), "-",
-    ]) func `bad bucket names`(name: String) { #expect(!BucketName.isValid(name)) }
+    ]) func `invalid bucket names are refused`(name: String) { #expect(!BucketName.isValid(name)) }
 
-    @Test func `copy sources`() throws {
+    @Test func `copy sources are parsed`() throws {
         #expect(try CopySource("/b/k").bucket == "b")
         #expect(try CopySource("b/a%2Bb%20c").key == Array("a+b c".utf8))
         #expect(try CopySource("b%2Fa/b?versionId=null").key == Array("a/b".utf8))
@@ -76,7 +76,7 @@ import Testing
         #expect(code { _ = try CopySource.range("bytes=0-") } == .invalidArgument)
     }
 
-    @Test func `tags lose their quotes whatever is inside`() {
+    @Test func `an ETag is unquoted whatever it contains`() {
         for tag in ["abc", "", "\u{301}a", "a\"", "\r\n"] {
             #expect(ETag.withoutQuotes(ETag.quoted(tag)).utf8.elementsEqual(tag.utf8))
         }
@@ -104,7 +104,7 @@ import Testing
                 == .notImplemented)
     }
 
-    @Test func `every code has a status and words`() {
+    @Test func `every error code has a status and a message`() {
         for code in S3ErrorCode.allCases {
             #expect((304...503).contains(code.status) && !code.message.isEmpty)
         }

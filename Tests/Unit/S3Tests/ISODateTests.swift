@@ -16,7 +16,7 @@ import Testing
         "2030-01-01T00:00:00+0000", "2030-01-01T00:00:00.000-0000", "2030-01-01T05:30:00+0530",
         "2029-12-31T16:00:00-08", "2029-12-31T23:30-0030", "2030-01-01t00:00:00,999z",
         "20300101T000000Z", "20300101T0100+0100",
-    ]) func `forms of one second`(text: String) {
+    ]) func `all forms of the same instant parse to the same time`(text: String) {
         #expect(ISODate.parse(text)?.milliseconds == 1_893_456_000_000)
     }
 

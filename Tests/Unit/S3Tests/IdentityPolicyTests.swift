@@ -198,7 +198,7 @@ struct IdentityPolicyTests: IdentityFixture {
         ("StringLike jwt:sub ${jwt:empty}*", false),
         ("StringLike aws:FederatedProvider *:oidc-provider/idp.*", true),
     ])
-    func `the keys of a role session`(test: String, holds: Bool) throws {
+    func `a role session has the expected condition keys`(test: String, holds: Bool) throws {
         let session = principal(.role, of: "alice")
         #expect(try reads(caller(session, allow("*", when(test)))) == holds)
         #expect(try reads(caller(session), allow("*", to("*"), when(test))) == holds)
@@ -257,7 +257,9 @@ struct IdentityPolicyTests: IdentityFixture {
         ("StringEquals idp.example/realm:sub k", true),
         ("111122223333", false), ("999999999999", false), ("arn:aws:iam::bob:user/K", false),
     ])
-    func `what feature version 3 would decide differently is marked`(text: String, isMarked: Bool)
+    func `a policy that feature version 3 would evaluate differently is marked`(
+        text: String, isMarked: Bool
+    )
         throws
     {
         let policy = try policy(

@@ -67,7 +67,7 @@ import Testing
         #expect(try operation("DELETE", "/b/k?versionId=null") == .deleteObject)
     }
 
-    @Test func `a property of new objects asks nothing of a read`() throws {
+    @Test func `a header for new objects is ignored on a read`() throws {
         try HeaderRules.check(
             S3Headers([("x-amz-acl", "public-read")]), of: .getObject, method: "GET")
         let key = S3Headers([("x-amz-server-side-encryption-customer-key", "k")])
@@ -82,7 +82,7 @@ import Testing
             try operation("PUT", "/b/k?partNumber=1&uploadId=x", source) == .uploadPartCopy)
     }
 
-    @Test func `targets in both styles`() throws {
+    @Test func `path-style and virtual-hosted targets are parsed`() throws {
         func target(_ path: String, _ host: String) throws -> S3Target {
             try S3Target(path: path, host: host, domain: "s3.example.com")
         }
@@ -109,7 +109,7 @@ import Testing
         "x-amz-mfa: 1", "x-amz-if-something-new: 1", "x-amz-write-offset-bytes: 5",
         "x-amz-checksum-blake3: x", "x-amz-rename-source: a", "x-amz-object-lock-event-hold: ON",
         "x-amz-if-match-initiated-time: x", "x-amz-copy-source-if-newer: x",
-    ]) func `asks for something that is not built`(header: String) {
+    ]) func `a header that requests an unimplemented feature gets NotImplemented`(header: String) {
         let parts = header.split(separator: ":", maxSplits: 1)
         let headers = S3Headers([(String(parts[0]), String(parts[1].dropFirst()))])
         #expect(
@@ -122,7 +122,7 @@ import Testing
         "x-amz-server-side-encryption: AES256", "x-amz-checksum-crc32: x", "content-type: a/b",
         "x-amz-something-new: 1", "x-amz-tagging-directive: REPLACE", "x-amz-grant-read: ",
         "x-amz-object-annotation-directive: EXCLUDE", "x-amz-bypass-governance-retention: true",
-    ]) func `asks for no more than there is`(header: String) throws {
+    ]) func `a header that requests only supported behaviour is accepted`(header: String) throws {
         let parts = header.split(separator: ":", maxSplits: 1)
         let headers = S3Headers([(String(parts[0]), String(parts[1].dropFirst()))])
         try HeaderRules.check(headers, of: .completeMultipartUpload, method: "POST")
@@ -147,7 +147,7 @@ import Testing
         for setting in BucketSetting.allCases { #expect(text(setting).hasPrefix("<?xml")) }
     }
 
-    @Test func `parameters of listings`() throws {
+    @Test func `listing parameters are parsed`() throws {
         let list = try ListParameters(
             S3Query("prefix=a%2Bb+c&delimiter=%2F&max-keys=5000&encoding-type=url"),
             limitName: "max-keys")

@@ -45,7 +45,9 @@ extension Policy {
 }
 
 struct PolicyEvaluationTests {
-    @Test func `a deny wins in either order, and silence allows nothing`() throws {
+    @Test func `a deny wins in either order, and without a matching statement nothing is allowed`()
+        throws
+    {
         let deny = """
             "Sid": "Keep", "Effect": "Deny", "Principal": "*", "Action": "s3:delete*",
             "Resource": "arn:aws:s3:::media/old/*"

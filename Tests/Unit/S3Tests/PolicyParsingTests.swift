@@ -196,12 +196,13 @@ struct PolicyParsingTests {
     ]
 
     @Test(arguments: version4Statements)
-    func `what feature version 3 cannot parse is marked`(changes: [String: String]) throws {
+    func `a policy that feature version 3 cannot parse is marked`(changes: [String: String]) throws
+    {
         let policy = try Policy(Array(document(changes).utf8), kind: .bucket("media"))
         #expect(policy.firstVersion4Element != nil)
     }
 
-    @Test func `what feature version 3 can parse is not marked`() throws {
+    @Test func `a policy that feature version 3 can parse is not marked`() throws {
         let dates = #"{"DateLessThan": {"aws:CurrentTime": ["2030-01-31T12:00:00.5+01:00", 1]}}"#
         for text in [Self.mc, document(["Action": #""s3:Get*""#, "Condition": dates])] {
             #expect(

@@ -125,7 +125,10 @@ struct ServicePolicyTests: IdentityFixture {
         ).isAllowed
     }
 
-    @Test(arguments: ["alice", "bob"]) func `assuming a role`(account: String) throws {
+    @Test(arguments: ["alice", "bob"])
+    func `assuming a role depends on its trust policy and the caller's rights`(account: String)
+        throws
+    {
         let (none, permitted) = (
             try caller(principal(of: account)),
             try caller(

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct ServiceSigningTests {
     /// The signature is the one that botocore's `SigV4Auth` makes of the same request.
-    @Test func `other services than S3 are signed for`() {
+    @Test func `requests to services other than S3 are signed`() {
         var head = S3RequestHead(
             method: "POST", target: "/",
             headers: S3Headers([

@@ -44,7 +44,7 @@ import Testing
         #expect(proof.payload == .unsigned)
     }
 
-    @Test func `a presigned request lives as long as it says`() throws {
+    @Test func `a presigned request is valid for its stated lifetime`() throws {
         var head = Example.head("GET", "/test.txt")
         Example.signer.presign(&head, seconds: 60, now: Example.now)
         _ = try Example.verify(head, now: Example.later(60))
@@ -102,7 +102,7 @@ import Testing
         #expect(code { _ = try Example.verify(head, secret: "no") } == .signatureDoesNotMatch)
     }
 
-    @Test func `refuses clocks and regions that are too far`() throws {
+    @Test func `refuses a skewed clock and a wrong region`() throws {
         var head = Example.head("GET", "/a")
         Example.signer.sign(&head, payload: Example.emptyHash, now: Example.now)
         _ = try Example.verify(head, now: Example.later(900))
@@ -116,7 +116,7 @@ import Testing
                 == .authorizationHeaderMalformed)
     }
 
-    @Test func `a server without a region takes any, as long as it is the one signed`() throws {
+    @Test func `a server without a region accepts any, as long as it is the one signed`() throws {
         for region in ["us-east-1", "minio", ""] {
             let signer = SigV4Signer(
                 accessKey: Example.accessKey, secret: Example.secret, region: region)
@@ -140,7 +140,7 @@ import Testing
     }
 
     /// Signing keys are kept by it.
-    @Test func `a region has a name of some length`() throws {
+    @Test func `a region name is limited to 64 bytes`() throws {
         for (length, expected) in [(64, nil), (65, S3ErrorCode.authorizationHeaderMalformed)] {
             let signer = SigV4Signer(
                 accessKey: Example.accessKey, secret: Example.secret,
@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test func `refuses headers that nobody signed`() {
+    @Test func `refuses unsigned headers`() {
         var head = Example.head("PUT", "/a")
         Example.signer.sign(&head, payload: "UNSIGNED-PAYLOAD", now: Example.now)
         head.headers.append("x-amz-acl", "public-read")
@@ -175,7 +175,7 @@ import Testing
         ),
         ("Basic abc", .invalidRequest),
     ])
-    func `names what is wrong with an authorization`(text: String, expected: S3ErrorCode) {
+    func `reports what is wrong with an authorization`(text: String, expected: S3ErrorCode) {
         let head = Example.head(
             "GET", "/",
             [
@@ -191,7 +191,8 @@ import Testing
         #expect(claim?.accessKey == nil)
     }
 
-    @Test func `a URL presigned with version 2 opens one object for a while`() throws {
+    @Test func `a URL presigned with version 2 gives access to one object until it expires`() throws
+    {
         // The example of the User Guide, "Query string request authentication alternative".
         let head = S3RequestHead(
             method: "GET", target: "/photos/puppy.jpg",
@@ -221,7 +222,7 @@ import Testing
     }
 
     /// So that who presigns a list is told what is wrong: that it can't be, not the signature.
-    @Test func `a bucket that was signed with a slash at its end is the same`() throws {
+    @Test func `a signature for a bucket path with a trailing slash is valid without it`() throws {
         func signed(_ path: String, sent: String) throws -> SigV4Proof? {
             var head = S3RequestHead(
                 method: "GET", target: path, headers: S3Headers([("host", "localhost")]))

@@ -38,7 +38,7 @@ import Testing
         #expect(code { _ = try XMLReader.read([0x3C, 0xFF, 0x3E]) } == .malformedXML)
     }
 
-    @Test func `what does not matter is checked and dropped`() throws {
+    @Test func `unneeded elements are validated and dropped`() throws {
         let text = "<a><x>1<b>2</b></x><c><b>3</b><y><![CDATA[<]]></y></c></a>"
         let root = try XMLReader.read(Array(text.utf8), keeping: ["b", "c"])
         #expect(root.children.map(\.name) == ["c"])
@@ -60,7 +60,7 @@ import Testing
         _ = try? read(text)
     }
 
-    @Test func `what the writer writes the reader reads`() throws {
+    @Test func `the writer's output round-trips through the reader`() throws {
         var xml = XMLWriter()
         xml.openRoot("A")
         xml.element("B", "<>&\"'\r\n\u{e9}")
@@ -85,7 +85,7 @@ import Testing
         #expect(xml.bytes == Array((XMLWriter.declaration + elements.joined()).utf8))
     }
 
-    @Test func `the documents of requests`() throws {
+    @Test func `request documents are parsed`() throws {
         func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
         #expect(try CreateBucketDocument([]).locationConstraint == nil)
         #expect(
@@ -121,11 +121,11 @@ import Testing
             "<CompleteMultipartUpload><Part><PartNumber>0</PartNumber><ETag>a</ETag></Part>"
                 + "</CompleteMultipartUpload>", .invalidArgument
         ),
-    ]) func `bad lists of parts`(text: String, expected: S3ErrorCode) {
+    ]) func `invalid part lists are refused`(text: String, expected: S3ErrorCode) {
         #expect(code { _ = try CompleteDocument(Array(text.utf8)) } == expected)
     }
 
-    @Test func `bad deletes`() {
+    @Test func `invalid delete documents are refused`() {
         func result(_ text: String) -> S3ErrorCode? {
             code { _ = try DeleteDocument(Array("<Delete>\(text)</Delete>".utf8)) }
         }

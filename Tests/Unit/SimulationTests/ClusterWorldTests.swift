@@ -11,7 +11,7 @@ import Testing
     }
 
     @Test(arguments: ["mixed", "power", "ambush"])
-    func `a cluster goes through trouble, and its clients notice nothing wrong`(
+    func `clients see no violation while a cluster runs under injected faults`(
         scenario: String
     ) throws {
         let report = try trial(scenario, 3).play()
@@ -27,13 +27,13 @@ import Testing
     }
 
     @Test(arguments: ["mixed", "ambush-moves"])
-    func `the same seed does the same to the last step`(scenario: String) throws {
+    func `the same seed reproduces a run to the last step`(scenario: String) throws {
         let first = try trial(scenario, 5).play()
         let second = try trial(scenario, 5).play()
         #expect("\(first)" == "\(second)")
     }
 
-    @Test func `disasters are left out without a change to the others`() throws {
+    @Test func `omitting injected faults does not change the remaining ones`() throws {
         var trial = WorldTrial(
             seed: 7, try #require(Scenario.named("mixed")), milliseconds: 600_000)
         let all = trial.plan
@@ -43,7 +43,7 @@ import Testing
         #expect(trial.plan.map { "\($0)" } == [all[0], all[2]].map { "\($0)" })
     }
 
-    @Test func `each seed of a swarm has a cluster and disasters of its own`() throws {
+    @Test func `each seed of a swarm has its own cluster and faults`() throws {
         func shape(_ seed: UInt64) throws -> String {
             let scenario = try trial("swarm", seed).scenario
             return "\(scenario.settings) \(scenario.disasters)"
@@ -52,7 +52,7 @@ import Testing
         #expect(try shape(3) == shape(3))
     }
 
-    @Test func `each scenario has a name of its own and plans what it says`() {
+    @Test func `each scenario has a unique name, and one with faults plans some`() {
         #expect(Set(Scenario.all.map(\.name)).count == Scenario.all.count)
         for scenario in Scenario.all where !scenario.disasters.isEmpty {
             #expect(!scenario.plan(seed: 1, milliseconds: 600_000).isEmpty, "\(scenario.name)")

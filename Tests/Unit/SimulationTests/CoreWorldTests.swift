@@ -3,13 +3,13 @@ import Testing
 
 @Suite struct CoreWorldTests {
     @Test(arguments: 0..<8)
-    func `raft keeps its promises in bad weather`(block: UInt64) {
+    func `Raft keeps its guarantees under network faults`(block: UInt64) {
         let report = CoreReport(of: RaftWorld.self, seeds: block * 50..<(block + 1) * 50)
         #expect(report.violations.isEmpty, "\(report)")
     }
 
     @Test(arguments: 0..<8)
-    func `one cluster forms, whoever sees whom`(block: UInt64) {
+    func `exactly one cluster forms, whichever nodes can reach each other`(block: UInt64) {
         let report = CoreReport(of: FormationWorld.self, seeds: block * 50..<(block + 1) * 50)
         #expect(report.violations.isEmpty, "\(report)")
     }

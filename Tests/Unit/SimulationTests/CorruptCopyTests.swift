@@ -55,7 +55,7 @@ import Testing
         world.time.perform { (try? store.open(chunk).read(0..<1)) == payload }
     }
 
-    @Test func `a bad copy goes where another holder knows of a deletion`() throws {
+    @Test func `a corrupt copy is removed if another replica node has a tombstone`() throws {
         try withChunk { world, chunk, holders in
             let stores = try holders.map(store)
             spoil(holders[0])
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a bad copy is found and replaced though nobody reads it`() throws {
+    @Test func `a corrupt copy is found and replaced without a client read`() throws {
         let care = try #require(Scenario.named("neglect")?.settings.care)
         try withChunk({ $0.care = care }) { world, chunk, holders in
             let stores = try holders.map(store)
@@ -85,7 +85,7 @@ import Testing
         }
     }
 
-    @Test func `a copy that is missing is made again though nobody knows`() throws {
+    @Test func `a missing copy is rebuilt although its loss was never reported`() throws {
         let care = try #require(Scenario.named("neglect")?.settings.care)
         try withChunk({ $0.care = care }) { world, chunk, holders in
             let stores = try holders.map(store)
@@ -99,7 +99,7 @@ import Testing
         }
     }
 
-    @Test func `what was deleted here is not missing`() throws {
+    @Test func `a locally deleted chunk does not count as missing`() throws {
         let care = try #require(Scenario.named("neglect")?.settings.care)
         try withChunk({ $0.care = care }) { world, chunk, holders in
             let store = try store(holders[1])

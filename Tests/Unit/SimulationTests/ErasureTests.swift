@@ -9,7 +9,7 @@ import Testing
 
     /// A run fails by itself unless its script has had the required effects on fragments.
     @Test(arguments: ["moves", "loss", "sweep", "convert", "restore"])
-    func `fragments survive`(scenario: String) throws {
+    func `fragments survive the erasure-coding fault scenarios`(scenario: String) throws {
         let scenario = try #require(Scenario.named("erasure-\(scenario)"))
         let report = try WorldTrial(seed: 1, scenario, milliseconds: 15_000).play()
         #expect(report.operations.contains("fragments written: "), "\(report)")

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct EventQueueTests {
     @Test(arguments: 0..<10 as Range<UInt64>)
-    func `events come by their times, and at equal times as they were planned`(seed: UInt64) {
+    func `events run in time order, and at equal times in scheduling order`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var queue = EventQueue<Int>()
         var model: [(time: UInt64, event: Int)] = []

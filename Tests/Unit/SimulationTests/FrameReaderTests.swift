@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct FrameReaderTests {
     @Test(arguments: [1, 2, 7, 12, 13, 1_000])
-    func `what Wire writes is found, in whatever pieces it comes`(pieceBytes: Int) {
+    func `frames that Wire writes are parsed however they are split`(pieceBytes: Int) {
         let written: [(type: FrameType, kind: FrameReader.Kind?, text: String)] = [
             (.hello, nil, "who"), (.request, .request, "what"), (.data, .data, "many raw bytes"),
             (.ping, nil, "12345678"), (.reply, .reply, ""), (.failure, .failure, "no"),

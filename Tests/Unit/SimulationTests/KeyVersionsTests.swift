@@ -26,7 +26,7 @@ struct KeyVersionsTests {
         return (try? key.reconcile(with: listed)) != nil
     }
 
-    @Test func `a noncurrent version may go only when it is due`() throws {
+    @Test func `a noncurrent version may be deleted only when it is due`() throws {
         let (old, new) = (try version(1), try version(2))
         #expect(accepts([new], of: [new, old]))
         #expect(!accepts([old], of: [new, old]))

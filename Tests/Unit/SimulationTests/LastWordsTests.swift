@@ -2,7 +2,7 @@ import Simulation
 import Testing
 
 @Suite struct LastWordsTests {
-    @Test func `a world that crashes is named, and no other`() async {
+    @Test func `a crash reports only the simulation run that was in progress`() async {
         let result = await #expect(
             processExitsWith: .failure, observing: [\.standardErrorContent]
         ) {

@@ -4,7 +4,7 @@ import Testing
 @Suite struct LinearizabilityRandomTests {
     /// 12,000 histories of up to eight operations.
     @Test(arguments: 0..<8)
-    func `the checker says what the definition says`(block: UInt64) throws {
+    func `the checker agrees with the definition of linearizability`(block: UInt64) throws {
         var (goodCount, badCount) = (0, 0)
         for seed in block * 1_500..<(block + 1) * 1_500 {
             let operations = RandomHistory.make(seed: seed)
@@ -17,7 +17,7 @@ import Testing
         #expect(min(goodCount, badCount) > 300, "\(goodCount) good, \(badCount) bad")
     }
 
-    @Test func `the load of a true store is found good, and one wrong answer in it bad`() throws {
+    @Test func `a correct store's history passes, and fails with one wrong response`() throws {
         let operations = BusyStore.operations(count: 4_000, keyCount: 16, clientCount: 10, seed: 1)
         #expect(try LinearizabilityChecker().check(ClientHistory(operations)).isEmpty)
         let reads = operations.indices.filter { number in

@@ -8,7 +8,7 @@ import Testing
         return try #require(found.first).description
     }
 
-    @Test func `a violation tells what one needs to know`() throws {
+    @Test func `a violation report has the details needed for debugging`() throws {
         var history = ClientHistory()
         let first = history.begin(.put(key: "k", value: "etag-1"), by: "c1", at: 1_000)
         history.end(first, .ok, at: 2_500)
@@ -80,7 +80,7 @@ import Testing
         #expect(!page.covers("\u{1F600}"))
     }
 
-    @Test func `a check that is too hard gives no verdict`() throws {
+    @Test func `a check that is too expensive gives no verdict`() throws {
         // Twelve writes at once, and answers in between that let each come first.
         var history = ClientHistory()
         for number in 0..<12 as Range<UInt64> {

@@ -62,14 +62,14 @@ import Testing
             delete(10, 11), read(nil, 12, 13), put("c", 14, 15), read("c", 16, 17))
     }
 
-    @Test func `a read of what was overwritten before it began is stale`() throws {
+    @Test func `a read of a value that was overwritten before the read began is stale`() throws {
         try bad(put("a", 0, 1), put("b", 2, 3), read("a", 4, 5))
         try good(put("a", 0, 1), put("b", 2, 6), read("a", 4, 5))
         // As a reader ends, a writer begins: they may have met.
         try good(put("a", 0, 1), put("b", 5, 6), read("b", 4, 5))
     }
 
-    @Test func `reads do not go back, even while the write runs`() throws {
+    @Test func `reads never return to an older value, even during the write`() throws {
         try bad(put("a", 0, 1), read("b", 4, 5), read("a", 6, 7), put("b", 2, 9), blames: 2)
         try good(put("a", 0, 1), read("a", 4, 5), read("b", 6, 7), put("b", 2, 9))
     }
@@ -79,13 +79,13 @@ import Testing
         try bad(put("a", 0, 1), put("b", 2, 3), read("b", 4, 5), read("a", 6, 7))
     }
 
-    @Test func `no value is invented, nor seen before its time`() throws {
+    @Test func `no value is invented, or read before it is written`() throws {
         try bad(put("a", 0, 1), read("x", 2, 3))
         try bad(read("a", 0, 1), put("a", 2, 3), blames: 0)
         try bad(read("a", 0, 1), put("a", 2, 3, .unknown), blames: 0)
     }
 
-    @Test func `what was deleted does not come back`() throws {
+    @Test func `a deleted value does not reappear`() throws {
         try bad(put("a", 0, 1), delete(2, 3), read("a", 4, 5))
         try bad(put("a", 0, 1), delete(2, 3), read(nil, 4, 5), read("a", 6, 7))
         try good(put("a", 0, 1), delete(2, 6), read("a", 4, 5), read(nil, 7, 8))
@@ -97,7 +97,7 @@ import Testing
         try good(put("a", 0, 1), put("b", 2, 3, .failed), read("a", 4, 5))
     }
 
-    @Test func `a write in doubt happens late, or never, but once`() throws {
+    @Test func `an in-doubt write takes effect late or never, and at most once`() throws {
         let doubt = put("b", 2, 3, .unknown)
         try good(put("a", 0, 1), doubt, read("a", 4, 5))
         try good(put("a", 0, 1), doubt, read("a", 4, 5), read("b", 6, 7), read("b", 8, 9))
@@ -105,7 +105,7 @@ import Testing
         try bad(put("a", 0, 1), doubt, read("b", 4, 5), put("c", 6, 7), read("b", 8, 9))
     }
 
-    @Test func `a delete in doubt explains one absence`() throws {
+    @Test func `an in-doubt delete explains one absence`() throws {
         let doubt = delete(2, 3, .unknown)
         try good(put("a", 0, 1), doubt, read("a", 4, 5), read(nil, 6, 7))
         try bad(put("a", 0, 1), doubt, read(nil, 4, 5), put("b", 6, 7), read(nil, 8, 9))
@@ -115,7 +115,7 @@ import Testing
         try bad(put("a", 0, 1), read(nil, 2, 3), delete(4, 5, .unknown), blames: 1)
     }
 
-    @Test func `of two puts if absent one wins`() throws {
+    @Test func `only one of two put-if-absent requests succeeds`() throws {
         try good(put("a", 0, 5, if: .absent), put("b", 1, 4, if: .absent, .refused))
         try bad(put("a", 0, 1, if: .absent), put("b", 2, 3, if: .absent))
         try bad(put("a", 0, 1, if: .absent, .refused))
@@ -132,7 +132,9 @@ import Testing
         try bad(first, put("c", 4, 5, if: .match("a"), .refused))
     }
 
-    @Test func `a condition that held proves the write in doubt that it names`() throws {
+    @Test func `a satisfied condition proves that the in-doubt write it matches took effect`()
+        throws
+    {
         let (first, doubt) = (put("a", 0, 1), put("b", 2, 3, .unknown))
         try good(first, doubt, put("c", 4, 5, if: .match("b")))
         try bad(first, doubt, put("c", 4, 5, if: .match("b")), read("b", 6, 7))
@@ -140,7 +142,7 @@ import Testing
         try good(first, doubt, put("c", 4, 5, if: .match("a"), .refused))
     }
 
-    @Test func `writes in doubt explain each other`() throws {
+    @Test func `in-doubt writes can satisfy each other's conditions`() throws {
         let first = put("a", 0, 1)
         let last = put("c", 2, 3, if: .match("b"), .unknown)
         try good(first, put("b", 2, 3, .unknown), last, read("c", 4, 5))
@@ -159,7 +161,8 @@ import Testing
             put("b2", 0, 1, if: .match("b1"), .unknown), read("b2", 4, 5), read("b0", 6, 7))
     }
 
-    @Test func `a write in doubt that a condition names happens once, like any other`() throws {
+    @Test func `an in-doubt write that a condition matches also takes effect at most once`() throws
+    {
         try bad(
             put("b", 0, 1, .unknown), put("c", 0, 1, if: .match("b"), .unknown),
             put("d", 2, 3, if: .absent, .refused), delete(4, 5),
@@ -175,7 +178,7 @@ import Testing
         }
     }
 
-    @Test func `a listing has what is there, and nothing else`() throws {
+    @Test func `a listing has exactly the existing keys`() throws {
         let put = put("a", 0, 1)
         try good(
             page([:], 0, 1), self.put("a", 2, 3), page(["k": "a"], 4, 5), delete(6, 7),
@@ -190,7 +193,7 @@ import Testing
         try bad(self.put("a", 0, 5), page(["k": "a"], 1, 2), page([:], 3, 4))
     }
 
-    @Test func `a page speaks for its span`() throws {
+    @Test func `a page is checked only against the keys in its span`() throws {
         let put = put("a", 0, 1)
         try good(put, page([:], 2, 3, upto: "j"), page(["k": "a"], 4, 5, after: "j"))
         try good(put, page([:], 2, 3, after: "k"))

@@ -21,7 +21,7 @@ import Wire
 
     /// Among the terms are those that look like the tags of heartbeats.
     @Test(arguments: [0, 1, 0x3a, 0x42, 0x3a << 7, 1 << 62] as [UInt64])
-    func `no promise is passed over among heartbeats`(term: UInt64) {
+    func `a batch with a durable acknowledgement is not classified as heartbeats`(term: UInt64) {
         let beats: [ProtoRaftEnvelope.OneOf_Kind] = [
             .heartbeat(.with { $0.sentAt = 1 << 40 }), .heartbeatReply(.init()),
         ]
@@ -38,7 +38,7 @@ import Wire
         }
     }
 
-    @Test func `half a heartbeat is none`() throws {
+    @Test func `a truncated heartbeat is not classified as a heartbeat`() throws {
         let whole = batch([.heartbeat(.with { $0.sentAt = 1 << 40 })], term: 300)
         for length in 1..<whole.readableBytes {
             #expect(!PowerDrill.areHeartbeats(try #require(whole.getSlice(at: 0, length: length))))

@@ -20,7 +20,7 @@ import Testing
         #expect(report.disasterCount == plan.count - spared, "\(report)")
     }
 
-    @Test func `an object is not damaged while its only copies are on nodes that were given up`()
+    @Test func `an object is not damaged while its only copies are on nodes marked lost`()
         throws
     {
         var scenario = try #require(Scenario.named("archive"))
@@ -39,7 +39,7 @@ import Testing
             ])
     }
 
-    @Test func `a drain is not blamed for copies that another node has lost unnoticed`() throws {
+    @Test func `the drain check exempts copies that another node has lost undetected`() throws {
         var scenario = try #require(Scenario.named("archive"))
         scenario.disasters = [(.loseSegment, 1), (.drain, 1)]
         try play(
@@ -52,7 +52,8 @@ import Testing
             ])
     }
 
-    @Test func `a drain is not blamed for a machine that is gone, given up or not`() throws {
+    @Test func `the drain check exempts a wiped machine, whether or not it is marked lost`() throws
+    {
         var scenario = try #require(Scenario.named("archive"))
         scenario.disasters = [(.wipe, 1), (.drain, 1)]
         try play(
@@ -67,7 +68,7 @@ import Testing
             ])
     }
 
-    @Test func `a drain is not blamed for another disk that has just failed`() throws {
+    @Test func `the drain check exempts another disk that has just failed`() throws {
         var scenario = try #require(Scenario.named("archive"))
         scenario.clients.pauseMax = 100
         let drain = Disaster.Kind.drain("storage-2", lasts: 60_000)
@@ -82,7 +83,8 @@ import Testing
             ])
     }
 
-    @Test func `a machine that was about to go and is back counts for the next drain`() throws {
+    @Test func `a machine that returns after a departure notice counts for the next drain`() throws
+    {
         var scenario = try #require(Scenario.named("archive"))
         scenario.disasters = [(.kill, 1), (.drain, 1)]
         try play(
@@ -94,7 +96,7 @@ import Testing
             ])
     }
 
-    @Test func `a node starts again, however much its disk has rotted`() throws {
+    @Test func `a node restarts however corrupt its disk is`() throws {
         var scenario = try #require(Scenario.named("rot"))
         scenario.clients.keys = 100
         try play(
@@ -105,7 +107,7 @@ import Testing
             ])
     }
 
-    @Test func `where all reads are demanded, no second storage node goes away`() throws {
+    @Test func `if all reads must succeed, no fault takes down a second storage node`() throws {
         try play(
             try #require(Scenario.named("reading")), seconds: 15, spared: 3,
             [
@@ -116,7 +118,7 @@ import Testing
             ])
     }
 
-    @Test func `writes may wait for a fence that two clocks have put ahead`() throws {
+    @Test func `writes may wait for a sweep fence that two fast clocks have moved ahead`() throws {
         var scenario = try #require(Scenario.named("clocks"))
         scenario.settings.sweepAgeMilliseconds = 5_000
         let jump: Int64 = 120_000

@@ -17,7 +17,7 @@ import Testing
         }
     }
 
-    @Test func `a callback is called or cancelled, once, and waits while its process does`() {
+    @Test func `a callback runs or is cancelled once, and waits while its process is paused`() {
         let time = SimulatedTime(seed: 1)
         let processor = SimulatedProcessor(time, of: "node")
         let clocks = SimulatedClocks(time, driftMillionths: 0, on: processor)

@@ -23,7 +23,7 @@ import Wire
 
     /// What a dead one had queued would be taken for the words of the next process of its name.
     @Test(arguments: [false, true])
-    func `a process gets the connection that it has dialed unless it has ended`(hasEnded: Bool) {
+    func `a process gets the connection that it has dialed unless it has exited`(hasEnded: Bool) {
         let network = SimulatedNetwork(time)
         let isConnected = Mutex<Bool?>(nil)
         _ = start("callee", in: network)

@@ -9,7 +9,7 @@ struct ImportPlanTests {
         SequencePlan.assign(entries, taken: Set(entries.compactMap(\.stored)))
     }
 
-    @Test func `planners agree whichever versions are stored already`() {
+    @Test func `planners agree regardless of which versions are already stored`() {
         let entries = [5_000, 5_000, 5_000, 4_000, 5_001, 9_000].map {
             SequencePlan.Entry(modifiedMs: $0)
         }

@@ -72,7 +72,7 @@ extension DiskTests {
         }
 
         @Test(arguments: 0..<10 as Range<UInt64>)
-        func `a pool lives through power cuts`(seed: UInt64) throws {
+        func `a pool survives power cuts`(seed: UInt64) throws {
             let scratch = try ScratchDirectory()
             var random = SeededRandom(seed: seed)
             var directory = try scratch.directory("0")

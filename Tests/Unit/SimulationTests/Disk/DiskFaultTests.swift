@@ -34,7 +34,7 @@ extension DiskTests {
             }
         }
 
-        @Test func `a full disk takes nothing until there is room again`() throws {
+        @Test func `a full disk accepts no writes until space is freed`() throws {
             try insert()
             SimulatedFiles.setFaults(DiskFaults(bytesLeft: 0), under: node)
             for _ in 0..<3 { #expect(throws: SQLiteFailure.full) { try insert() } }
@@ -73,7 +73,7 @@ extension DiskTests {
         }
 
         @Test(arguments: [false, true])
-        func `what a failed sync left in memory lasts once it is written again`(
+        func `data that a failed sync left in memory is durable once it is rewritten`(
             isConfirmed: Bool
         ) throws {
             SmallFiles.install()

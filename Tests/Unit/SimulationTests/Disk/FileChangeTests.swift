@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test(arguments: 0..<200 as Range<UInt64>)
-    func `changes are undone and made again`(seed: UInt64) {
+    func `changes are undone and redone`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var model = Model(
             content: [UInt8](repeating: 7, count: .random(in: 0...4000, using: &random)))
@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test func `all outcomes of a cut come up`() {
+    @Test func `every outcome of a power cut occurs`() {
         let bytes = [UInt8](repeating: 0, count: 2048)
         let changes = (0..<4).map {
             FileChange.write($0, at: 0..<2048, oldSize: 2048, oldBytes: bytes)

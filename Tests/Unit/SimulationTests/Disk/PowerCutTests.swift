@@ -14,7 +14,8 @@ extension DiskTests {
         ]
 
         @Test(arguments: safeModes, 0..<16 as Range<UInt64>)
-        func `SQLite keeps its promises`(mode: PowerCutModel.Mode, seed: UInt64) throws {
+        func `SQLite keeps its durability guarantees`(mode: PowerCutModel.Mode, seed: UInt64) throws
+        {
             let model = try PowerCutModel(mode: mode, seed: seed)
             try model.run(cutCount: 6)
             #expect(model.violations.isEmpty, "\(mode.testDescription), seed \(seed)")
@@ -22,7 +23,7 @@ extension DiskTests {
 
         /// The net: without syncs the same model loses what it must not.
         @Test(arguments: ["WAL", "DELETE"])
-        func `without syncs it does not`(journal: String) throws {
+        func `SQLite loses its guarantees without syncs`(journal: String) throws {
             let mode = PowerCutModel.Mode(journal: journal, synchronous: "OFF")
             var brokenCount = 0
             for seed in 0..<16 as Range<UInt64> {
@@ -51,7 +52,7 @@ extension DiskTests {
             #expect(try file.integer("SELECT count(*) FROM t") == 5)
         }
 
-        @Test func `pages are torn, and the log heals them`() throws {
+        @Test func `pages are torn, and the write-ahead log repairs them`() throws {
             let scratch = try ScratchDirectory()
             let node = try scratch.directory("node")
             let file = try SQLiteFile(node + "/file")

@@ -46,7 +46,7 @@ extension DiskTests {
             #expect(try damagedCount("file") > 10)
         }
 
-        @Test func `a snapshot that was synced before it was renamed is whole`() throws {
+        @Test func `a snapshot that was synced before it was renamed is intact`() throws {
             try makeUnsyncedFile(node + "/snapshot")
             SimulatedFiles.synced(path: node + "/snapshot")
             #expect(try SimulatedFiles.unsyncedCount(under: node) == 0)
@@ -69,7 +69,7 @@ extension DiskTests {
             #expect(try damagedCount("file") > 10)
         }
 
-        @Test func `what is lost leaves the very bytes of the last sync`() throws {
+        @Test func `losing unsynced writes leaves exactly the bytes of the last sync`() throws {
             let file = try SQLiteFile(node + "/file")
             try file.run("PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF")
             try file.run("CREATE TABLE t (x)")
@@ -91,7 +91,7 @@ extension DiskTests {
             #expect(copies.contains(old) && copies.contains(new) && copies.count > 10)
         }
 
-        @Test func `two names of a file share its fate and stay one file`() throws {
+        @Test func `two hard links to a file have the same outcome and stay one file`() throws {
             try makeUnsyncedFile(node + "/one")
             try FileManager.default.linkItem(atPath: node + "/one", toPath: node + "/two")
             for seed in 0..<20 as Range<UInt64> {
@@ -138,7 +138,9 @@ extension DiskTests {
             #expect(error?.code == EEXIST)
         }
 
-        @Test func `the dead process goes on without harm to the living`() throws {
+        @Test func `writes by the process from before a power cut do not affect its successor`()
+            throws
+        {
             let dead = try SQLiteFile(node + "/file")
             try dead.run("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")
             try dead.run("CREATE TABLE t (x); INSERT INTO t VALUES (1)")
