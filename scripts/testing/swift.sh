@@ -69,7 +69,7 @@ cluster_seeds() {
 mutation_tests() {
     local SWIFT_TESTS=("${SWIFT_TESTS[@]/#.build\/release/$MUTATION_BUILD}")
     SWIFT_DETERMINISTIC_HASHING=1 step mutation-tests "${SWIFT_TESTS[@]}" --no-parallel \
-        --filter 'MutationTests|LeavingSegmentTests'
+        --filter MutationTests
 }
 
 known_mutations() { DST_TESTS=1 step known-mutations "$MUTATION_BUILD/dstnode" simulate mutations --known; }

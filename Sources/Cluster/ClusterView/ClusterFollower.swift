@@ -353,8 +353,7 @@ package final class ClusterFollower: Sendable {
     package var coordinators: [NodeID] {
         let nodes = shared.withLock { $0.state }.nodes(of: .coordinator)
         let gone = Set(nodes.filter { $0.membership == .lost || $0.membership == .left }.map(\.id))
-        let isAsked = nodes.isEmpty || !Mutation.isOn(.newcomersNotAsked)
-        let found = isAsked ? self.found.withLock { $0 } : []
+        let found = self.found.withLock { $0 }
         let known =
             found + nodes.filter { $0.membership != .left && !found.contains($0.id) }.map(\.id)
         let living = known.filter { !gone.contains($0) }

@@ -33,7 +33,7 @@ extension RaftNode {
         // Check-quorum (Raft thesis §6.2): a leader that has lost contact with a majority steps
         // down, so that it does not keep refusing to vote for a new one.
         if now >= quorumAckedAt(now: now) + timeoutMilliseconds,
-            !Mutation.isOn(.leaseWithoutAnswers), !Mutation.isOn(.readWithoutRound)
+            !Mutation.isOn(.leaseWithoutResponses), !Mutation.isOn(.readWithoutRound)
         {
             becomeFollower(term: term, leader: nil, now: now)
             return

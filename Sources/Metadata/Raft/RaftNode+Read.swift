@@ -46,7 +46,7 @@ extension RaftNode {
         guard role == .leader, commit >= termStart, !isLeaseForfeited else { return nil }
         let id = id
         let now = now.milliseconds
-        let isLax = Mutation.isOn(.leaseWithoutAnswers)
+        let isLax = Mutation.isOn(.leaseWithoutResponses)
         let acked = Quorum.reached(
             progress.lazy.filter(\.isVoter).map { $0.node == id || isLax ? now : $0.ackedAt ?? 0 })
         guard let acked, now < acked + configuration.leaseMilliseconds else { return nil }

@@ -147,7 +147,6 @@ package final class MemoryBudget: Sendable {
         _ bytes: Int, isLarge: Bool, for client: QueueClient, share: Reservation? = nil
     ) async throws(ObjectStoreError) -> Reservation {
         guard await waitForRoom(bytes, isLarge: isLarge, client: client) else {
-            if Mutation.isOn(.refusedKeepsMemory) { state.withLock { $0.usedBytes += bytes } }
             if !Task.isCancelled { state.withLock { $0.refusals += 1 } }
             throw .slowDown(.memoryInUse)
         }

@@ -386,8 +386,7 @@ extension PeerLink {
 
     private func closed(_ connection: WireConnection, _ reason: WireError) {
         switch state {
-        case .connecting where connection.peer == nil:
-            if !Mutation.isOn(.brokenHandshakeStays) { failed(reason) }
+        case .connecting where connection.peer == nil: failed(reason)
         case .ready(let current, let since) where current === connection:
             // Back off unless the connection lasted a while, so that a peer that keeps closing
             // connections is not redialled in a tight loop.

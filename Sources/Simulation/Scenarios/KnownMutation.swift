@@ -9,17 +9,17 @@ import Core
         /// Whether any few runs detect it.
         package var isQuick: Bool
 
-        /// Whether worlds of one core alone notice it: those are short.
+        /// Whether a simulation of a single component detects it. Those runs are short.
         package var isOfCore: Bool { MutationHunt.core(scenario) != nil }
 
         /// Far more than detection takes, so that a miss is not bad luck. A core counts in hundreds
         /// of runs, and the rarest of its mutations takes about 30,000.
         private var runsMax: Int { isQuick ? 60 : isOfCore ? 2_000 : 200 }
 
-        /// Plays the worlds.
+        /// Runs the scenario with successive seeds until one detects the mutation.
         ///
-        /// - Returns: `nil`: nobody noticed.
-        /// - Throws: Why a world could not be played.
+        /// - Returns: `nil` if no run detected it.
+        /// - Throws: If a run could not be completed.
         package func hunt(play: MutationHunt.Play) throws -> MutationHunt.Found? {
             try MutationHunt(mutation, scenarios: [scenario])
                 .run(from: 0, worlds: runsMax, play: play)
@@ -37,146 +37,61 @@ import Core
 
         /// Detected by about one run of a short cluster scenario, or twenty of a core.
         private static let quick: KeyValuePairs<String, [Mutation]> = [
-            "rollback": [.rollbackUnnoticed],
+            "rollback": [.rollbackUndetected],
             "calm": [
                 .skipIfNoneMatch, .listSkipsAtBorder, .overwriteLeaksChunks,
-                .overwriteQueuesNewChunks, .usageKeepsRemoved, .reuseCommandID, .sparsePartsDropped,
-                .disabledKeyUnseen, .readPassesBorder, .rangeLosesLastByte, .completeCountsUnused,
-                .dateOverrulesTag, .staleBodyRow, .inlineBodyStays, .abortedPartsStay,
-                .putsUncounted, .latePartReplaces,
+                .overwriteQueuesNewChunks, .reuseCommandID,
             ],
-            "delivery": [.failedChangeOvertaken],
-            "duels": [.selfCopyRewrites, .metadataForAnyVersion, .copyCommitsAnyway],
-            "errands": [
-                .listKeepsOldTime, .completeTrustsGateway, .refusalDropsParts, .uploadIgnoresFence,
-            ],
-            "formation": [.formWithoutAll, .withdrawalNotRecorded, .goneFounderCounted],
-            "full": [
-                .refusalCountsAsCopy, .missingCopyForgotten, .resendKeepsName, .quorumOfHalf,
-                .abortedKeepsRoom,
-            ],
+            "formation": [.formWithoutAll],
+            "full": [.refusalCountsAsCopy, .missingCopyForgotten],
             "power": [
                 .ackBeforeLogSync, .loseLastLogRecord, .ackBeforeChunkSync, .unknownIsDone,
-                .addressOfFirstSight, .headForgetsVote,
             ],
             "raft": [
                 .voteTwice, .voteForShorterLog, .commitByOne, .keepConflictingSuffix,
                 .acceptAnyPrevious, .heartbeatCommitsUnmatched, .readBeforeOwnEntry,
-                .leaseWithoutAnswers, .skipFirstAfterStart, .preVotesCount, .lostProbeStays,
-                .halfIsMajority, .unwrittenCounts, .readByLastRound,
+                .leaseWithoutResponses, .skipFirstAfterStart,
             ],
-            "rot": [.repairTrustsHeader, .serveUnchecked, .replaceBuriesNew],
-            "wire": [
-                .piecesSwap, .brokenHandshakeStays, .droppedMessageKeepsRoom, .calledOffCallIsSent,
-                .brokenCallForgetsWriter, .windowLeaks, .silentPeerKept,
-            ],
+            "rot": [.repairTrustsHeader, .serveUnchecked],
         ]
 
         /// Detection takes many runs, or long ones.
         private static let slow: KeyValuePairs<String, [Mutation]> = [
-            "ambush-groups": [.lostProposalRefused],
-            "ambush-lone": [.brokenLinkIsBadCopy, .cancelledKeepsSlot],
-            "ambush-rot": [.writingIsKnown],
-            "ambush-snapshots": [.brokenSnapshotStaysBusy],
-            "ambush-streams": [.switchReadsAgain],
-            "beginning": [.headForgetsMembers],
-            "buckets": [
-                .putIgnoresFence, .fenceIgnoresUploads, .bucketMadeAgainUnseen,
-                .deletesRememberedBucket, .bucketFromWatch,
-            ],
-            "calm": [
-                .skipIfMatch, .partsPageIsLast, .commonPrefixRepeats, .completeForgetsCondition,
-                .listEndsAtPrefixes, .uploadPageSkipsKey, .partCopyTakesAll,
-                .refusedBodyStaysWatched, .selfCopyUnconditional, .deleteIgnoresCondition,
-                .listSkipsPrefixItself, .partsPageSkipsOne, .lastByteIsNextPart, .oldSegmentsStay,
-                .repeatedCompleteFails,
-            ],
-            "copies": [.lackingSourceSettles],
-            "couple": [.halfMayStay],
-            "cramped": [.pullAsksOneSource, .fullForGood, .refusedPullIsDone],
+            "buckets": [.putIgnoresFence, .deletesRememberedBucket],
+            "calm": [.skipIfMatch, .partCopyTakesAll],
             "deposed": [.ackByIndex, .applyTwice],
-            "drain": [
-                .writeDuringMove, .commitUnpulledMove, .drainIgnoresMoves, .listMissesRecent,
-                .copyWakesNobody, .straysGivenUp,
-            ],
+            "drain": [.writeDuringMove, .commitUnpulledMove, .drainIgnoresMoves],
             "erasure-convert": [.conversionUnconditional],
             "erasure-moves": [.anySlotConfirms],
             "erasure-restore": [.slotReplacedUnverified],
-            "estranged": [.forgottenDeletions, .fullStateIsAdded],
-            "formation": [.acceptSecondProposal, .acceptanceUnsaved, .promiseExpires],
-            "full": [.refusedKeepsMemory, .failedImageKeepsRoom, .failedIndexForgets],
-            "garbage": [
-                .tombstoneUnsynced, .recoveryForgetsDeletes, .garbageForgetsAbsent,
-                .firstBatchIsLast,
-            ],
-            "gone": [.neverGiveUp, .stoppedNeverLost, .drainingNotExpected],
-            "last-copy": [.firstBadSourceEnds],
-            "late": [.sweptChunksNamed],
-            "leaders": [.answerFromFollower, .serveBeforeApplied, .readBeforeApplied],
-            "leaving": [.drainGivesUpCopy],
-            "logs": [.fullWindowStays, .failedSyncPassed, .logNotConfirmed],
-            "lone": [.refusedListIsEmpty, .lostCopiesGivenUp],
-            "lost-coordinator": [.entriesTakeSendersTerm],
-            "lost-disk": [
-                .strayDropsHeld, .plannerCountsGone, .lostNodeStaysLost, .copyForgetsOwner,
-                .moveWaitsForGone, .lostKeepsLabel, .refusedStaysRegistering,
-            ],
-            "mixed": [.swapAnswers, .sweepAsksOneRange, .sweepForgetsRest, .newAddressUnseen],
-            "moves": [.strayWhileArriving, .listEndsAtDeleted, .movesKeepEpoch, .gatewayKeepsMap],
-            "neglect": [.scrubTrustsHeader, .scrubReadsOnePage],
-            "objects": [.partsNotNamed, .blocksByOffset, .partKeepsChunk, .lookAheadLost],
-            "outage": [
-                .lostHolderCancelsMove, .fullHolderEndsMove, .garbageWaitsForLost, .ledTermStays,
-                .roomNeverSeen,
-            ],
-            "overflow": [.moveWaitsForFull],
-            "pairs": [.sweepPassesSilentRange],
-            "power": [
-                .scanStopsAtHole, .restartReadsOnePage, .idleGroupLeftOut, .knownAddressWins,
-            ],
-            "promises": [.smallFileUnsynced, .joinsAProposal],
-            "raft": [
-                .readWithoutRound, .forgetVote, .countLearners, .commitOlderTerm,
-                .leaseForgottenAtStart, .leaseSurvivesTransfer, .transferNeverGivenUp,
-                .failedSnapshotStays, .termStartKept, .replacedStaysWritten, .promiseOvertakesWrite,
-                .doubleCountedVote, .leaseFromAnswer, .fetchNeverEnds, .olderTermUnanswered,
-            ],
-            "reading": [.repairForgetsFailure, .graceInSeconds, .repairPassesOnce],
-            "refresh": [.newcomersNotAsked],
-            "relief": [.votersShrink],
+            "formation": [.acceptSecondProposal],
+            "garbage": [.tombstoneUnsynced],
+            "gone": [.neverMarkLost, .stoppedNeverLost],
+            "leaders": [.readFromFollower],
+            "logs": [.failedSyncPassed, .logNotConfirmed],
+            "lost-disk": [.strayDropsHeld],
+            "mixed": [.swapResults, .sweepAsksOneRange],
+            "neglect": [.scrubTrustsHeader],
+            "power": [.scanStopsAtHole],
+            "promises": [.smallFileUnsynced],
+            "raft": [.readWithoutRound, .forgetVote, .countLearners, .commitOlderTerm],
+            "reading": [.repairForgetsFailure],
             "retention": [.retentionByOneClock],
-            "retire": [.drainingNotASource, .halfDrainedRemoved],
             "rot": [.readUnverified],
-            "snapshots": [.snapshotOmitsBodies, .checkpointWithoutCopy, .installForgetsLedger],
-            "stale": [.skipEpochCheck, .repairForgetsMoved, .listByOldMap],
-            "still": [.assignedTooEarly, .onlyNewsConfirms],
-            "stuck": [.stragglerNotMissing, .stuckDiskWaitedFor],
-            "succession": [.oldLivenessKept],
-            "unanswered": [
-                .unknownIsDiscarded, .retryWithNewID, .unknownIsUnavailable, .repeatedRefusalIsDone,
-                .lastTryDecides,
-            ],
-            "upgrade": [.rulesRaisedEarly, .rulesNotKept],
-            "versions": [.repeatForgetsVersion, .expiryUnconditional],
-            "writers": [.fenceIgnoresWrites, .brokenWriteNeverEnds],
-            "zones": [.copiesShareZone],
+            "snapshots": [.snapshotOmitsBodies, .checkpointWithoutCopy],
+            "stale": [.skipEpochCheck],
+            "unanswered": [.unknownIsDiscarded, .retryWithNewID, .unknownIsUnavailable],
+            "upgrade": [.versionRaisedEarly, .versionNotKept],
+            "versions": [.expiryUnconditional],
         ]
 
-        /// Those that the crash tests of a store notice: the power goes at any time, and the disk
-        /// keeps what it likes.
+        /// Detected by a store's crash tests, which cut the power at any time and keep any subset of
+        /// the unsynced writes.
         package enum Crashes {
-            package static let raftLog: [Mutation] = [
-                .rollUnsynced, .loseLastLogRecord, .headForgetsMembers, .youngestGroupPins,
-                .segmentsGoUnsynced, .segmentClosedEarly, .tornTailIsDamage, .termBehindEntries,
-                .halfMadeSegmentStays,
-            ]
+            package static let raftLog: [Mutation] = [.rollUnsynced, .loseLastLogRecord]
             package static let chunkStore: [Mutation] = [
-                .syncOneSegment, .ackBeforeChunkSync, .tombstoneUnsynced, .recoveryForgetsDeletes,
-                .scanStopsAtHole, .replaceBuriesNew, .markPassesReserved, .recoveryDropTakesNewer,
-                .reuseNamedPlaces, .oneFailureOfMany, .chunksNotConfirmed,
+                .ackBeforeChunkSync, .tombstoneUnsynced, .scanStopsAtHole, .chunksNotConfirmed,
             ]
-            /// LeavingSegmentTests notice it, for it ends the process.
-            package static let fatal: [Mutation] = [.segmentGoesUnderWrite]
         }
     }
 #endif

@@ -104,7 +104,7 @@ struct MissingChunks: Sendable {
         while !isCurrent(), store.damage == round.damage {
             try await sleep(StorageNodeLimits.comparisonRetryMin, round.damage)
         }
-        var pending = Mutation.isOn(.emptyNotCompared) ? store.partitions : gate.map.allPartitions
+        var pending = gate.map.allPartitions
         var backoff = Backoff(
             from: StorageNodeLimits.comparisonRetryMin,
             to: round.damage == nil ? care.comparison / 8 : StorageNodeLimits.repairRetryMax)

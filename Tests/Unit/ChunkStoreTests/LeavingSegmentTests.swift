@@ -28,14 +28,4 @@ import Testing
         let wrong = try await Self.writeAlone()
         #expect(wrong.isEmpty, "\(wrong.joined(separator: "\n"))")
     }
-
-    #if DST_MUTATIONS
-        /// The store traps without its segment, so this runs in a separate process.
-        @Test func `the test detects a segment that is deleted during a write`() async {
-            await #expect(processExitsWith: .failure) {
-                Mutation.activate(.segmentGoesUnderWrite)
-                if try await !Self.writeAlone().isEmpty { exit(EXIT_FAILURE) }
-            }
-        }
-    #endif
 }

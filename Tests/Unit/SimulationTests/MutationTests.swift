@@ -3,16 +3,15 @@ import Simulation
 import Testing
 
 #if DST_MUTATIONS
-    /// Bugs that are built in must be noticed: the net is as good as what it catches. Here are
-    /// those that a few runs of one core detect, and two that need a cluster; `dstnode simulate
-    /// mutations --known`, which `scripts/test mutations` runs, looks for all.
+    /// Checks the mutations that a few runs of one component detect, and two that need a cluster.
+    /// `dstnode simulate mutations --known`, which `scripts/test mutations` runs, checks all.
     @Suite(.serialized) struct MutationTests {
         static let quick =
             KnownMutation.all.filter { $0.isQuick && $0.isOfCore }.map(\.mutation)
-            + [.skipIfNoneMatch, .usageKeepsRemoved]
+            + [.skipIfNoneMatch, .listSkipsAtBorder]
 
         @Test(arguments: Self.quick)
-        func `a bug that is built in is noticed`(mutation: Mutation) throws {
+        func `a mutation is detected`(mutation: Mutation) throws {
             let known = try #require(KnownMutation.all.first { $0.mutation == mutation })
             #expect(try known.hunt(play: playHere) != nil, "\(mutation)")
         }
@@ -28,21 +27,20 @@ import Testing
         }
 
         @Test(arguments: [WorldOutcome.broken("with and without the bug"), .undecided("killed")])
-        func `a world that is never well has noticed nothing`(outcome: WorldOutcome) {
+        func `a run that also fails without the mutation is no detection`(outcome: WorldOutcome) {
             let hunt = MutationHunt(.skipIfMatch, scenarios: ["calm"])
             #expect(throws: MutationHunt.Inconclusive.self) {
                 try hunt.run(from: 1 << 40, worlds: 1) { _, _ in outcome }
             }
         }
 
-        @Test func `no bug is built in where none was asked for`() {
+        @Test func `no mutation is on by default`() {
             #expect(Mutation.allCases.allSatisfy { !Mutation.isOn($0) })
         }
 
-        @Test func `of each bug it is known who notices it`() {
+        @Test func `each mutation has a known detector`() {
             let undetected = Mutation.allCases.filter { KnownMutation.detectors(of: $0).isEmpty }
-            // It is harmless by now: a node goes only once the cluster knows that it drains.
-            #expect(undetected == [.leavesUnasked])
+            #expect(undetected == [])
             #expect(Set(KnownMutation.all.map(\.mutation)).count == KnownMutation.all.count)
             #expect(
                 KnownMutation.all.allSatisfy {

@@ -4,13 +4,13 @@ import Simulation
 import Testing
 
 #if DST_MUTATIONS
-    /// Bugs that worlds notice seldom or never, most of them behind another line of defence: each
-    /// must make a test of its own module fail.
+    /// Simulation rarely or never detects these mutations, mostly because a second defence masks
+    /// them. Each must make a test of its own module fail.
     @Suite(.serialized) struct RareMutationTests {
-        /// In a process of its own, which is ended at the first complaint: a bug may crash it, or
-        /// make it wait long.
+        /// The test runs in its own process, which is killed at the first failure, because a mutation
+        /// may make it crash or hang.
         @Test(arguments: Mutation.allCases.filter { KnownMutation.unitTests[$0] != nil })
-        func `a bug that is built in fails its test`(mutation: Mutation) throws {
+        func `a mutation fails its unit test`(mutation: Mutation) throws {
             let (process, pipe) = (Process(), Pipe())
             process.executableURL = URL(filePath: CommandLine.arguments[0])
             process.arguments = [

@@ -56,6 +56,6 @@ final class StoreWriter: @unchecked Sendable {
     init(connection: SQLiteConnection) throws(SQLiteError) {
         self.connection = connection
         registers = try Registers(from: connection)
-        if Mutation.isOn(.rulesNotKept), registers[.rules] != 0 { registers[.rules] = 0 }
+        if Mutation.isOn(.versionNotKept), registers[.rules] != 0 { registers[.rules] = 0 }
     }
 }

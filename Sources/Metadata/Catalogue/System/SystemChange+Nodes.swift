@@ -32,7 +32,7 @@ extension SystemChange {
             }
             if old.role != new.role { return result(.invalidCommand, "a node keeps its role") }
             // Only SetMembership changes the membership of an existing node.
-            node.membership = Mutation.isOn(.returnEndsDrain) ? new.membership : old.membership
+            node.membership = old.membership
             node.joinedMs = old.joinedMs
             if writer.rules >= 2 { node.wasDraining = old.wasDraining }
         } else {

@@ -53,7 +53,7 @@ extension RaftHost: Consensus {
         done: @escaping ConsensusCompletion
     ) {
         guard let handle = handles[range] else { return done(.noSuchRange) }
-        if handle.fence.isOpen({ clocks.monotonic }) || Mutation.isOn(.answerFromFollower) {
+        if handle.fence.isOpen({ clocks.monotonic }) || Mutation.isOn(.readFromFollower) {
             counters.readWasFenced()
             return readers.answer(query, from: handle, deadline: deadline, done: done)
         }

@@ -397,7 +397,7 @@ actor NodeKeeper {
     private func markLost(now: UInt64) async {
         let state = mirror.state
         repairDelay.observe(state, now: clocks.monotonic.milliseconds)
-        guard state.repairDelayMilliseconds > 0, !Mutation.isOn(.neverGiveUp) else { return }
+        guard state.repairDelayMilliseconds > 0, !Mutation.isOn(.neverMarkLost) else { return }
         for node in liveness.silent(for: UInt64(state.repairDelayMilliseconds), now: now) {
             guard let known = state.nodes[node],
                 known.membership == .member || known.membership == .draining,

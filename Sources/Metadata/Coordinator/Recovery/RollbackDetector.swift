@@ -92,7 +92,7 @@ actor RollbackDetector {
             throw WireFailure(.unavailable, "the node is stopping")
         }
         if seen.timeline > changes.timeline || !survey.lacking.isEmpty,
-            !Mutation.isOn(.rollbackUnnoticed)
+            !Mutation.isOn(.rollbackUndetected)
         {
             suspect = suspect.map { RollbackPlan.merged($0, seen) } ?? seen
             if seen.timeline > changes.timeline

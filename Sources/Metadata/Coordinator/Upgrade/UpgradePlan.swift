@@ -32,7 +32,7 @@ struct UpgradePlan {
     /// The newest version that all counted nodes support.
     var supported: Int {
         let all = versions.values
-        return (Mutation.isOn(.rulesRaisedEarly) ? all.max() : all.min()) ?? 1
+        return (Mutation.isOn(.versionRaisedEarly) ? all.max() : all.min()) ?? 1
     }
 
     /// The newest version that any of them supports.
