@@ -7,9 +7,9 @@ final class DrainProgress: Sendable {
 
     func add(_ count: Int) { bytes.add(count, ordering: .relaxed) }
 
-    /// To be called every ``GatewayLimits/drainMilliseconds``.
+    /// Call this every ``HTTPLimits/drainMilliseconds``.
     ///
-    /// - Returns: Whether to go on for another interval.
+    /// - Returns: Whether to continue for another interval.
     func endInterval() -> Bool {
         bytes.exchange(0, ordering: .relaxed) >= HTTPLimits.drainIntervalBytesMin
             && intervals.add(1, ordering: .relaxed).newValue < HTTPLimits.drainIntervalsMax

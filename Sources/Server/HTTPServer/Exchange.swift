@@ -6,12 +6,13 @@ import ObjectStore
 import S3
 import Synchronization
 
-/// One request and its answer on a connection.
+/// One HTTP request and its response. A handler reads the body and sends its ``Reply`` through it.
 ///
-/// Its state is confined to the connection's task, which awaits every call made with it: a handler
-/// and the source of the request's body never run at the same time. That is why it may be
-/// unchecked. Only ``waitingSince`` is read by others; and ``breakingSilence(every:failingBy:_:)``
-/// writes from another task while this one is busy elsewhere.
+/// `@unchecked Sendable`: its state is confined to the connection's task, which awaits every call
+/// made with it, so a handler and the source of the request's body never run at the same time.
+/// There are two exceptions: other tasks read ``waitingSince``, and
+/// ``breakingSilence(every:failingBy:_:)`` writes from a child task while the connection's task
+/// does other work.
 package final class Exchange: @unchecked Sendable {
     package let head: S3RequestHead
     package let id: String
@@ -24,30 +25,30 @@ package final class Exchange: @unchecked Sendable {
     package private(set) var hasUnreadBody: Bool
     private var peekedBody: ByteBuffer?
     private var expectsContinue: Bool
-    /// Whether the decoder reads nothing more behind this request (RFC 9110, 7.8 and 9.3.6).
+    /// Whether the decoder parses nothing after this request (RFC 9110, 7.8 and 9.3.6).
     private let isLast: Bool
-    /// The head of a 200 has gone out, before the answer was known.
+    /// Whether the head of a 200 was sent before the outcome was known.
     private var hasBegun = false
     private var lateFailure = LateFailure.document
     private var isAnswered = false
     private let connection: HTTPConnection
-    /// Milliseconds of the monotonic clock since which the client is to send or to take bytes; 0
-    /// while it is not its turn.
+    /// When the server began to wait for the client to send or read, in monotonic milliseconds; 0
+    /// while it is not waiting.
     let waitingSince = Atomic<UInt64>(0)
-    /// What the client had still to take when ``isStuck()`` was asked last; -1 before.
+    /// The unsent bytes at the last call of ``isStuck()``; -1 before the first call.
     private let bytesLeft = Atomic<Int>(-1)
     private let clocks: any Clocks
-    /// Covers the request's document or the response's, until the response is sent.
+    /// Memory reserved for the request's or the response's document, until the response is sent.
     package var reservation: MemoryBudget.Reservation?
-    /// It has one of the places that an overloaded gateway keeps for administrators.
+    /// Whether the request holds one of the slots that a gateway reserves for administrators.
     package var hasReservedPlace: Bool = false
     /// Set once the authorization of an S3 request begins.
     package var grant: AccessGrant?
     /// `nil` unless the request counts for an account with a rate or bandwidth limit.
     package var throttle: (any RequestThrottle)?
-    /// Of ``receivedBytes``.
+    /// How many of ``receivedBytes`` have been charged to the bandwidth limit.
     private var pacedBytes = 0
-    /// Which limit of which account has refused the request.
+    /// Describes the account limit that refused the request, if any.
     package var exceededLimit: String?
     /// The `Access-Control-…` headers of the response, whatever its status.
     package var corsHeaders: S3Headers?
@@ -87,7 +88,7 @@ package final class Exchange: @unchecked Sendable {
     /// `nil` without TLS, and behind a proxy, whose TLS is not the client's.
     package func tlsVersion() async -> String? { await peer.tlsVersion?.of(channel) }
 
-    /// While it is set, the connection is not closed in favor of a new one.
+    /// While a request is admitted, its connection is not closed in favor of a new one.
     package func setAdmitted(_ isAdmitted: Bool) {
         connection.lastUse.store(
             isAdmitted ? .max : clocks.monotonic.milliseconds, ordering: .relaxed)
@@ -111,8 +112,8 @@ package final class Exchange: @unchecked Sendable {
         throw S3Error(.accessDenied, "This gateway requires HTTPS. Use an https:// endpoint.")
     }
 
-    /// The next piece of the body, as it came. The first call tells a client that waits for it to
-    /// send the body: so nobody sends one in vain whose request is refused by its head.
+    /// The next piece of the body, undecoded; `nil` at its end. The first call sends `100 Continue`
+    /// if the client expects it, so a request that is refused by its head uploads no body.
     package func nextPiece() async throws -> ByteBuffer? {
         guard hasUnreadBody else { return peekedBody.take() }
         if expectsContinue {
@@ -135,13 +136,14 @@ package final class Exchange: @unchecked Sendable {
         return piece
     }
 
-    /// Does `work`, which leaves the exchange alone and is answered with a document.
+    /// Runs `work`, and keeps the connection alive meanwhile. `work` must not use the exchange, and
+    /// the response must be an XML document.
     ///
-    /// Clients and load balancers give up where nothing comes for a minute. So after the first
-    /// `pause` the head of a 200 goes out, and after each further one a space: XML lets them stand
-    /// before the root. ``send(_:)`` then sends the document. S3 does the same.
+    /// Clients and load balancers time out after a minute without data. So, as in S3, the head of a
+    /// 200 is sent after the first `pause`, and a space after each further one: XML allows spaces
+    /// before the root element. ``send(_:)`` then sends the document.
     ///
-    /// - Parameter lateFailure: What becomes of an error that is known only then.
+    /// - Parameter lateFailure: How to report an error that occurs after the head was sent.
     package func breakingSilence<Value: Sendable>(
         every pause: Duration, failingBy lateFailure: LateFailure,
         _ work: () async throws -> Value
@@ -177,10 +179,11 @@ package final class Exchange: @unchecked Sendable {
         for bytes in ResponseHead.chunk(piece) { channel.write(bytes, promise: nil) }
     }
 
-    /// Sends the answer. To be called once.
+    /// Sends the response. Call it once.
     ///
-    /// - Throws: When the connection broke, the object's bytes could not be read to the end, or an
-    ///   answer was begun in vain (``AnswerBegunInVain``): the connection is to be closed.
+    /// - Throws: If the connection broke, the object's bytes could not be read to the end, or the
+    ///   operation failed after its 200 began (``AnswerBegunInVain``). The caller must then close
+    ///   the connection.
     package func send(_ reply: Reply) async throws {
         precondition(!isAnswered, "a request has one answer")
         isAnswered = true
@@ -191,8 +194,8 @@ package final class Exchange: @unchecked Sendable {
             throw AnswerBegunInVain()
         }
         if expectsContinue, !hasUnreadBody, reply.status < 300, !hasBegun {
-            // botocore expects it for an empty body too: it takes a final answer for a refusal, and
-            // then misreads the next one on the connection.
+            // botocore expects `100 Continue` for an empty body too. Without it, it treats the
+            // final response as a refusal, and misreads the next response on the connection.
             expectsContinue = false
             channel.write(ResponseHead.continuation, promise: nil)
         }
@@ -203,7 +206,7 @@ package final class Exchange: @unchecked Sendable {
         } else if let body = wholeBody(of: reply) {
             if let sent = sendWhole(reply, body) { try await sent.get() }
             sentBytes = body.readableBytes
-            // An object's body holds the memory that its bytes were given.
+            // An object's body holds the memory reservation for its bytes.
             withExtendedLifetime(reply) {}
         } else {
             try await stream(reply)
@@ -247,10 +250,11 @@ package final class Exchange: @unchecked Sendable {
         try await channel.writeAndFlush(ResponseHead.lastChunk).get()
     }
 
-    /// After a response, a connection that is told to stop or idle closes at once, and drops what
-    /// its client has not taken yet. So the caller waits if the kernel may not hold it all.
+    /// Writes a response whose body is in memory. A connection that is idle or shutting down closes
+    /// right after a response, and drops what is still queued in the channel. So the caller must
+    /// wait for the write if the kernel's buffer may not hold all of it.
     ///
-    /// - Returns: What to wait for, if anything.
+    /// - Returns: The write to wait for, if any.
     private func sendWhole(_ reply: Reply, _ body: ByteBuffer) -> EventLoopFuture<Void>? {
         let isSmall = body.readableBytes <= HTTPLimits.unawaitedBytesMax
         var bytes = responseHead(
@@ -291,7 +295,7 @@ package final class Exchange: @unchecked Sendable {
 
     /// One piece waits for the socket while the next is read.
     private func stream(_ body: ObjectBody, after head: EventLoopFuture<Void>) async throws {
-        // It holds the memory that its bytes were given.
+        // The body holds the memory reservation for its bytes.
         defer { withExtendedLifetime(body) {} }
         var (iterator, rest, sent) = (body.makeAsyncIterator(), ByteBuffer(), head)
         while true {
@@ -323,8 +327,8 @@ package final class Exchange: @unchecked Sendable {
         waitingSince.store(clocks.monotonic.milliseconds, ordering: .relaxed)
     }
 
-    /// To be asked once its client has been waited for long enough: whether nothing has moved since
-    /// it was asked last. Where something has, and the first time, the client gets as long again.
+    /// Whether the count of unsent bytes is unchanged since the last call. Call it once the stall
+    /// timeout has passed. The first call, and a call that finds progress, restart that timeout.
     func isStuck() async -> Bool {
         let since = waitingSince.load(ordering: .relaxed)
         let unsent = channel.eventLoop.submit { [channel] in
@@ -342,12 +346,12 @@ package final class Exchange: @unchecked Sendable {
 
     private func stopWaiting() { waitingSince.store(0, ordering: .relaxed) }
 
-    /// The client may still be sending a body that nobody wants, or waits to send it; or nothing
-    /// that comes after this request is read as HTTP.
+    /// True if the client may still send a body that will not be read, or if the bytes after this
+    /// request are not parsed as HTTP.
     var closesAfterAnswer: Bool { hasUnreadBody || expectsContinue || isLast }
 
-    /// After a request that offers another protocol the decoder keeps what comes, unread and
-    /// without limit: so nothing is taken from the connection any more.
+    /// After a request that offers a protocol upgrade, the decoder buffers all further bytes
+    /// without limit. So this stops reading from the connection.
     func stopReadingIfLast() {
         guard isLast, !hasUnreadBody else { return }
         // It fails only for a connection that has closed.
@@ -356,7 +360,7 @@ package final class Exchange: @unchecked Sendable {
 
     /// Discards the rest of the body, because closing with unread bytes resets the connection, and
     /// a client that reads only after it has sent everything would lose the response. Closes the
-    /// connection of a client that is too slow, or takes too long in all.
+    /// connection of a client that is too slow, or takes too long in total.
     func drain() async {
         guard hasUnreadBody else { return }
         // A client may send its body without waiting for 100 Continue.
@@ -374,16 +378,17 @@ package final class Exchange: @unchecked Sendable {
     }
 }
 
-/// How a client hears that what it was sent the head of a 200 for has failed.
+/// How a client learns that an operation failed after the head of a 200 was sent.
 package enum LateFailure {
-    /// By an `Error` in the place of the result, as S3 does it: where clients look for one.
+    /// An `Error` document replaces the result, as in S3. For operations whose clients check for
+    /// one.
     case document
-    /// By the end of the connection, amid the answer. Some clients take any document for success:
-    /// minio-go does so after a copy, and `mc mv` then deletes the source.
+    /// The connection is closed in the middle of the response. Some clients treat any document as
+    /// success: minio-go does so after a copy, and `mc mv` then deletes the source.
     case brokenConnection
 }
 
-/// See ``LateFailure/brokenConnection``.
+/// An operation failed after its 200 began; see ``LateFailure/brokenConnection``.
 package struct AnswerBegunInVain: Error, CustomStringConvertible {
     package var description: String {
         "the response had begun, so the connection was closed to signal the failure"

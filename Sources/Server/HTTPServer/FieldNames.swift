@@ -2,7 +2,7 @@ import HTTPTypes
 import ObjectStore
 import S3
 
-/// The header fields this server writes, made once.
+/// The names of the header fields that this server writes, each validated once.
 extension HTTPField.Name {
     private static func named(_ name: String) -> HTTPField.Name {
         guard let name = HTTPField.Name(name) else { preconditionFailure("\(name) is a token") }
@@ -46,7 +46,7 @@ extension HTTPField.Name {
     package static let checksumXXHASH3 = named("x-amz-checksum-xxhash3")
     package static let checksumXXHASH128 = named("x-amz-checksum-xxhash128")
 
-    /// Names that objects carry often need no table look-up by the library.
+    /// The name of a header stored with an object. Common names skip the library's table look-up.
     package static func stored(_ name: String) -> HTTPField.Name? {
         switch name {
         case "content-type": .contentType

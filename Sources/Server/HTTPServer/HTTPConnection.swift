@@ -20,17 +20,18 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     private struct Inbox {
         var parts: Deque<Part> = []
-        /// Follows the parts.
+        /// Thrown once all of `parts` have been taken.
         var failure: (any Error)?
         var waiter: UnsafeContinuation<Void, Never>?
         var isReadHeld = false
     }
 
     let channel: any Channel
-    /// Milliseconds of the monotonic clock at which it was opened or last used; `.max` while a
-    /// request on it has a place among the gateway's requests in flight.
+    /// When the connection was opened or last used, in monotonic milliseconds; `.max` while a
+    /// request on it holds one of the gateway's request slots.
     let lastUse: Atomic<UInt64> = Atomic(0)
-    /// Of the responses since the last one that was waited for. Only the connection's task uses it.
+    /// The bytes of responses written since the last awaited write. Only the connection's task uses
+    /// it.
     var unawaitedBytes: Int = 0
     private let loop: any EventLoop
     private let inbox = Mutex(Inbox())
@@ -43,7 +44,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     private var lastActivity: NIODeadline
     private var idleTimer: Scheduled<Void>?
 
-    /// On the channel's event loop.
+    /// Call it on the channel's event loop.
     init(installingOn channel: any Channel) throws {
         self.channel = channel
         loop = channel.eventLoop
@@ -60,9 +61,10 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     // MARK: The connection's task
 
-    /// Skips what is left of the last request.
+    /// Waits for the next request's head, and skips what is left of the previous request.
     ///
-    /// - Throws: `HTTPParserError` for bytes that are not HTTP; another error at the end.
+    /// - Throws: `HTTPParserError` for bytes that are not HTTP; another error when the connection
+    ///   ends.
     func nextRequest() async throws -> (head: S3RequestHead, asksToClose: Bool) {
         while true {
             switch try take() {
@@ -93,7 +95,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
         }
     }
 
-    /// After the last bytes of a response have been passed to the channel.
+    /// Call it after the last bytes of a response have been passed to the channel.
     func noteResponseEnded() {
         guard loop.inEventLoop else { return loop.execute { self.noteResponseEnded() } }
         unansweredCount -= 1
@@ -142,7 +144,8 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
         let part: Part
         switch unwrapInboundIn(data) {
         case .head where unansweredCount >= HTTPLimits.pipelinedRequestsMax:
-            // One read can hold hundreds. The client repeats those that get no response.
+            // One read can contain hundreds of requests. The client retries those that get no
+            // response.
             return fail(ChannelError.eof)
         case .head(let head):
             part = .head(S3RequestHead(head), asksToClose: !head.isKeepAlive)
@@ -185,7 +188,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
         wake()
     }
 
-    /// A request that has arrived whole may take any time.
+    /// A connection is not idle while a fully received request is being handled.
     private func scheduleIdleCheck(at time: NIODeadline) {
         idleTimer = loop.scheduleTask(deadline: time) { [self] in
             if unansweredCount > 0, !isReadingRequest { lastActivity = loop.now }

@@ -3,46 +3,47 @@ import NIOCore
 
 /// The limits of this module.
 package enum HTTPLimits {
-    /// How long a gateway that stops goes on as before, but for saying that it is not ready: load
-    /// balancers look once a second or so.
+    /// How long a stopping gateway keeps serving while it reports that it is not ready. Load
+    /// balancers poll about once a second.
     package static let noticeTime = Duration.seconds(2)
-    /// How often it looks whether its clients have all that they asked for.
+    /// How often a stopping gateway checks whether all responses have been delivered.
     static let stopCheck = Duration.milliseconds(20)
-    /// From the start of the service. Below the timeouts of S3 clients.
+    /// How long after start-up ``StartupHold`` may delay requests. Below S3 clients' timeouts.
     static let startupHold = Duration.seconds(20)
     static let startupCheck = Duration.milliseconds(20)
-    /// A connection on which nothing happens for so long is closed.
+    /// A connection that is idle for this long is closed.
     package static let idleTimeout = TimeAmount.seconds(75)
     /// A paced response is sent in pieces of this size.
     package static let pacedPieceBytes = 64 << 10
     /// No transfer is paced below this rate. A connection reads again only when the body that it
     /// has buffered is used up, and counts as idle until then.
     package static let pacedBytesPerSecondMin = 16 << 10
-    /// Parts of requests that wait for a connection's task: reading stops at the first number, and
-    /// goes on at the second.
+    /// High and low water marks for the request parts queued for a connection's task: reading stops
+    /// at the first, and resumes at the second.
     static let queuedPartsHigh: Int = ProcessMemory.current.hasSmallBuffers ? 3 : 10
     static let queuedPartsLow = 2
     /// Requests that a client may send ahead of their responses. The connection ends after those.
     static let pipelinedRequestsMax = 64
-    /// The first capacity of the buffer for a response's head.
+    /// The initial capacity of the buffer for a response's head.
     static let usualHeadBytes = 512
-    /// What is buffered of a body: 10 pieces, and 4 more from the last read, of 64 KiB each.
+    /// The most that is buffered of a body: 10 pieces, and 4 more from the last read, of 64 KiB
+    /// each.
     package static let bufferedBodyBytesMax = 14 * (64 << 10)
-    /// What is read and dropped behind bytes that are not HTTP, so that the client reads the answer
-    /// before the connection ends.
+    /// How much is read and discarded after bytes that are not HTTP, so that the client can read
+    /// the response before the connection ends.
     static let drainedBytesMax = 1 << 20
-    /// The body of a refused request is discarded in intervals of this length, while each brings
-    /// enough bytes: from 8 KiB/s on, for two minutes at most.
+    /// The body of a refused request is discarded in intervals of this length, as long as each
+    /// brings enough bytes: at least 8 KiB/s, for at most two minutes.
     static let drainMilliseconds = 2_000
     static let drainIntervalBytesMin = 16 << 10
     static let drainIntervalsMax = 60
-    /// A client that takes nothing, or sends nothing, for twice as long is given up.
+    /// A client that neither reads nor sends for twice this time is disconnected.
     package static let stallTimeout = Duration.seconds(60)
-    /// The longest body that is sent without waiting until the client has taken it: what a kernel
-    /// holds of any connection, with room to spare.
+    /// The longest body that is sent without waiting for the write to complete. It fits into any
+    /// socket's kernel buffer with a margin.
     static let unawaitedBytesMax = 16 << 10
-    /// How often stalled answers are looked for.
+    /// How often connections are checked for stalls.
     package static let stallCheck = Duration.seconds(5)
-    /// What the HTTP decoder lets in; S3's own limit is checked after it, with S3's own error.
+    /// The HTTP decoder's limit on headers. S3's lower limit is checked later, with S3's own error.
     package static let decoderHeaderBytesMax = 64 << 10
 }

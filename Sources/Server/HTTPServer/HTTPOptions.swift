@@ -4,15 +4,15 @@ import Wire
 
 /// How a node's HTTP service treats its clients.
 package struct HTTPOptions: Sendable {
-    /// `TLS_REQUIRED`.
+    /// Whether clients must use HTTPS (`TLS_REQUIRED`).
     package var requiresTLS = false
-    /// `TRUSTED_PROXIES`.
+    /// The peers whose `X-Forwarded-…` headers are believed (`TRUSTED_PROXIES`).
     package var trustedProxies: [IPRange] = []
-    /// `METRICS_TOKEN`; `nil`: `/metrics` is open.
+    /// The bearer token for `/metrics` (`METRICS_TOKEN`); `nil` if none is required.
     package var metricsToken: BearerToken?
-    /// `METRICS_AUTH`.
+    /// How a scrape of the metrics authenticates (`METRICS_AUTH`).
     package var metricsAuth: HTTPDeclarations.MetricsAuth?
-    /// Of `CONSOLE_ADDRESS`.
+    /// The port of `CONSOLE_ADDRESS`.
     package var consolePort: Int?
     /// `/minio/health/live` fails until the node has been ready: compose files start clients on it.
     package var isLiveOnlyOnceReady = false

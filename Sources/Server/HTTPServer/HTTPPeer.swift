@@ -11,7 +11,7 @@ struct HTTPPeer: Sendable {
     let tlsVersion: NegotiatedTLSVersion?
     private let address: IPAddress?
     private let addressText: String
-    /// Empty unless the peer is one of them.
+    /// Empty unless the peer itself is a trusted proxy.
     private let trustedProxies: [IPRange]
 
     init(address: IPAddress?, usesTLS: Bool, trustedProxies: [IPRange]) {
@@ -35,7 +35,7 @@ struct HTTPPeer: Sendable {
     }
 
     /// The last address in `X-Forwarded-For` that is not a trusted proxy's. Each proxy appends the
-    /// address of its own peer, so the entries before that one are the client's to forge.
+    /// address of its own peer, so the client can forge the entries before that one.
     func clientIP(_ headers: S3Headers) -> IPAddress? {
         guard !trustedProxies.isEmpty, var client = address else { return address }
         for entry in Self.entries("x-forwarded-for", headers).reversed() {

@@ -6,10 +6,10 @@ import S3
 import Synchronization
 import Wire
 
-/// What answers requests beyond those that every node answers.
+/// Serves the requests other than health checks and metrics. Only a gateway has one.
 package protocol HTTPApplication: Sendable {
-    /// Sends exactly one answer, by ``Exchange/send(_:)``. Runs on the connection's event loop:
-    /// see ``EventLoopExecutor``.
+    /// Sends exactly one response, through ``Exchange/send(_:)``. Runs on the connection's event
+    /// loop: see ``EventLoopExecutor``.
     func respond(to exchange: Exchange) async throws
 
     /// Whether the request's host names a bucket. All of its paths are keys then, `/health` too.
@@ -23,20 +23,21 @@ package protocol HTTPApplication: Sendable {
     /// Whether an access key has signed the request's bearer token. Throws if it may not scrape.
     func admitsScrape(_ exchange: Exchange) async throws(S3Error) -> Bool
 
-    /// In Prometheus' text format.
+    /// MinIO's metrics for that scope, in Prometheus' text format.
     func minIOMetrics(_ scope: Scrape.Scope) async -> String
 
     /// Adds the CORS headers that do not depend on a bucket.
     func applyServerCORS(to exchange: Exchange)
 }
 
-/// HTTP on connections that the port's sniffer hands over. One per node, of any role.
+/// A node's HTTP server. It serves the connections that the node's port has recognized as HTTP:
+/// health checks and metrics itself, and all other requests through its ``HTTPApplication``.
 package final class HTTPService: Sendable {
     private struct State {
         var connections: [ObjectIdentifier: HTTPConnection] = [:]
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var isStopping = false
-        /// `nil` until somebody has connected.
+        /// The port that clients connect to; `nil` until the first connection.
         var port: Int?
     }
 
@@ -88,7 +89,8 @@ package final class HTTPService: Sendable {
                 let task = Task(executorPreference: EventLoopExecutor(channel.eventLoop)) {
                     await self.serve(connection, peer)
                 }
-                // What nobody waits for must not be done later: it would undo newer writes.
+                // A request whose client has gone must not complete later: it could overwrite newer
+                // writes.
                 channel.closeFuture.whenComplete { _ in task.cancel() }
             }
         }
@@ -112,7 +114,7 @@ package final class HTTPService: Sendable {
             logger.trace("HTTP connection closed", metadata: ["reason": "\(error)"])
             return channel.close(promise: nil)
         }
-        // The client closes the rest, or else the idle timeout does.
+        // The client closes the other direction, or else the idle timeout does.
         channel.close(mode: .output, promise: nil)
     }
 
@@ -176,7 +178,7 @@ package final class HTTPService: Sendable {
         {
             try await exchange.send(redirect)
         } else if let application {
-            // Our own admin API shows why a node is not ready.
+            // The admin API is not delayed, because it shows why a node is not ready.
             if startup.isActive, !head.path.hasPrefix("/-/") { await startup.wait() }
             try await application.respond(to: exchange)
         } else {
@@ -187,8 +189,8 @@ package final class HTTPService: Sendable {
         return false
     }
 
-    /// Looks for answers whose reader has gone to sleep, and for bodies that do not come. Runs
-    /// until its task is cancelled.
+    /// Closes the connections of clients that have stopped reading a response or sending a body.
+    /// Runs until its task is cancelled.
     package func run() async {
         await startup.run(until: endpoints.isReady)
         while !Task.isCancelled {
@@ -210,13 +212,14 @@ package final class HTTPService: Sendable {
         }
     }
 
-    /// Gives load balancers time to go elsewhere. Nobody is waited for where nobody is connected.
+    /// Gives load balancers time to see that the node is not ready. Returns once no client is
+    /// connected.
     package func waitForNotice() async {
         await wait(until: .now + HTTPLimits.noticeTime) { isConnected }
     }
 
-    /// Takes no new requests, lets those in progress end and their answers arrive, then closes what
-    /// is left.
+    /// Refuses new requests, waits until those in flight have ended and their responses are
+    /// delivered, and then closes the remaining connections.
     ///
     /// - Returns: How many connections were not done in time.
     @discardableResult
@@ -238,8 +241,7 @@ package final class HTTPService: Sendable {
 
     private var isConnected: Bool { state.withLock { !$0.connections.isEmpty } }
 
-    /// - Returns: How many connections are closed by then, and whose clients are known to lack some
-    ///   of their answers.
+    /// - Returns: How many closed connections are known to have unsent data at the deadline.
     private func waitForKernel(until deadline: ContinuousClock.Instant) async -> Int {
         guard let port = state.withLock({ $0.port }) else { return 0 }
         do {
@@ -264,7 +266,8 @@ package final class HTTPService: Sendable {
     }
 }
 
-/// Sixteen hex digits, different for every request of a process and, most likely, of all.
+/// Generates request ids of 16 hex digits: unique within a process, and most likely across
+/// processes.
 private final class RequestIDs: Sendable {
     private let count: Atomic<UInt64>
 

@@ -14,7 +14,7 @@ final class MinIOProbes: Sendable {
         hasStarted = Atomic(!options.isLiveOnlyOnceReady)
     }
 
-    /// Not a signed or presigned request: that is for an object in a bucket named `minio`.
+    /// False for a signed or presigned request, which is for an object in a bucket named `minio`.
     static func serves(_ head: S3RequestHead) -> Bool {
         head.path.utf8.starts(with: prefix.utf8)
             && names.contains(head.path.dropFirst(prefix.count))
@@ -25,7 +25,7 @@ final class MinIOProbes: Sendable {
             }
     }
 
-    /// For a request that it ``serves(_:)``.
+    /// Requires a request that ``serves(_:)`` accepts.
     func reply(to head: S3RequestHead) async -> Reply {
         if head.query.split(separator: "&").contains("maintenance=true") {
             // A 200 would tell the caller that this node can be stopped safely.

@@ -2,12 +2,12 @@ import HTTPTypes
 import NIOCore
 import S3
 
-/// What every node answers to anybody: `/health`, `/ready`, `/metrics`.
+/// The endpoints that every node serves without a signature: `/health`, `/ready` and `/metrics`.
 package struct NodeEndpoints: Sendable {
-    /// How a node does, in words.
+    /// The result of a health or readiness check.
     package enum Verdict: Equatable, Sendable {
         case fine
-        /// Why not, for the operator.
+        /// Why the check failed, for the operator.
         case problem(String)
 
         /// - Parameter problem: `nil` where there is none.
@@ -32,10 +32,10 @@ package struct NodeEndpoints: Sendable {
     private let metrics: @Sendable () -> String
 
     /// - Parameters:
-    ///   - health: This process and its disk work; never the quorum.
-    ///   - readiness: It can serve its role now.
-    ///   - redundancy: For `/ready?redundancy`; `nil` where that is the same as `readiness`.
-    ///   - metrics: In Prometheus' text format, as text.
+    ///   - health: Whether this process and its disk work. It never depends on the quorum.
+    ///   - readiness: Whether the node can serve its role now.
+    ///   - redundancy: For `/ready?redundancy`; `nil` if that is the same as `readiness`.
+    ///   - metrics: In Prometheus' text format.
     package init(
         health: @escaping @Sendable () async -> Verdict,
         readiness: @escaping @Sendable () async -> Verdict,
@@ -50,7 +50,7 @@ package struct NodeEndpoints: Sendable {
 
     func isReady() async -> Bool { await readiness() == .fine }
 
-    /// Not a signed request: that is about a bucket which happens to have one of these names.
+    /// False for a signed request, which is for a bucket that happens to have one of these names.
     static func serves(_ head: S3RequestHead) -> Bool {
         switch head.path {
         case "/health", "/ready", "/metrics":
@@ -65,7 +65,7 @@ package struct NodeEndpoints: Sendable {
         head.path == "/ready" && redundancyQueries.contains(head.query)
     }
 
-    /// For a request that it ``serves(_:)``.
+    /// Requires a request that ``serves(_:)`` accepts.
     func reply(to head: S3RequestHead, metricsToken: BearerToken?) async -> Reply {
         let authorization = head.headers["authorization"]
         var reply: Reply

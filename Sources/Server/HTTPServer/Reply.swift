@@ -2,7 +2,7 @@ import HTTPTypes
 import NIOCore
 import ObjectStore
 
-/// The answer to a request, not yet sent.
+/// A response that has not been sent yet. A handler returns it, and ``Exchange`` sends it.
 package struct Reply {
     package typealias Write = @Sendable ([ByteBuffer]) async throws -> Void
 
@@ -10,19 +10,19 @@ package struct Reply {
         case none
         case bytes(ByteBuffer)
         case object(ObjectBody)
-        /// Of unknown length. The closure passes its pieces to a function that returns once the
-        /// socket has taken them.
+        /// A body of unknown length. The closure passes its pieces to a function that returns once
+        /// they have been written to the socket.
         case stream(@Sendable (@escaping Write) async throws -> Void)
-        /// To a HEAD: what the body would be long.
+        /// No body, in response to a HEAD. `length` is that of the body that a GET would return.
         case omitted(length: Int)
     }
 
     package var status: Int
     package var fields: HTTPFields
     package var body: Body
-    /// S3's code, for logs and metrics; empty where all went well.
+    /// S3's error code, for logs and metrics; empty on success.
     package var code = ""
-    /// The body goes on until the connection ends, so its duration is no latency.
+    /// Whether the body continues until the connection ends, so that its duration is not a latency.
     package var isEndless = false
     /// The memory that a ``Body/stream(_:)`` holds while it is sent.
     package var streamBytes: Int = 0

@@ -3,8 +3,8 @@ import NIOCore
 import ObjectStore
 import S3
 
-/// The bytes of an object on their way in: framing taken off, length, hash and signatures checked.
-/// A class, because the decoder is not to be copied.
+/// Decodes a request's body as it arrives: removes the framing, and verifies the length, the hash
+/// and the chunk signatures. It is a class because the decoder must not be copied.
 package final class RequestBodySource: ByteSource {
     private let exchange: Exchange
     private let protection: BodyProtection
@@ -21,7 +21,7 @@ package final class RequestBodySource: ByteSource {
             payload: proof.payload, signing: proof.chunks, bytes: protection.bytes)
     }
 
-    /// - Throws: ``S3Error`` for a body that is not what its head promised.
+    /// - Throws: ``S3Error`` for a body that does not match the request's headers.
     package func next() async throws -> ByteBuffer? {
         while !isEnded {
             if let payload = try payload() { return payload }
@@ -37,10 +37,10 @@ package final class RequestBodySource: ByteSource {
         return nil
     }
 
-    /// The next payload in the piece at hand: a slice, no copy.
+    /// The next payload in the current piece, as a slice without a copy.
     ///
-    /// Neither inlined nor with typed errors, as ``finish()``: Swift 6.3.1's optimizer crashes when
-    /// it splits ``next()`` otherwise.
+    /// Like ``finish()``, it is not inlined and has no typed errors. Otherwise Swift 6.3.1's
+    /// optimizer crashes when it splits ``next()``.
     @inline(never)
     private func payload() throws -> ByteBuffer? {
         let range = try piece.withUnsafeReadableBytes { try decoder.next($0, at: &offset) }
@@ -61,11 +61,11 @@ package final class RequestBodySource: ByteSource {
 }
 
 extension Exchange {
-    /// All of a small body, checked: documents, JSON.
+    /// Reads and verifies a whole small body, such as an XML or JSON document.
     ///
-    /// - Parameter isSummed: A checksum header is about this body, not about the object that the
-    ///   request completes.
-    /// - Parameter reserve: Called with the most bytes that may come, before any is read.
+    /// - Parameter isSummed: Whether a checksum header covers this body, and not the object that
+    ///   the request completes.
+    /// - Parameter reserve: Called with the body's maximum size, before any of it is read.
     package func collect(
         _ proof: SigV4Proof, bytesMax: Int, isSummed: Bool = true,
         tooLarge: S3ErrorCode = .malformedXML, reserve: (Int) async throws -> Void = { _ in }

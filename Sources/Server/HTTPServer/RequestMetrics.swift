@@ -1,9 +1,10 @@
 import Metrics
 import Synchronization
 
-/// Counts requests by operation and code, and how long they took.
+/// Counts requests by operation and code, and records their durations.
 ///
-/// swift-metrics looks a counter up by its labels each time one is made; so what was made is kept.
+/// swift-metrics looks up a counter by its labels each time one is created, so they are cached
+/// here.
 package final class RequestMetrics: Sendable {
     private struct Key: Hashable {
         let operation: String
@@ -17,7 +18,8 @@ package final class RequestMetrics: Sendable {
 
         /// `nil` for a success.
         ///
-        /// - Parameter isOverLimit: An account has exceeded a limit, which is no overload.
+        /// - Parameter isOverLimit: Whether an account exceeded its limit, which is not an
+        ///   overload.
         package init?(status: Int, code: String, isOverLimit: Bool = false) {
             switch status {
             case ..<400: return nil
@@ -40,7 +42,7 @@ package final class RequestMetrics: Sendable {
     private let received: Counter
     private let sent: Counter
     private let inFlight: Gauge
-    /// They exist from the start, so that a rate over them sees the first error.
+    /// Created at start-up, so that a rate over them includes the first error.
     private let errors: [ErrorKind: Counter]
 
     /// - Parameter factory: The node's, not the process's: several nodes may share a process.

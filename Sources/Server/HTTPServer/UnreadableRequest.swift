@@ -1,18 +1,20 @@
 import NIOCore
 import NIOHTTP1
 
-/// What comes behind bytes that are not HTTP, or a head beyond the decoder's limits, is read and
-/// dropped for a while: a client that is still sending gets to read its 400, and the end. Without
-/// this it would wait, and so would we, until the connection counts as idle: behind an error nobody
-/// else reads.
+/// A channel handler that reads and discards a limited amount of input after a parse error: bytes
+/// that are not HTTP, or a head beyond the decoder's limits. A client that is still sending can
+/// then read its 400 and the end of the stream. No other handler reads after an error, so without
+/// this one both sides would wait until the idle timeout.
 ///
-/// Requests before it may still be at work, and end with their connection. So that is closed only
-/// when all answers are out, the 400 being the last; a client that sends much more has to wait.
+/// Earlier requests may still be running, and closing the connection would cancel them. So it is
+/// closed only after all responses are sent, of which the 400 is the last. Until then, a client
+/// that exceeds the limit is not read from.
 final class UnreadableRequest: ChannelDuplexHandler, RemovableChannelHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = ByteBuffer
 
-    /// Bytes dropped so far, counted anew from the last answer on; `nil` while all can be read.
+    /// Bytes discarded, counted from zero again after the last response; `nil` before a parse
+    /// error.
     private var dropped: Int?
     private var isAnswered = false
     private var isFull: Bool { (dropped ?? 0) > HTTPLimits.drainedBytesMax }
@@ -36,7 +38,7 @@ final class UnreadableRequest: ChannelDuplexHandler, RemovableChannelHandler {
         if !isFull { context.read() }
     }
 
-    /// The server closes its side behind the last answer.
+    /// The server closes its output after the last response.
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case ChannelEvent.outputClosed = event {
             isAnswered = true

@@ -3,8 +3,9 @@ import ObjectStore
 import S3
 
 extension VersionID {
-    /// - Parameter name: Of the parameter, for the error.
-    /// - Returns: `nil` if the request names no version.
+    /// Parses the version id that a request gives; `nil` if it gives none.
+    ///
+    /// - Parameter name: The query parameter's name, for the error.
     /// - Throws: `InvalidArgument`.
     package init?(
         requested text: String?, in bucket: BucketInfo, as name: String = "versionId"
