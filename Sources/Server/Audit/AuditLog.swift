@@ -15,7 +15,7 @@ package final class AuditLog: Sendable {
     }
 
     package struct Configuration: Sendable {
-        /// `NODE_ID`.
+        /// The node name (`NODE_ID`).
         package var node: String
         package var bufferBytes: Int
         package var overflow = Overflow.drop

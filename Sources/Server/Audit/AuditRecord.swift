@@ -40,7 +40,7 @@ package struct AuditRecord {
     package var request: AuditedRequest
     var accessKey: String?
     var isAuthenticated = false
-    /// Of the key that signed.
+    /// The account of the key that signed.
     var user: String?
     /// The long-term key behind temporary credentials.
     var parentKey: String?

@@ -27,22 +27,23 @@ import Synchronization
 import Vault
 import Wire
 
-/// The gateway role: speaks S3 to clients, keeps objects through the cluster. Holds no state of its
-/// own.
+/// The gateway role: serves S3 to clients, and stores objects on the cluster's other nodes. It has
+/// no state of its own. This class assembles the gateway's components and runs their tasks.
 package final class Gateway: Service {
     package struct Configuration: Sendable {
-        /// This node, as its heartbeats tell it.
+        /// This node, as its heartbeats describe it.
         package var node: ProtoNode
         package var settings: NodeSettings
         package var rootKey: (id: String, secret: String)?
-        /// What secrets of access keys are sealed with, the current one first; see `AccessKeySeal`.
+        /// The keys that encrypt the secrets of access keys, the current one first; see
+        /// `AccessKeySeal`.
         package var sealKeys: @Sendable () -> [[UInt8]] = { [] }
         /// `ENCRYPTION_KEY`, 32 bytes each, the current one first. May be empty with a transit key.
         package var encryptionKeys: [[UInt8]]
         /// `nil` without `KMS_VAULT_URL`.
         package var vault: VaultClient?
         package var requestsInFlightMax = GatewayLimits.requestsInFlight
-        /// Answers that are no error of ours; errors are logged as warnings.
+        /// The access log's level. Requests that fail by the server's fault are logged as warnings.
         package var accessLogLevel = Logger.Level.debug
         /// How long requests in progress may take to end when the node stops.
         package var stopTimeout = Duration.seconds(20)
@@ -70,11 +71,12 @@ package final class Gateway: Service {
         }
     }
 
-    /// What every node has, whatever its role.
+    /// The dependencies that the node provides, whatever its role.
     package struct Foundation: Sendable {
         /// The node's data directory.
         package var directory: String
-        /// `false` in a process with several disks: each has a mark, and any may fail.
+        /// Whether to save the mark, the newest catalogue position seen. `false` in a process with
+        /// several disks: each has a mark, and any may fail.
         package var savesMark = true
         package var pool: WirePool
         package var addresses: AddressBook
@@ -82,19 +84,19 @@ package final class Gateway: Service {
         package var logger: Logger
         /// Addresses at which coordinators may be found.
         package var seeds: @Sendable () async -> [String]
-        /// What is wrong now with discovery or the certificate: told with every heartbeat.
+        /// Current problems with discovery or the certificate, reported in every heartbeat.
         package var problems: @Sendable () -> [String] = { [] }
         /// For `dstnode status`, which does not count them as problems.
         package var notes: [String] = []
         /// `nil` until the node knows its cluster.
         package var cluster: @Sendable () -> ClusterID?
-        /// The cluster was found: to be kept on disk.
+        /// Called when the cluster has been found, to save its id on disk.
         package var clusterIsKnown: @Sendable (ClusterID) throws -> Void
-        /// Where this node counts.
+        /// Creates this node's metrics.
         package var metrics: any MetricsFactory
         /// For `/metrics`.
         package var metricsText: @Sendable () -> String
-        /// Where roles share the process: its checks, which include this gateway's own.
+        /// If roles share the process: its health checks, which include this gateway's own.
         package var processChecks: (health: Check, ready: Check, redundant: Check)?
         /// Returns the problem, if there is one.
         package typealias Check = @Sendable () async -> String?
@@ -286,7 +288,7 @@ package final class Gateway: Service {
 
     package func isReady() -> Bool { status.readiness == .fine }
 
-    /// Why `/health` complains, and why `/ready` says no; `nil` where they don't.
+    /// Why `/health` fails, and why `/ready` fails; `nil` while the check passes.
     package var problem: String? { status.health.problem }
     package var unreadiness: String? { status.readiness.problem }
 
@@ -301,11 +303,11 @@ package final class Gateway: Service {
     package var migrationStatus: MigrationStatus? { jobs.migration.recentStatus }
     package var delivery: DeliveryService { jobs.delivery }
 
-    /// Its machine is about to go: not ready from now on, so that load balancers turn away; what
-    /// still comes is served.
+    /// Call it when the machine is about to be shut down. The gateway reports that it is not ready,
+    /// so that load balancers stop using it, but still serves the requests that arrive.
     package func depart(_ reason: String) { status.depart(reason) }
 
-    /// - Throws: ``HeartbeatRefused`` where the cluster will not have this node.
+    /// - Throws: ``HeartbeatRefused`` if the cluster refuses this node.
     package func run() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await self.service.run() }
@@ -313,8 +315,8 @@ package final class Gateway: Service {
             group.addTask { try await self.configuration.vault?.run(logger: self.base.logger) }
             group.addTask {
                 try? await gracefulShutdown()
-                // Ready no more, and missed by nobody; what is under way ends; then everything
-                // here does.
+                // Report not ready, announce the shutdown to the cluster, and let the requests in
+                // flight finish. Then cancel all other tasks.
                 self.status.stop()
                 async let released: Void = self.jobs.workers.stop()
                 await self.heartbeats.leave()

@@ -7,9 +7,9 @@ import S3
 
 /// Every bound of this module, and how they relate.
 package enum GatewayLimits {
-    /// Requests in progress at once in one gateway, unless configured; more answer `SlowDown`.
+    /// The default limit on one gateway's requests in flight. Further ones get `SlowDown`.
     package static let requestsInFlight = 1024
-    /// Further ones that only administrators get, and the longest body of such a request to IAM.
+    /// Additional slots reserved for administrators, and the longest body of an IAM request in one.
     static let administratorRequests = 16
     static let administratorBodyBytesMax = 4 << 10
     /// A longer response counts against `GATEWAY_MEMORY` until it is sent.
@@ -29,17 +29,17 @@ package enum GatewayLimits {
     static let listingBytes = 1_280 << 10
     /// A page with more bytes in its keys waits for its turn to be written.
     static let quickListingKeyBytes = 128 << 10
-    /// Times that a listing is made whose document keeps outgrowing its reservation.
+    /// Attempts at a listing whose document keeps outgrowing its memory reservation.
     static let listingAttemptsMax = 4
     /// The longest PUT that is hashed and encrypted on its connection's event loop.
     static let eventLoopBodyBytesMax = 32 << 10
-    /// Slow storage nodes that one heartbeat names.
+    /// The most slow storage nodes that one heartbeat reports.
     static let slowNodesNamedMax = 4
-    /// Who waits for a copy hears something at least as often: many clients give up after a minute.
-    /// What fails sooner is answered with its own status.
+    /// The interval of keep-alive bytes during a long copy or completion: many clients time out
+    /// after a minute. An operation that fails within the first interval gets its own status.
     static let silenceMax = Duration.seconds(15)
-    /// One in so many of the requests in flight may be a form or an STS request whose signature
-    /// has not arrived yet, and for so long.
+    /// At most one in this many request slots may hold a form or an STS request whose signature has
+    /// not arrived yet, and for at most this long.
     static let unauthenticatedShare = 4
     static let unauthenticatedReadTimeout = TimeAmount.seconds(30)
     /// Accounts in which one single sign-on gets a session.

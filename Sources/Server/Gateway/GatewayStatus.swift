@@ -6,7 +6,7 @@ import MigrationJobs
 import Placement
 import Synchronization
 
-/// How the gateway is, in the words of `/health` and `/ready`.
+/// Decides the gateway's health and readiness, with the texts of `/health` and `/ready`.
 final class GatewayStatus: Sendable {
     private struct State {
         var isStopping = false
@@ -43,7 +43,7 @@ final class GatewayStatus: Sendable {
     /// The cluster has accepted this process and its ENCRYPTION_KEY.
     var hasJoined: Bool { follower.isFresh && heartbeats.isAccepted && keyCheck.refusal == nil }
 
-    /// MinIO's buckets and users come first, with their settings.
+    /// Provisioning waits until a MinIO volume's buckets, users and settings are taken over.
     var canProvision: Bool { hasJoined && takeover.unreadiness == nil }
 
     var health: NodeEndpoints.Verdict {

@@ -7,7 +7,7 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Records this gateway's requests while a listener polls for them. Any thread.
+/// Records this gateway's requests while a listener polls for them. Thread-safe.
 package final class RequestTracer: Sendable {
     let node: NodeID?
     let label: String

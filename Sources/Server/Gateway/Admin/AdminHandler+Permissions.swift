@@ -6,8 +6,8 @@ import Core
 import ObjectStore
 import S3
 
-/// Tells a key which actions the authorizer would allow it. The response gives no reasons, which
-/// would reveal a bucket's policy.
+/// Reports to a caller which actions the authorizer would allow it. The response gives no reasons,
+/// which would reveal a bucket's policy.
 extension AdminHandler {
     func permissions(
         _ exchange: Exchange, of identity: Authenticator.Identity
@@ -66,7 +66,8 @@ extension AdminHandler {
         var question = AccessGrant.Question(
             action, on: key, version: check.versionId, in: bucket,
             writes.contains(action) ? .new : .unknown)
-        // As in a real request, only a key that may list tells a missing object from a denial.
+        // As in a real request, only a caller that may list can distinguish a missing object from a
+        // denial.
         let hidesAbsence = try !writes.contains(action) && !grant.mayList(key, in: bucket).isAllowed
         if let decision = try grant.decide(question), !(decision.isAllowed && hidesAbsence) {
             return decision.isAllowed

@@ -79,7 +79,8 @@ final class AdminHandler: RequestHandler {
                 exchange.reservation = try await context.objects(for: client).reserveMemory(
                     2 * bytes)
             }
-            // The body can need more, and can be held back until the rights are revoked.
+            // The body can require a further right, and a client can delay it until its rights are
+            // revoked.
             if needsRight { try await caller.require(request.right(body: body), audit: audit) }
             return try await routes.reply(
                 to: request, body: body, in: exchange, from: caller, audit: audit)
@@ -91,8 +92,9 @@ final class AdminHandler: RequestHandler {
         return reply
     }
 
-    /// The root key is in this gateway's own settings. Any other may have been revoked since the
-    /// last contact, so it can only read the status. A key's policy would have to be fetched.
+    /// Whether to serve the request without contact with the coordinators. The root key is in this
+    /// gateway's own settings. Any other key may have been revoked since the last contact, so it
+    /// can only read the status, and only if it has no key policy, which would have to be fetched.
     func servesWhileStale(
         _ request: AdminRequest, to identity: Authenticator.Identity
     ) -> Bool {

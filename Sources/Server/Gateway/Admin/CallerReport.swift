@@ -3,7 +3,7 @@ import Core
 import S3
 
 extension CallerReport {
-    /// With the resource type of each.
+    /// The IAM actions that create an entity, with the resource type of each.
     private static let creations: KeyValuePairs = [
         "iam:CreateUser": "user", "iam:CreateGroup": "group", "iam:CreateRole": "role",
         "iam:CreatePolicy": "policy", "iam:CreateOpenIDConnectProvider": "oidc-provider",

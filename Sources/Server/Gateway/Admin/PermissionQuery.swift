@@ -36,7 +36,8 @@ extension PermissionQuery.Check {
         return known
     }
 
-    /// Its headers take precedence over those that were sent, such as `User-Agent`.
+    /// The head of the request being checked. The check's headers take precedence over those that
+    /// were sent, such as `User-Agent`.
     func head(basedOn sent: S3RequestHead) throws -> S3RequestHead {
         var head = sent
         head.query = query ?? ""

@@ -2,7 +2,7 @@
 struct AcceptedEncodings {
     private var weights: [Substring: Double] = [:]
 
-    /// - Parameter elements: Of the header's list, without white space. Malformed ones are ignored.
+    /// - Parameter elements: The header's list, without white space. Malformed ones are ignored.
     init(_ elements: [String]) {
         for element in elements {
             let parts = element.lowercased().split(

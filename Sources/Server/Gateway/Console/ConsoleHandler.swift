@@ -21,8 +21,9 @@ struct ConsoleHandler: RequestHandler {
         }
     }
 
-    /// Leads a browser from `/` to the console. The location is relative, so it survives remapped
-    /// ports. A signed request, or one from a script of another origin, remains a ListBuckets.
+    /// Redirects a browser from `/` to the console. The location is relative, so it survives
+    /// remapped ports. A signed request, or one from a script of another origin, remains a
+    /// ListBuckets.
     private func browserRedirect(_ head: S3RequestHead) -> Reply? {
         guard head.path == "/", head.headers["user-agent"]?.hasPrefix("Mozilla") == true,
             !head.headers.has("origin"), configuration.servesConsole,

@@ -9,8 +9,9 @@ import S3
 enum ConsoleSite {
     static let path = "/-/console"
 
-    /// Two policies, which a browser both enforces. The first admits only this origin. That alone
-    /// would admit stored objects, so the second admits only this path, without trusting `Host`.
+    /// Two content security policies, both of which a browser enforces. The first admits only this
+    /// origin. That alone would admit stored objects, so the second admits only this path, without
+    /// trusting `Host`.
     static let policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "
         + "connect-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; "
@@ -85,8 +86,8 @@ enum ConsoleSite {
             && (bytes.dropFirst(path.utf8.count).first ?? UInt8(ascii: "/")) == UInt8(ascii: "/")
     }
 
-    /// Leads a browser from `/`, or from a bookmark of MinIO's console, to this one. The location
-    /// is relative, so it survives remapped ports. `nil` for any other request.
+    /// Redirects a browser from `/`, or from a bookmark of MinIO's console, to this one. The
+    /// location is relative, so it survives remapped ports. `nil` for any other request.
     static func redirect(onConsolePort head: S3RequestHead) -> Reply? {
         guard ["/", "/login", "/browser"].contains(head.path), head.query.isEmpty,
             head.method == "GET" || head.method == "HEAD",
@@ -95,7 +96,7 @@ enum ConsoleSite {
         return Reply(302, fields: [.location: path + "/"])
     }
 
-    /// For a request whose path it ``serves(_:)``.
+    /// Requires a request whose path ``serves(_:)`` accepts.
     ///
     /// Nothing below `/-/console/` may redirect: browsers ignore a policy's paths after a redirect.
     static func reply(to head: S3RequestHead, isEnabled: Bool) -> Reply {

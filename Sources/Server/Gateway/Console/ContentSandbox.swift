@@ -2,8 +2,8 @@ import HTTPTypes
 
 /// Keeps content that users control from running on the console's origin.
 ///
-/// It goes by the response's final `Content-Type`, so it covers `response-content-type` and stored
-/// bucket documents too. It does not go by how the request was signed: a browser may cache what the
+/// It decides by the response's final `Content-Type`, so it covers `response-content-type` and
+/// stored bucket documents too. It ignores how the request was signed: a browser may cache what the
 /// console fetched, and show it later as a page.
 enum ContentSandbox {
     /// No scripts, no forms, and an origin of its own.

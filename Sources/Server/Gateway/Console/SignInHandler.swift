@@ -11,7 +11,8 @@ import Messages
 import OIDC
 import S3
 
-/// Single sign-on. The console may reach only its own origin, so the gateway redeems the code.
+/// Serves the console's single sign-on (OIDC). The console may reach only its own origin, so the
+/// gateway redeems the authorization code.
 struct SignInHandler: RequestHandler {
     /// Issues the session, as for any web identity.
     let sts: STSHandler
@@ -96,8 +97,8 @@ struct SignInHandler: RequestHandler {
         return first
     }
 
-    /// One for each account in which the claims map to a policy, the built-in account first.
-    /// Another account takes part by listing the console's client id on its own provider.
+    /// Issues a session for each account in which the claims map to a policy, the built-in account
+    /// first. Another account takes part by listing the console's client id on its own provider.
     private func sessions(
         for identity: WebIdentity, of registration: IAMEntity, _ audit: RequestAudit?
     ) async throws(S3Error) -> [SignIn.Session] {
@@ -146,7 +147,7 @@ struct SignInHandler: RequestHandler {
         do {
             return try await context.beforeAuthentication(exchange) { try await body(provider) }
         } catch let error as OIDCError {
-            // A failure to fetch its keys is in the status already.
+            // The status already reports a failure to fetch the provider's keys.
             if case .unavailable = error, provider.failure == nil, !Task.isCancelled {
                 context.refusals?.record(.signIn, reason: error.description)
             }

@@ -81,7 +81,7 @@ final class IAMHandler: RequestHandler {
         return response
     }
 
-    /// With the rights that it has now.
+    /// The caller, with its current rights.
     private func caller(_ identity: Authenticator.Identity, _ exchange: Exchange) async throws
         -> IAMCaller
     {

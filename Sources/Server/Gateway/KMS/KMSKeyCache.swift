@@ -112,7 +112,7 @@ final class KMSKeyCache: Sendable {
             guard case .success(let key) = outcome, now < expires else { return }
             state.entries[request] = Entry(key: key, expires: expires)
             guard state.entries.count > entriesMax else { return }
-            // The older half at once, since this sorts.
+            // Evict the older half at once, because this needs a sort.
             let median = state.entries.values.map(\.expires).sorted()[entriesMax / 2]
             state.entries = state.entries.filter { $0.value.expires > median }
         }

@@ -40,7 +40,7 @@ final class KMSService: Sendable {
                 return storable(try await vault.decrypt(ciphertext, under: name), name, ciphertext)
             }
         } catch {
-            // Clients are not told Vault's address.
+            // The message does not reveal Vault's address to clients.
             return .failure(S3Error(code(for: error.kind), "Vault \(error.reason)."))
         }
     }

@@ -4,11 +4,12 @@ import Messages
 import S3
 
 extension S3Request {
-    /// What events tell of this request; `nil` if its commands need to carry nothing.
+    /// The request's details that events report; `nil` if its catalogue commands need not carry
+    /// any.
     func requester(of operation: S3Operation) -> ProtoRequester? {
         guard head.method != "GET", head.method != "HEAD" else { return nil }
         var requester = ProtoRequester()
-        // Rules select by the cause, also those that are put while this request is in flight.
+        // Rules filter on the cause, including rules that are put while this request is in flight.
         switch operation {
         case .postObject: requester.cause = .post
         case .copyObject: requester.cause = .copy

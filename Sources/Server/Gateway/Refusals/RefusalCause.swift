@@ -36,7 +36,7 @@ enum RefusalCause: Hashable, Sendable {
         }
     }
 
-    /// How long refusals must go on to be a problem. `nil` for limits that work as intended.
+    /// How long refusals must continue to be a problem. `nil` for limits that work as intended.
     var toleratedMilliseconds: UInt64? {
         switch self {
         case .quota, .bucketLimit, .accountLimit: nil

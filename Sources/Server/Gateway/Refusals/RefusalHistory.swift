@@ -1,7 +1,7 @@
 import Core
 
-/// A gateway's recent refusals by cause. A cause is a problem while its refusals go on, and a note
-/// otherwise. Pure.
+/// A gateway's recent refusals by cause. The status reports a cause as a problem while its refusals
+/// continue, and as a note otherwise. Pure.
 struct RefusalHistory {
     /// A longer pause ends a series of refusals.
     private static let pauseMilliseconds: UInt64 = 15_000
@@ -32,7 +32,8 @@ struct RefusalHistory {
         }
     }
 
-    /// Another problem explains the refusals so far, so they are none once that has ended.
+    /// Call it when another problem explains the refusals so far, so that they do not count as a
+    /// problem once that one has ended.
     mutating func endSeries(of cause: RefusalCause) {
         guard let last = entries[cause]?.last else { return }
         entries[cause]?.seriesBegan = last

@@ -72,7 +72,7 @@ final class RefusalReporter: Sendable {
         report.notes += recent.notes
     }
 
-    /// Why it refuses every request, although its heartbeats may arrive.
+    /// Why the gateway refuses every request, although its heartbeats may arrive.
     private var blocker: String? {
         guard follower.isFresh else {
             return "it has no current view of the cluster, and refuses all requests: run "

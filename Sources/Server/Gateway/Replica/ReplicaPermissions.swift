@@ -44,7 +44,7 @@ struct ReplicaPermissions {
         for action in actions { try request.grant.require(question(action, namesVersion: false)) }
     }
 
-    /// Only a value with a time can change a stored version. That version is not read, so a
+    /// Only a value with a timestamp can change a stored version. That version is not read, so a
     /// statement that depends on its tags denies the request.
     private func requireEdits() throws(S3Error) {
         var actions: [PolicyAction] = []
@@ -64,8 +64,8 @@ struct ReplicaPermissions {
             in: bucket, object)
     }
 
-    /// Shows conditions what a PutObject would have in its headers. An upload keeps those for its
-    /// parts.
+    /// Gives policy conditions the headers that an equivalent PutObject would have. An upload keeps
+    /// those for its parts.
     private func describe(in context: inout PolicyContext) {
         func encoded(_ text: String) -> String {
             String(decoding: PercentCoding.encode(text.utf8), as: UTF8.self)

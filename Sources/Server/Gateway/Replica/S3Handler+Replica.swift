@@ -77,7 +77,7 @@ extension S3Handler {
         }
     }
 
-    /// For a request whose whole body is the description.
+    /// Reads the replica's description from a request whose body contains nothing else.
     private func described(
         _ action: ReplicaAction, _ request: S3Request
     ) async throws -> ReplicaRequest {

@@ -90,7 +90,7 @@ struct CORSHandler: RequestHandler {
         exchange.corsHeaders = cors.responseHeaders(for: request)
     }
 
-    /// Also of a request whose key is invalid.
+    /// The request's bucket, even if its key is invalid.
     private func bucketName(of head: S3RequestHead, on host: RequestHost) -> String? {
         if let bucket = host.bucket { return bucket }
         let rest = head.path.utf8.dropFirst().prefix { $0 != UInt8(ascii: "/") }

@@ -19,9 +19,9 @@ final class GatewayContext: Sendable {
         let domain: String
         /// `WEBSITE_DOMAIN`; empty if no websites are served.
         let websiteDomain: String
-        /// `CONSOLE`.
+        /// Whether the console is served (`CONSOLE`).
         let servesConsole: Bool
-        /// `CORS_ALLOWED_ORIGINS`.
+        /// The rule for buckets without their own (`CORS_ALLOWED_ORIGINS`).
         let cors: ServerCORS?
         /// `DEFAULTS_PROFILE=minio`; see `MinIOLeniency`.
         let isLenient: Bool
@@ -144,7 +144,8 @@ final class GatewayContext: Sendable {
             blocksPublicAccess: gate.access.blocksPublicAccess)
     }
 
-    /// Counts the response to a read until it is sent, unless the request has a reservation.
+    /// Charges a read's response to `GATEWAY_MEMORY` until it is sent, unless a reservation covers
+    /// it.
     ///
     /// - Throws: `SlowDown`, which drops the response.
     func count(_ bytes: Int, for exchange: Exchange) throws(ObjectStoreError) {

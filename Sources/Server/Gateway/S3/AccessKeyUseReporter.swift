@@ -21,7 +21,7 @@ final class AccessKeyUseReporter: Sendable {
         self.context = context
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         while true {
             try await context.clocks.tick(every: Self.pause)

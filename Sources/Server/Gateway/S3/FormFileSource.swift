@@ -3,15 +3,15 @@ import NIOCore
 import ObjectStore
 import S3
 
-/// The file of a form upload on its way in. It ends only after the whole body has been read and the
-/// file's size checked, so that nothing else is committed.
+/// Decodes the file of a form upload as it arrives. It ends only after the whole body has been read
+/// and the file's size checked, so that an invalid upload is never committed.
 final class FormFileSource: ByteSource {
     private let exchange: Exchange
     private var decoder: FormDecoder
     private let size: FileSizeRange
     private var isEnded = false
 
-    /// - Parameter decoder: It has returned the form.
+    /// - Parameter decoder: A decoder that has already returned the form's fields.
     init(_ exchange: Exchange, _ decoder: FormDecoder, size: FileSizeRange) {
         self.exchange = exchange
         self.decoder = decoder

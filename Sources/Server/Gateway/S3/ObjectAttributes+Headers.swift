@@ -3,7 +3,7 @@ import ObjectStore
 import S3
 
 extension ObjectAttributes {
-    /// What a request wants kept with the object.
+    /// Collects the request headers that are stored with the object.
     init(_ headers: S3Headers) {
         self.init()
         for field in headers {
@@ -15,7 +15,7 @@ extension ObjectAttributes {
                 self.headers.append(Self.pair(field.name, field.value))
             case Self.websiteRedirectName: websiteRedirect = field.value
             case "content-encoding":
-                // `aws-chunked` is how the body travels, not what it is.
+                // `aws-chunked` describes the transfer, not the object's content.
                 let value = field.value.split(separator: ",")
                     .filter { Self.trimmed($0).lowercased() != "aws-chunked" }.joined(
                         separator: ",")
@@ -29,7 +29,7 @@ extension ObjectAttributes {
         }
     }
 
-    /// A header that comes twice means both values.
+    /// The values of a repeated header are joined by commas.
     private mutating func addMetadata(_ name: String, _ value: String) {
         if let index = userMetadata.firstIndex(where: { $0.name == name }) {
             userMetadata[index].value += "," + value

@@ -4,10 +4,10 @@ import ObjectStore
 import Replication
 import S3
 
-/// The header fields of an object, in answers.
+/// Builds the response header fields that describe an object.
 enum ObjectFields {
-    /// - Parameter query: Of a GET or HEAD: `response-content-type` and its like replace what is
-    ///   stored.
+    /// - Parameter query: That of a GET or HEAD. Its `response-content-type` and similar parameters
+    ///   replace the stored values.
     static func of(_ info: ObjectInfo, query: S3Query) -> HTTPFields {
         var fields = HTTPFields()
         fields.reserveCapacity(12)
@@ -30,7 +30,7 @@ enum ObjectFields {
         return fields
     }
 
-    /// A 304 repeats the fields of the 200 that caches go by (RFC 9110 section 15.4.5).
+    /// A 304 repeats the fields of the 200 that caches depend on (RFC 9110 section 15.4.5).
     static func addNotModified(_ info: ObjectInfo, query: S3Query?, to fields: inout HTTPFields) {
         addValidators(info, to: &fields)
         var stored = HTTPFields()

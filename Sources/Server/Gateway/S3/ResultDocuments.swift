@@ -1,7 +1,7 @@
 import Core
 import S3
 
-/// `CopyObjectResult`, `CopyPartResult`.
+/// Writes the XML documents `CopyObjectResult` and `CopyPartResult`.
 enum CopyDocuments {
     static func result(
         _ root: String, etag: String, modified: WallTime, checksum: ChecksumValue?,

@@ -5,7 +5,7 @@ import Messages
 import ObjectStore
 import S3
 
-/// ACLs of buckets and request.objects. ``ACLRules`` decides; this reads and commits.
+/// ACLs of buckets and objects. ``ACLRules`` decides; this extension reads and commits.
 extension S3Handler {
     func getBucketACL(_ request: S3Request) async throws -> Reply {
         let bucket = try request.bucketAccess()

@@ -10,11 +10,11 @@ import S3
 /// A request whose sender is known, before it is authorized.
 struct S3Call {
     let exchange: Exchange
-    /// With the headers that a presigned URL or a form stands for.
+    /// Includes the headers that a presigned URL's query or a form's fields stand for.
     var head: S3RequestHead
     var target: S3Target
     var query: S3Query
-    /// `nil`: anonymous.
+    /// `nil` for an anonymous request.
     var identity: Authenticator.Identity?
     /// `nil` where the audit log is off.
     let audit: RequestAudit?
@@ -22,7 +22,8 @@ struct S3Call {
     var isWebsite = false
 }
 
-/// The only way to an ``S3Request``, and so to an operation.
+/// Authorizes S3 requests. This is the only way to get an ``S3Request``, and so to run an
+/// operation.
 extension S3Handler {
     private typealias Question = AccessGrant.Question
 
@@ -134,11 +135,12 @@ extension S3Handler {
             objects: context.objects(for: QueueClient(name: call.identity?.queueName ?? "")))
         if operation.takesVersion { request.versionText = call.query["versionId"] }
         if call.identity == nil, access.blocksPublicAccess {
-            // Before the look-up, so that the response does not tell which buckets exist.
+            // Before the look-up, so that the response does not reveal which buckets exist.
             try grant.require(Question(action: requirement.action, resource: .service))
         }
         guard requirement.subject != .account else { return request }
-        // Settings are read linearizably; objects are, by their own look-up in the pinned bucket.
+        // Read settings linearizably. An object's own look-up in the pinned bucket is linearizable
+        // too.
         request.authorizedBucket = try await bucket(
             try request.bucket(), isCurrent: isCurrent || requirement.subject == .bucket)
         call.exchange.varyByOrigin(ifRulesIn: request.authorizedBucket)
@@ -405,8 +407,8 @@ extension S3Handler {
                     Question(.replicateObject, on: request.target.key ?? [], in: bucket, .new))
             }
         } else {
-            // Its headers are gone with it. Nothing can be written any more: the response is
-            // NoSuchUpload, or that of the completion which this request repeats.
+            // The upload and its stored headers no longer exist, so nothing can be written. The
+            // response is NoSuchUpload, or that of the completion which this request repeats.
             grant.changeContext { $0.unknownKeys = ConditionKey.inheritedByParts }
             // Only a client that could have initiated the upload learns that there is none.
             var creation = question

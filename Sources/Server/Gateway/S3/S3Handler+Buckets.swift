@@ -5,6 +5,7 @@ import Messages
 import ObjectStore
 import S3
 
+/// ListBuckets, CreateBucket, HeadBucket and DeleteBucket.
 extension S3Handler {
     func listBuckets(_ request: S3Request) async throws -> Reply {
         guard let user = request.user else { throw S3Error(.accessDenied) }
@@ -103,7 +104,7 @@ extension S3Handler {
             bucket = try await request.objects.createBucket(
                 name, owner: owner, documents: documents, withObjectLock: withLock)
         } catch {
-            // S3 answers 200 in this region alone, and MinIO in none.
+            // S3 returns 200 for a repeated CreateBucket only in this region, and MinIO in none.
             // Swift 6.3.1 crashes on this as a catch pattern.
             guard error == .bucketAlreadyOwnedByYou, configuration.location == "us-east-1",
                 !configuration.isLenient,

@@ -5,6 +5,7 @@ import HTTPTypes
 import ObjectStore
 import S3
 
+/// DeleteObject and DeleteObjects.
 extension S3Handler {
     private typealias Outcome = Result<DeleteResult, S3Error>
 
@@ -77,7 +78,7 @@ extension S3Handler {
         xml.close(name)
     }
 
-    /// They may have changed while the body arrived.
+    /// The bucket's settings may have changed while the body arrived.
     func currentSettings(of bucket: BucketAccess) async throws -> BucketAccess {
         guard let current = try await access.bucket(named: bucket.info.name),
             current.info.id == bucket.info.id

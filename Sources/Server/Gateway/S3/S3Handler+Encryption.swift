@@ -60,7 +60,7 @@ extension S3Handler {
 }
 
 extension S3Request {
-    /// Of the object that the request names (SSE-C).
+    /// The SSE-C key of the object that the request addresses.
     var customerKey: CustomerKey? { encryption.customerKey }
 
     /// SSE-KMS of the object that the request creates, by its headers or by the bucket's default.

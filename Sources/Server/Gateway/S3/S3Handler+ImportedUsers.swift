@@ -3,7 +3,7 @@ import IAM
 import ObjectStore
 import S3
 
-/// What MinIO does for its users, and no policy can express for those that were imported from it.
+/// Reproduces, for users imported from MinIO, the behavior of MinIO that no policy can express.
 extension S3Call {
     /// MinIO ignores the ACL of a new object or bucket. Honoring it would refuse the requests of
     /// some applications, and publish the objects of others.

@@ -4,6 +4,7 @@ import Core
 import ObjectStore
 import S3
 
+/// ListObjects, ListObjectsV2 and ListObjectVersions.
 extension S3Handler {
     func listObjects(_ request: S3Request) async throws -> Reply {
         let parameters = try ListParameters(request.query, limitName: "max-keys")

@@ -4,9 +4,9 @@ import S3
 
 /// Documents count against `GATEWAY_MEMORY` as the bytes of objects do.
 extension S3Handler {
-    /// The request's document. Its reservation also covers the response.
+    /// Reads the request's document. Its memory reservation also covers the response.
     ///
-    /// - Parameter isSummed: A checksum header is about this body.
+    /// - Parameter isSummed: Whether a checksum header covers this body.
     func document(
         of request: S3Request, isSummed: Bool = true, bytesMax: Int = S3Limits.xmlBytesMax,
         tooLarge: S3ErrorCode = .malformedXML
@@ -15,7 +15,7 @@ extension S3Handler {
         return try await exchange.collect(
             request.proof, bytesMax: bytesMax, isSummed: isSummed, tooLarge: tooLarge
         ) { bytes in
-            // Other users can hold all of the budget.
+            // A revocation must not wait for memory, because other users can hold all of it.
             if bytes <= PolicyLimits.bucketBytesMax, request.grant.isRevocation(request.query) {
                 return
             }
@@ -27,8 +27,9 @@ extension S3Handler {
     /// Thrown before a page is written that needs more than the request's reservation.
     private struct ListingTooLarge: Error { let bytes: Int }
 
-    /// Makes a listing, whose size is known only afterwards. One that outgrows its reservation is
-    /// dropped and made again under a larger one: waiting with it would hold uncounted memory.
+    /// Builds a listing, whose size is known only afterwards. One that outgrows its reservation is
+    /// dropped and built again under a larger one: keeping it while waiting would hold uncounted
+    /// memory.
     func listing(
         _ request: S3Request, _ make: (S3Request) async throws -> Reply
     ) async throws -> Reply {
@@ -55,7 +56,7 @@ extension S3Handler {
         throw ObjectStoreError.slowDown("a listing kept outgrowing its memory reservation")
     }
 
-    /// Within ``listing(_:_:)``, which starts again if this throws.
+    /// Call it only within ``listing(_:_:)``, which starts again if this throws.
     func requireReserved(_ bytes: Int, for request: S3Request) throws {
         if bytes > request.exchange.reservation?.bytes ?? 0 { throw ListingTooLarge(bytes: bytes) }
     }

@@ -5,7 +5,7 @@ import NIOCore
 import ObjectStore
 import S3
 
-/// The places in a listing's document where `metadata=true` adds the metadata of an object.
+/// The offsets in a listing's document at which `metadata=true` inserts an object's metadata.
 struct MetadataSlots: Sendable {
     private let isWanted: Bool
     private(set) var list: [(offset: Int, address: ObjectAddress)] = []

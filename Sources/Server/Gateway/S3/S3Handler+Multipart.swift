@@ -6,6 +6,7 @@ import Messages
 import ObjectStore
 import S3
 
+/// The operations on multipart uploads.
 extension S3Handler {
     func createUpload(_ request: S3Request) async throws -> Reply {
         var create = CreateUploadRequest(try request.address(), owner: request.proof.accessKey)
@@ -281,7 +282,7 @@ extension ChecksumType {
 }
 
 extension S3Request {
-    /// `x-amz-checksum-type`: how the checksum of an object in parts comes from those of its parts.
+    /// `x-amz-checksum-type`: how a multipart object's checksum derives from those of its parts.
     func checksumType() throws(S3Error) -> ChecksumType? {
         switch headers["x-amz-checksum-type"]?.uppercased() {
         case nil: return nil
@@ -291,8 +292,8 @@ extension S3Request {
         }
     }
 
-    /// `x-amz-checksum-…` of a whole object in parts: about the object, not about this request's
-    /// body.
+    /// The `x-amz-checksum-…` header of a completion. It covers the whole object, not this
+    /// request's body.
     func declaredChecksum() throws(S3Error) -> ChecksumValue? { try ChecksumValue(in: headers) }
 
     func declaredObjectSize() throws(S3Error) -> Int? {

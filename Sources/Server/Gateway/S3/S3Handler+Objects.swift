@@ -6,6 +6,7 @@ import NIOCore
 import ObjectStore
 import S3
 
+/// GetObject, HeadObject, PutObject and CopyObject.
 extension S3Handler {
     func getObject(_ request: S3Request) async throws -> Reply {
         try request.checkOverrides()
@@ -45,7 +46,7 @@ extension S3Handler {
         _ request: S3Request, _ info: ObjectInfo, _ range: Range<Int>, isPartial: Bool,
         partNumber: Int?, partChecksum: ObjectChecksum?, body: Reply.Body
     ) -> Reply {
-        // A 206 has a Content-Range, which cannot name no bytes: an empty part is a 200.
+        // A 206 needs a Content-Range, which cannot be empty. So an empty part gets a 200.
         let namesRange = isPartial && !range.isEmpty
         var reply = Reply(
             namesRange ? 206 : 200,
@@ -59,7 +60,7 @@ extension S3Handler {
                 ObjectFields.add(partChecksum, partCount: 0, to: &reply.fields, withType: false)
                 reply.fields.append(HTTPField(name: .checksumType, value: whole.typeName))
             } else if !isPartial {
-                // A checksum of all bytes says nothing about some of them.
+                // The whole object's checksum cannot verify a range of it.
                 ObjectFields.add(info.checksum, partCount: info.partCount, to: &reply.fields)
             }
         }

@@ -5,6 +5,7 @@ import Messages
 import NIOCore
 import S3
 
+/// A bucket's policy, and whether the bucket is public.
 extension S3Handler {
     /// Returns the document as it was put.
     func getBucketPolicy(_ request: S3Request) async throws -> Reply {
@@ -30,7 +31,7 @@ extension S3Handler {
     }
 
     func deleteBucketPolicy(_ request: S3Request) async throws -> Reply {
-        // Also before policies can exist, as release 0.1.0 does.
+        // Succeeds even before the feature version that allows policies, as in release 0.1.0.
         guard try request.bucketAccess().content(of: .policy) != nil else { return Reply(204) }
         try await changeDocuments(request) { _ in .delete(.policy) }
         return Reply(204)

@@ -11,7 +11,7 @@ extension S3Handler {
     /// Checks rights, locks and the count first, so that a refusal deletes nothing.
     func purge(_ request: S3Request) async throws {
         let bucket = try request.bucketAccess().info
-        // A source may serve keys that it does not list, which would then stay readable.
+        // A migration's source may serve keys that it does not list, which would stay readable.
         guard !bucket.readsThrough else {
             throw S3Error(
                 .invalidRequest,

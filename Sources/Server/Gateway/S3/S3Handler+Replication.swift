@@ -10,7 +10,8 @@ import ObjectStore
 import Replication
 import S3
 
-/// A bucket's replication configuration. Its range keeps it, so no gateway caches it.
+/// A bucket's replication configuration. The bucket's data range stores it, and no gateway caches
+/// it.
 extension S3Handler {
     func getBucketReplication(_ request: S3Request) async throws -> Reply {
         let bucket = try request.bucketAccess().info

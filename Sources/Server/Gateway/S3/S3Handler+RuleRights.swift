@@ -9,7 +9,8 @@ import Replication
 import S3
 import S3Lifecycle
 
-/// What the author of each kind of bucket rule must be allowed, besides putting it.
+/// The permissions that the author of a notification, replication or lifecycle rule needs, besides
+/// the one to put the configuration.
 extension S3Request {
     private func ruleAuthor() throws -> RuleAuthor {
         let bucket: BucketAccess = try bucketAccess()
@@ -17,7 +18,7 @@ extension S3Request {
             grant.authorizer, bucket: bucket.info.name, rules: try BucketRules(bucket))
     }
 
-    /// Events reveal the keys and the metadata of request.objects.
+    /// Events reveal the keys and the metadata of objects.
     func authorize(notifying spec: inout ProtoConsumerSpec, _ target: ProtoTarget) throws {
         var author: RuleAuthor = try ruleAuthor()
         try author.requireUse(ofTarget: target.arn(), allowsAccount: target.allows(account:))

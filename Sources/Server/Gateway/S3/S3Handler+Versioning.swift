@@ -35,7 +35,8 @@ extension S3Handler {
         try await request.grant.checkBeforeCommit()
         let bucket = try request.bucketAccess()
         try await request.objects.setVersioning(enabled: wanted.status == .enabled, of: bucket.info)
-        // As in S3, it is reported once it has been named. Release 0.2.0 accepts it, and drops it.
+        // As in S3, MfaDelete is reported once a request has set it. Release 0.2.0 accepts and
+        // drops it.
         if wanted.namesMFADelete, bucket.content(of: .mfaDelete) == nil,
             access.featureVersion >= FeatureVersion.interoperability
         {
@@ -46,7 +47,7 @@ extension S3Handler {
 }
 
 extension ObjectStoreError {
-    /// Tells the client that it has met a delete marker, if it has.
+    /// If the error is about a delete marker, adds the headers that identify the marker.
     func describeMarker(in fields: inout HTTPFields) {
         guard case .deleteMarker(let version, let modified, let isNamed) = self else { return }
         fields[.deleteMarker] = "true"

@@ -5,18 +5,18 @@ import Core
 import ObjectStore
 import S3
 
-/// An authorized request on its way to its operation.
+/// An authorized S3 request: the argument of every operation in ``S3Handler``.
 ///
 /// `@unchecked Sendable`: only its authorization changes it, in the task that then runs it.
 final class S3Request: @unchecked Sendable {
     let exchange: Exchange
-    /// With the headers that a presigned URL or a form stands for.
+    /// Includes the headers that a presigned URL's query or a form's fields stand for.
     let head: S3RequestHead
     let target: S3Target
     let query: S3Query
     /// The access key of an anonymous request is empty.
     let proof: SigV4Proof
-    /// `nil`: anonymous.
+    /// The sender's account; `nil` for an anonymous request.
     let user: String?
     let grant: AccessGrant
     /// The object service, acting for this request's client.
@@ -25,9 +25,9 @@ final class S3Request: @unchecked Sendable {
     let audit: RequestAudit?
     /// `nil` for ListBuckets and CreateBucket.
     var authorizedBucket: BucketAccess?
-    /// Of ListBuckets, by name, if the caller may see only these.
+    /// For ListBuckets: the only buckets that the caller may see, sorted by name; `nil` for all.
     var visibleBuckets: [BucketInfo]?
-    /// Of a copy.
+    /// The source of a copy.
     var source: (bucket: BucketAccess, object: CopySource)?
     /// The body of CreateBucket.
     var newBucket = CreateBucketDocument()
@@ -40,8 +40,8 @@ final class S3Request: @unchecked Sendable {
     /// ``objectCheck`` needs the object's tags.
     var checksTags = false
     var encryption = EncryptionHeaders()
-    /// To be passed to the object store by an operation that uses an existing object, or that
-    /// copies one: it decides on the very head that is used.
+    /// An operation that uses or copies an existing object must pass this to the object store, so
+    /// that access is decided on the same object head that the operation uses.
     private(set) var objectCheck: ObjectAuthorizer = { _ in false }
     private(set) var readsObject = false
 

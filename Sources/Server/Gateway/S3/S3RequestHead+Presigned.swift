@@ -2,8 +2,8 @@ import HTTPTypes
 import S3
 
 extension S3RequestHead {
-    /// What is not taken from the query: the signature's own parameters, and what tells of a body.
-    /// SDKs presign with no body at hand and put an empty one's checksum there; S3 ignores it.
+    /// The parameters that never become headers: the signature's own, and those that describe a
+    /// body. SDKs presign without a body and put an empty body's checksum there; S3 ignores it.
     private static let leftInQuery: Set<String> = [
         "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-expires",
         "x-amz-signedheaders", "x-amz-signature", "x-amz-security-token", "x-amz-content-sha256",
@@ -16,11 +16,11 @@ extension S3RequestHead {
         "content-md5", "content-type",
     ]
 
-    /// Takes what a presigned URL asks for as if headers did: SDKs move `x-amz-…` headers into the
-    /// query, so that whoever has the URL need not know of them. Headers that were sent go first.
+    /// Adds the parameters of a presigned URL as headers. SDKs move `x-amz-…` headers into the
+    /// query, so that a user of the URL need not send them. Headers that were sent take precedence.
     ///
-    /// - Parameter query: Of this head, under a signature that was verified.
-    /// - Throws: `InvalidArgument` for what no header can be.
+    /// - Parameter query: This head's query, whose signature has been verified.
+    /// - Throws: `InvalidArgument` for a parameter that is not a valid header.
     mutating func takeHeaders(from query: S3Query, isVersion2: Bool) throws(S3Error) {
         let sent = headers
         for parameter in query.parameters where !parameter.isOfSignature {
@@ -36,13 +36,13 @@ extension S3RequestHead {
         }
     }
 
-    /// Takes from the query what a presigned URL signs as a header and the request lacks. The
-    /// result may be used only if it then passes as signed with Signature Version 4.
+    /// Adds from the query the headers that a presigned URL signs and the request lacks. The result
+    /// may be used only if it then passes verification with Signature Version 4.
     mutating func takeSignedHeaders(from query: S3Query) throws(S3Error) {
         guard let list = query["X-Amz-SignedHeaders"], list != "host",
             !headers.has("authorization")
         else { return }
-        // Only the connection can say how long the body is.
+        // The body's framing must come from real headers.
         let wanted = list.lowercased().split(separator: ";").map(String.init)
             .filter { !headers.has($0) && $0 != "content-length" && $0 != "transfer-encoding" }
         for parameter in query.parameters where wanted.contains(parameter.name.lowercased()) {

@@ -33,7 +33,8 @@ extension IdentityProviders {
 }
 
 extension WebIdentity {
-    /// Taking a withheld claim for an empty one would lift a `Deny` on it.
+    /// Fails if the provider withheld one of these claims. Treating it as empty would lift a
+    /// `Deny`.
     func requireClaims(_ names: some Sequence<String>) throws(S3Error) {
         let withheld = withheldClaims.map { $0.lowercased() }
         let missing = names.first { name in
@@ -47,7 +48,7 @@ extension WebIdentity {
                 + "groups: have it send only the groups that are assigned to the application.")
     }
 
-    /// In AWS's nested or flattened form.
+    /// The token's session tags, in AWS's nested or flattened form.
     func sessionTags() throws(OIDCError) -> [(key: String, value: String)] {
         let prefixes = [".principal_tags.", "/principal_tags/"].map {
             "https://aws.amazon.com/tags" + $0

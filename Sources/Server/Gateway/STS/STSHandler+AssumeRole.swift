@@ -4,6 +4,7 @@ import HTTPServer
 import IAM
 import S3
 
+/// AssumeRole: sessions of a role, for a caller that signs its request.
 extension STSHandler {
     /// The existing account that a `RoleArn` is in; `nil` for a dummy, as MinIO's clients send.
     ///

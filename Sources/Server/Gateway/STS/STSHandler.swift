@@ -73,7 +73,7 @@ struct STSHandler: RequestHandler {
         return try await issueOwnRights(request, to: identity, exchange, audit)
     }
 
-    /// Temporary credentials that stand for the key that asks.
+    /// Issues temporary credentials with the rights of the key that signed the request.
     private func issueOwnRights(
         _ request: STSRequest, to identity: Authenticator.Identity, _ exchange: Exchange,
         _ audit: RequestAudit?

@@ -6,7 +6,7 @@ enum AccountLimit: String, CaseIterable {
     case storage, requests, bandwidth, concurrency
 }
 
-/// What one account may still do on this gateway. Pure.
+/// One account's rate, bandwidth and concurrency limits on this gateway, and its use of them. Pure.
 struct AccountAllowance {
     struct Consumption: Equatable {
         var requests = 0
@@ -36,7 +36,7 @@ struct AccountAllowance {
         self.gateways = gateways
     }
 
-    /// - Parameter isPaced: It is a transfer under the bandwidth limit, here and below.
+    /// - Parameter isPaced: Whether the request is a transfer under the bandwidth limit.
     func refusal(isPaced: Bool, at now: MonotonicTime) -> AccountLimit? {
         if let requests, requests.delay(for: 1, at: now) > 0 { return .requests }
         if isPaced, let bandwidth,

@@ -7,7 +7,7 @@ import ObjectStore
 import Synchronization
 import Wire
 
-/// Applies the limits in the cluster's state to this gateway. Any thread.
+/// Applies the accounts' limits in the cluster's state to this gateway. Thread-safe.
 final class AccountLimiter: Sendable {
     let reporter: ConsumptionReporter
     private let node: NodeID?
@@ -15,7 +15,7 @@ final class AccountLimiter: Sendable {
     private let objects: ObjectService
     private let clocks: any Clocks
     private let refusals: [AccountLimit: Counter]
-    /// Of the accounts with a rate or bandwidth limit.
+    /// One for each account with a rate or bandwidth limit.
     private let throttles = Mutex<[String: AccountThrottle]>([:])
     private let hasThrottles = Atomic(false)
     private let applied = Mutex<(revision: UInt64, peers: [NodeID])>((0, []))
@@ -43,7 +43,7 @@ final class AccountLimiter: Sendable {
 
     func countRefusal(by limit: AccountLimit) { refusals[limit]?.increment() }
 
-    /// Takes the reports of the other gateways.
+    /// Handles the other gateways' reports of what accounts have consumed there.
     func addRoute(to routes: inout WireRoutes) {
         routes.on(.consumption) { [self] call in
             guard let report = call.message.decoded(as: ProtoConsumptionReport.self) else {
@@ -72,7 +72,8 @@ final class AccountLimiter: Sendable {
                 gatewayMemoryBytes: objects.memoryUsage.limitBytes, clocks: clocks,
                 needsReport: { [reporter] in reporter.schedule($0) })
         }
-        // Also those that are dropped below: their transfers in flight are no longer paced.
+        // Includes the throttles dropped below, so that their transfers in flight are no longer
+        // paced.
         for (account, throttle) in all {
             throttle.change { allowance, _ in
                 allowance.configure(

@@ -2,7 +2,7 @@ import Core
 import ObjectStore
 import Synchronization
 
-/// An ``AccountAllowance`` with its lock and its clock. Any thread.
+/// An ``AccountAllowance`` with its lock and its clock. Thread-safe.
 final class AccountThrottle: Sendable {
     let account: String
     let memory: MemoryShare

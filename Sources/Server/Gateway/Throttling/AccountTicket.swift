@@ -3,7 +3,7 @@ import HTTPServer
 import ObjectStore
 import Synchronization
 
-/// One request's claim on its account's allowance. Any thread.
+/// One request's claim on its account's allowance. Thread-safe.
 final class AccountTicket: RequestThrottle {
     private enum State: Equatable {
         case pending, admitted, ended
@@ -31,7 +31,7 @@ final class AccountTicket: RequestThrottle {
         }
     }
 
-    /// Of an earlier ``admit()``.
+    /// The limit by which an earlier ``admit()`` refused the request.
     var refusal: AccountLimit? {
         state.withLock { if case .refused(let limit) = $0 { limit } else { nil } }
     }

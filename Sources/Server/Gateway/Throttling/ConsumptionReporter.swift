@@ -14,7 +14,7 @@ final class ConsumptionReporter: Sendable {
     private let logger: Logger
     private let failures: Counter
     private let peers = Mutex<[NodeID]>([])
-    /// Each at most once.
+    /// The throttles with unreported consumption, each at most once.
     private let due = Mutex<[AccountThrottle]>([])
     private let signal = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
@@ -30,7 +30,7 @@ final class ConsumptionReporter: Sendable {
         signal.continuation.yield()
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         for await _ in signal.stream {
             let entries = due.withLock { exchange(&$0, with: []) }.map(Self.takeConsumption)

@@ -4,7 +4,7 @@ import HTTPServer
 import ObjectStore
 import S3
 
-/// Which account a request counts for, and the response when that has exceeded a limit.
+/// Charges requests to an account's limits, and refuses those that exceed one.
 extension GatewayContext {
     /// Counts the request for `account`. Call it only when the sender has proved to belong to the
     /// account, or has been allowed to use its bucket.

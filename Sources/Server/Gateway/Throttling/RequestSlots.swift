@@ -27,7 +27,7 @@ final class RequestSlots: RequestHandler {
     func acquire(for exchange: Exchange) async -> Bool {
         var isAdmitted: Bool = metrics.addInFlight(1) <= inFlightMax(for: exchange.head)
         if !isAdmitted || context.isUnsignedShareFull(for: exchange.head) {
-            // This may wait for a body, which must not keep others out.
+            // This may wait for a body, and must not occupy a slot meanwhile.
             metrics.addInFlight(-1)
             exchange.hasReservedPlace = await acquireReserved(for: exchange)
             let count: Int = metrics.addInFlight(1)
@@ -83,7 +83,7 @@ final class RequestSlots: RequestHandler {
 }
 
 extension S3Query {
-    /// It names a bucket policy, an ACL or a public access block.
+    /// Whether the request is for a bucket policy, an ACL or a public access block.
     var isAboutAccess: Bool { has("policy") || has("acl") || has("publicAccessBlock") }
 }
 

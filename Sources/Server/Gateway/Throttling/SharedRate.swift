@@ -7,7 +7,7 @@ import Core
 /// the gateway with the emptiest one: so each may always use half of an equal share.
 struct SharedRate {
     let perSecond: Int
-    /// Free when the bucket is full again, in monotonic milliseconds.
+    /// The token bucket. Its `freeAt` is when the bucket is full again, in monotonic milliseconds.
     private var limiter = RateLimiter()
     /// When this gateway's guaranteed share allows more.
     private var guaranteedAt = 0.0

@@ -9,16 +9,16 @@ enum ThrottleLimits {
     static let debtMillisecondsMax = 60_000.0
     /// New transfers are refused while bytes would have to wait longer.
     static let backlogMillisecondsMax = 10_000.0
-    /// Between a gateway's reports to the others, while it has something to report.
+    /// The interval of a gateway's reports to the others, while it has something to report.
     static let reportMilliseconds = 100
     static let reportTimeout = TimeAmount.seconds(5)
     static let accountsPerReportMax = 500
-    /// An account has one in so many of a gateway's request slots, and of its memory. Its
-    /// transfers have half of those slots.
+    /// An account may use one in this many of a gateway's request slots, and the same share of its
+    /// memory. Its transfers may use half of those slots.
     static let gatewayShare = 4
     /// Bandwidth for each large transfer that an account may run on a gateway.
     static let streamBytesPerSecond = 64 << 10
-    /// How long a transfer waits for its turn: many clients give up after a minute.
+    /// How long a transfer waits for its turn: many clients time out after a minute.
     static let queueTimeout = Duration.seconds(30)
     static let copyQueueTimeout = Duration.seconds(12)
 

@@ -18,9 +18,9 @@ struct WebsiteHandler {
     let exchange: Exchange
     let audit: RequestAudit?
 
-    /// What a bucket policy may ask about.
+    /// The headers that a bucket policy's conditions can test.
     private static let clientHeaders: Set = ["referer", "user-agent"]
-    /// They apply to the requested page, and not to an error document.
+    /// These headers apply to the requested page, and not to an error document.
     private static let selectingHeaders: Set = [
         "range", "if-range", "if-match", "if-none-match", "if-modified-since",
         "if-unmodified-since",
@@ -94,7 +94,8 @@ struct WebsiteHandler {
         return location.map { Reply(WebsiteRedirect(objectLocation: $0)) } ?? reply
     }
 
-    /// In S3's order: a folder of that name, a routing rule, the error document.
+    /// Handles a failed read by trying, in S3's order: a folder of that name, a routing rule, the
+    /// error document.
     private func recover(
         from failure: any Error, key: [UInt8], _ request: WebsiteRequest,
         _ website: WebsiteConfiguration
