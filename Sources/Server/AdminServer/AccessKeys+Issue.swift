@@ -5,8 +5,8 @@ import Messages
 import S3
 
 extension AccessKeys {
-    /// A new key, for the catalogue and for its holder: twenty characters and forty, as AWS makes
-    /// them, which are about 80 and 236 bits.
+    /// Generates a key: the record for the catalogue, and the id and secret for the client. As in
+    /// AWS, the id has 20 characters and the secret 40, which are about 80 and 236 random bits.
     package func issue(
         _ wish: NewAccessKey, now: WallTime
     ) throws(S3Error) -> (stored: ProtoAccessKey, created: CreatedAccessKey) {

@@ -8,9 +8,9 @@ package struct AdminCaller: Sendable {
     let identity: Authenticator.Identity
     /// The secret that signed a request to MinIO's admin API; otherwise empty.
     let secret: String
-    /// Decides the sender's turn in queues.
+    /// The sender's identity in fair queues.
     let client: QueueClient
-    /// With the rights that the caller has now. Throws if its credentials have been revoked.
+    /// Loads the caller's current rights. Throws if its credentials have been revoked.
     let authorizer: @Sendable () async throws -> Authorizer
 
     package init(

@@ -12,8 +12,8 @@ extension AdminContext {
     private static let controlDeadline = TimeAmount.seconds(20)
     private static let surveyPause = Duration.milliseconds(200)
 
-    /// A survey whose state has all that was committed before the call. It waits for an election,
-    /// but no longer than this gateway stays in contact with the cluster.
+    /// Takes a survey whose state includes everything committed before the call. It waits for an
+    /// election, but only while this gateway stays in contact with the cluster.
     ///
     /// - Throws: 503 if no system leader responds, or this gateway does not catch up with it.
     func surveyWithLeader() async throws -> ClusterSurvey {
@@ -32,6 +32,8 @@ extension AdminContext {
         return survey
     }
 
+    /// Sends an operator's action to the system leader.
+    ///
     /// - Returns: The system range's revision afterwards.
     func control(_ action: ProtoControlRequest.Action) async throws(S3Error) -> UInt64 {
         let reply: ProtoControlReply
@@ -48,7 +50,8 @@ extension AdminContext {
         return reply.revision
     }
 
-    /// Returns once this gateway has applied a committed revision, and none serves by an older one.
+    /// Returns once this gateway has applied a committed revision, and no gateway serves requests
+    /// from an older one.
     func waitUntilInEffect(_ revision: UInt64) async throws {
         try await follower.waitForGateways(toApply: revision)
         let isApplied = await follower.wait(atMost: ClusterClientLimits.adminWait) {

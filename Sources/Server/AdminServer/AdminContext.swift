@@ -9,7 +9,7 @@ import ObjectStore
 import S3
 import Wire
 
-/// What admin operations work with.
+/// The services of a gateway that the admin handlers share.
 package struct AdminContext: JobContext {
     package let pool: WirePool
     package let follower: ClusterFollower
@@ -25,7 +25,8 @@ package struct AdminContext: JobContext {
     /// Warns that a restore needs secrets from this node's data directory.
     let secretsWarning: String?
     let startupFiles: StartupFiles
-    /// A budget of one: key derivations queue here, so that only one holds memory.
+    /// A fair lock in the form of a budget of one byte, so that only one key derivation at a time
+    /// holds memory.
     let derivationTurn: MemoryBudget
 
     package init(
@@ -60,7 +61,7 @@ package struct AdminContext: JobContext {
     ///
     /// - Parameter feature: The subject of the message, such as "A backup".
     func require(_ version: Int, for feature: String) async throws {
-        // A new cluster is at version 1 for a moment, until its founders have reported.
+        // A new cluster is at feature version 1 until its founding coordinators have reported.
         _ = await follower.wait(atMost: ClusterClientLimits.adminWait) { $0.featureVersion != 1 }
         try Self.require(version, in: follower.state, for: feature)
     }

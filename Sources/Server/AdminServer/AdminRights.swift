@@ -1,7 +1,8 @@
 import S3
 
 package enum AdminRights {
-    /// Decides `administer` by the first action that the caller lacks.
+    /// Decides an admin action. `administer` needs all of an administrator's actions, so the result
+    /// names the first one that the caller lacks.
     package static func decide(
         _ action: AdminAction, by authorizer: Authorizer
     ) -> (action: AdminAction, decision: AccessDecision) {

@@ -28,7 +28,7 @@ struct AdminCall<Request: Sendable, Response: Sendable> {
     func body() throws -> Request where Request: Decodable { try route.decode(bytes) }
 }
 
-/// Passes each request to the handler of its route. The caller has authorized it.
+/// Passes each admin request to the handler of its route. `Gateway` has authorized it before.
 package struct AdminRouter: Sendable {
     typealias Handler<Request: Sendable, Response: Sendable, Result> =
         @Sendable (AdminCall<Request, Response>) async throws -> Result

@@ -3,8 +3,8 @@ import ClusterView
 import Messages
 
 extension ClusterState {
-    /// The nodes that an operator means by a node name, a UUID or a ``DiskName``. A name or a path
-    /// may have passed to a replacement: the node that is in use counts.
+    /// The nodes that an operator means by a node name, a UUID or a ``DiskName``. A replacement may
+    /// have the same name or path as a lost node; the node that is in use is then chosen.
     ///
     /// - Parameter withLostDisks: Whether a machine's name includes its lost disks.
     func nodes(named name: String, withLostDisks: Bool = false) -> [Node] {

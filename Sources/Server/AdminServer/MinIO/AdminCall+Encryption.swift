@@ -42,8 +42,8 @@ extension AdminContext {
     )
         async throws -> BodyKey
     {
-        // Slow transfers can hold all of the budget, so a derivation has memory beside it. A low
-        // memory limit has none to spare, and there only administrators may exceed the budget.
+        // Slow transfers can hold all of the memory budget, so a derivation is not charged to it.
+        // Under a low memory limit there is no memory to spare, and only administrators are exempt.
         let isCounted =
             ProcessMemory.current.hasSmallBuffers && !caller.client.isAdministrator
         let memory =

@@ -51,7 +51,7 @@ extension AdminCall {
         return true
     }
 
-    /// Records what only the body names, or what is tied to the resource.
+    /// Records in the audit log a resource that only the body names, or items related to it.
     func record(_ resource: String, related: String) async throws {
         audit?.names(resource: resource, related: related)
         try await audit?.admit()

@@ -17,8 +17,9 @@ extension AdminRouter {
         add(AdminRoute(minIO: line, right, resource: resource, traits: traits), handler)
     }
 
-    /// These paths are also keys in a bucket named `minio`. If that exists, a request needs a mark
-    /// of an admin client, so that an upload under a key of a stranger's choice runs no command.
+    /// Recognizes a request to MinIO's admin API. Its paths are also keys in a bucket named
+    /// `minio`. If that bucket exists, a request must look like an admin client's, so that an
+    /// upload under a key that a third party chose runs no command.
     ///
     /// - Returns: `nil` for an S3 request.
     package func minIORequest(
@@ -45,7 +46,7 @@ extension AdminRouter {
 }
 
 extension AdminCall {
-    /// Those of a query parameter that may be repeated.
+    /// All values of a query parameter that may be repeated.
     func values(of name: String) throws -> [String] {
         try query().parameters.filter { $0.name == name }.map(\.value)
     }

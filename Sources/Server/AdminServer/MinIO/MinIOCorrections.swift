@@ -5,14 +5,15 @@ import Messages
 import MinIO
 import Synchronization
 
-/// Applies `StoredTranslation`, and keeps its results, which are slow to compute.
+/// Corrects policies that an earlier release translated wrongly from MinIO's language, with
+/// `StoredTranslation`. It caches the results, which are slow to compute.
 package final class MinIOCorrections: PolicyCorrections {
     private struct Entry {
         let versions: [ProtoPolicyVersion]
         let documents: [String]?
     }
 
-    /// More than the policies of a cluster, so it is emptied only of many that have been deleted.
+    /// More than a cluster can have, so the cache is emptied only after many have been deleted.
     private static let entriesMax: Int = 100_000
 
     private let rootName: String

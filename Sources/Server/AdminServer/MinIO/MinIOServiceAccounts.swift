@@ -10,7 +10,7 @@ struct MinIOServiceAccounts: AdminHandlers {
 
     func register(in router: inout AdminRouter) {
         router.minIO("PUT /add-service-account", nil) { try await add($0) }
-        // As in MinIO this is no self-service, which could lift an administrator's restriction.
+        // As in MinIO, this is not self-service: a user could lift an administrator's restriction.
         router.minIO("POST /update-service-account", .administer, resource: "accessKey") { call in
             let body = try ServiceAccountBody(
                 await call.decrypted(store.context).body, isUpdate: true)

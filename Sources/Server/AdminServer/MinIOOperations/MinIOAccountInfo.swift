@@ -8,7 +8,7 @@ import Messages
 import MinIO
 import S3
 
-/// Tells any key its policy, and the buckets of its account that it can list or write.
+/// Reports to any caller its policy, and the buckets of its account that it can list or write.
 struct MinIOAccountInfo: AdminHandlers {
     let context: AdminContext
     let monitor: DeliveryMonitor
@@ -24,7 +24,7 @@ struct MinIOAccountInfo: AdminHandlers {
             if case .iam(let principal, _) = authorizer.context.principal {
                 name = principal.minIOName ?? principal.name
             }
-            // The policy can be large, and so is built last: nothing waits while it is held.
+            // The policy can be large, so it is built last and is not held across a wait.
             let buckets: [JSONObject] = try await buckets(of: identity.user, authorizer)
             let policy: JSONObject = [
                 "Version": "2012-10-17", "Statement": try await statements(of: identity),

@@ -105,7 +105,7 @@ extension ClusterReport.Node {
 }
 
 extension ClusterReport.Space {
-    /// Without what other files take on the same disks.
+    /// Excludes the space that other files take on the same disks.
     var totalBytes: UInt64 { usedBytes &+ freeBytes }
 }
 

@@ -120,8 +120,8 @@ struct MinIORemoteTargets: AdminHandlers {
             : try await targets.update(target.name, change)
     }
 
-    /// `mc replicate rm` calls it after it has removed a rule. A target from `dstnode target add`
-    /// is no remote target of the bucket by then, and stays.
+    /// `mc replicate rm` calls this after it has removed a rule. A target from `dstnode target add`
+    /// is no longer a remote target of the bucket by then, and is kept.
     private func remove(_ arn: String, from remotes: BucketRemotes) async throws {
         guard let remote = remotes.all.first(where: { $0.arn == arn }) else {
             let name: Substring? = arn.split(separator: ":").dropLast().last

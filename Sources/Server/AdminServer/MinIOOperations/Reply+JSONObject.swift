@@ -3,7 +3,7 @@ import HTTPServer
 import HTTPTypes
 import NIOCore
 
-/// A response in MinIO's format, which nothing here reads. Unknown values are left out.
+/// A response in MinIO's format, which this project never parses. Unknown values are left out.
 typealias JSONObject = [String: Any]
 
 extension Reply {

@@ -7,10 +7,10 @@ package struct StartupFiles: Sendable {
 
     private let digests: [(path: String, digest: [UInt8]?)]
 
-    /// Blocks.
+    /// Blocks on disk I/O.
     package init(_ paths: [String]) { digests = paths.map { ($0, Self.digest(of: $0)) } }
 
-    /// A file that can no longer be read does not count: entry points delete secrets.
+    /// A file that can no longer be read does not count: container entry points delete secrets.
     func firstChanged() async throws -> String? {
         try await Self.thread.run {
             digests.first { ![nil, $0.digest].contains(Self.digest(of: $0.path)) }?.path

@@ -1,7 +1,8 @@
 import Core
 import Foundation
 
-/// The drives on which a new directory asks for a bucket. All calls block.
+/// MinIO's drives, on which creating a directory requests a bucket (``DirectoryBuckets``). All
+/// calls block.
 package struct BucketDrives: Sendable {
     private static let entriesMax = 20_000
     private static let treeEntriesMax = 64

@@ -13,24 +13,24 @@ package final class DirectoryBuckets: Sendable {
     private struct Progress {
         var started: UInt64 = 0
         var finished: UInt64 = 0
-        /// Of the pass in progress.
+        /// When the pass in progress started.
         var startedAt: UInt64?
-        /// Deleted through this gateway, which its watch may not show yet.
+        /// Buckets deleted through this gateway, which its watch may not show yet.
         var deleted: Set<String> = []
     }
 
-    /// Paths of directories.
+    /// The paths of the directories that earlier passes have seen.
     private struct Memory {
         var adopted: Set<String>
         var recorded: Set<String>
         var ignored: Set<String> = []
-        /// Adopted ones that remain although their buckets are deleted.
+        /// Adopted directories that remain although their buckets are deleted.
         var remains: Set<String> = []
         var lastError: String?
     }
 
     private static let period = Duration.seconds(2)
-    /// Between passes, however many requests ask for one.
+    /// The minimum time between passes, however many requests ask for one.
     private static let pause = Duration.milliseconds(5)
     private static let waitMilliseconds: UInt64 = 5_000
     private static let deletedMax = 1_000
@@ -42,7 +42,8 @@ package final class DirectoryBuckets: Sendable {
     private let wakeUps = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     private let progress = Mutex(Progress())
 
-    /// - Parameter mayCreate: Whether the gateway is ready, so has created the declared buckets.
+    /// - Parameter mayCreate: Whether the gateway is ready, and so has created the declared
+    ///   buckets.
     package init(
         _ drives: BucketDrives, provisioner: Provisioner, mayCreate: @escaping @Sendable () -> Bool
     ) {
@@ -125,7 +126,7 @@ package final class DirectoryBuckets: Sendable {
         }
     }
 
-    /// - Returns: `false` if its name is no bucket name.
+    /// - Returns: `false` if the directory's name is not a valid bucket name.
     private func adopt(_ path: String) async throws -> Bool {
         let name = BucketDrives.name(of: path)
         let metadata: Logger.Metadata = ["path": "\(path.printable)"]

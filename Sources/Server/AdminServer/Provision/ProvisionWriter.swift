@@ -14,7 +14,7 @@ struct ProvisionWriter {
     let context: AdminContext
     let keys: AccessKeys
     let snapshot: ProvisionSnapshot
-    /// Of the system range after the last command; 0 before the first.
+    /// The system range's revision after the last command; 0 before the first.
     var revision: UInt64 = 0
     /// By account, the revision of this writer's last change to its entities.
     var entityRevisions: [String: UInt64] = [:]
@@ -47,7 +47,7 @@ struct ProvisionWriter {
             command.key.user = key.user == UserName.builtIn ? "" : key.user
             command.key.iamUser = key.iamUserID
             command.policy = Data(key.policy ?? [])
-            // That is the catalogue's failure for an id that is taken.
+            // `invalidCommand` is the catalogue's failure for an id that is taken.
             return try await propose(.createAccessKey(command), race: .invalidCommand)
         case .replaceSecret(let key):
             guard var stored = snapshot.accessKeys[key.id] else { return false }

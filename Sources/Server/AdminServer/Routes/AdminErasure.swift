@@ -82,7 +82,7 @@ struct AdminErasure: AdminHandlers {
         if let name = change.bucket { metadata["bucket"] = "\(name)" }
         context.logger.notice("erasure coding changed by an operator", metadata: metadata)
         try await context.waitUntilInEffect(result.revision)
-        // What a profile survives follows from its partitions.
+        // The report computes a profile's failure tolerance from its partitions, so wait for them.
         _ = await context.follower.wait(atMost: Self.poolWait) { !$0.pool(of: profile).isEmpty }
         guard setting == .auto, let refusal = topology.autoRefusal else { return [] }
         return ["auto chose copies: \(refusal)"]

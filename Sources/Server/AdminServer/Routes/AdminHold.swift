@@ -6,9 +6,9 @@ import Logging
 import Messages
 import S3
 
-/// Shows, sets and releases the hold.
+/// Shows, sets and releases the hold, the cluster-wide pause of all background deletion.
 struct AdminHold: AdminHandlers {
-    /// What the catalogue stores of one text.
+    /// The longest text that the catalogue stores.
     static let reasonBytesMax = 255
 
     let context: AdminContext

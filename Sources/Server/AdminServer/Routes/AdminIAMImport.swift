@@ -40,7 +40,7 @@ struct AdminIAMImport: AdminHandlers {
         return try await run(archive, request)
     }
 
-    /// - Parameter request: Its options.
+    /// - Parameter request: Only its options are used.
     func run(_ archive: IAMArchive, _ request: IAMImportRequest) async throws -> IAMImportReport {
         var firstReport: IAMImportReport?
         for _ in 0..<Self.attemptsMax {
@@ -50,7 +50,7 @@ struct AdminIAMImport: AdminHandlers {
                     archive, target: target, rootUser: request.rootUser,
                     allowedBuckets: request.allowedBuckets ?? [])
             }
-            // A later plan calls unchanged what an earlier attempt has imported.
+            // A later plan would report as unchanged what an earlier attempt has imported.
             if firstReport?.failedCredentials != plan.report.failedCredentials {
                 firstReport = plan.report
             }
@@ -141,7 +141,7 @@ struct AdminIAMImport: AdminHandlers {
             all: plan.keysToDelete.map { id in .deleteAccessKey(.with { $0.id = id }) },
             conflict: .noSuchAccessKey)
         try await commit(plan.changes)
-        // That is the catalogue's failure for an id that is taken.
+        // `invalidCommand` is the catalogue's failure for an id that is taken.
         try await propose(all: creations, conflict: .invalidCommand)
         try await commit(plan.deletions)
         try await context.waitUntilInEffect(try await currentRevision())

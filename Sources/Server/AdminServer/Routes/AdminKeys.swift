@@ -16,10 +16,10 @@ struct AdminKeys: AdminHandlers {
     let keys: AccessKeys
     let clocks: any Clocks
     let logger: Logger
-    /// As this gateway knows it by the watch.
+    /// The cluster's state, from this gateway's watch.
     let cluster: @Sendable () -> ClusterState
     let waitUntil: AccessStore.Wait
-    /// Returns once no gateway serves by a revision older than this one; bounded in time.
+    /// Waits, for a limited time, until no gateway serves requests from an older revision.
     let barrier: @Sendable (UInt64) async throws -> Void
     var access: AccessStore?
     var migration: MigrationService?
@@ -86,8 +86,8 @@ struct AdminKeys: AdminHandlers {
         return created
     }
 
-    /// Seals anew what only an older CLUSTER_SECRET opens. What ends half-way goes on when it is
-    /// asked again.
+    /// Re-encrypts the secrets that only an older `CLUSTER_SECRET` decrypts. If it is interrupted,
+    /// the next request continues with the rest.
     private func reseal(for caller: AdminCaller) async throws -> ResealedAccessKeys {
         let before = cluster()
         let (resealed, unreadable) = keys.resealed()
@@ -108,7 +108,7 @@ struct AdminKeys: AdminHandlers {
                 revision = try await door.propose(command)
                 report.count += 1
             } catch let error as S3Error where error.code == .noSuchAccessKey {
-                // Somebody has deleted it a moment ago.
+                // Another request has just deleted the key.
                 continue
             }
         }
@@ -148,7 +148,7 @@ struct AdminKeys: AdminHandlers {
         logger.notice("access key expiry changed", metadata: ["access.key": "\(id)"])
     }
 
-    /// Gateways of release 0.1.0 would go on accepting an expired key.
+    /// Gateways of release 0.1.0 would keep accepting an expired key.
     private func requireExpiry() async throws {
         _ = await waitUntil { $0.featureVersion != 1 }
         try AdminContext.require(FeatureVersion.recovery, in: cluster(), for: "Key expiry")

@@ -62,7 +62,7 @@ struct AdminMigrationChecks: AdminHandlers {
     private func surveyScope(_ request: MigrationStart) async throws -> MigrationScope {
         var scope = MigrationScope()
         (scope.buckets, scope.refusals) = try await migration.check(request)
-        // An invalid name has a refusal.
+        // An invalid name is already listed among the refusals.
         scope.buckets = scope.buckets.filter { BucketName.isValid($0) }
         return scope
     }

@@ -90,7 +90,7 @@ private struct MembershipChange {
             let others = members.filter {
                 $0.id != node.id && cluster.liveness[$0.id]?.state == .up
             }
-            // Three are a group of their own, however many a refresh has left stopped.
+            // Three are enough, however many stopped members an instance refresh has left.
             guard others.count >= min(3, members.count / 2 + 1) else {
                 throw Self.refused(
                     "Without \(node.label) there are \(others.count) coordinators up: start another "
@@ -106,7 +106,7 @@ private struct MembershipChange {
                     $0.node = node.id.data
                     $0.membership = membership
                 }))
-        // So that the status that is asked for next shows it.
+        // Wait, so that the next status request shows the change.
         _ = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
             $0.nodes[node.id]?.membership == membership
         }

@@ -6,7 +6,7 @@ import IAM
 import Messages
 import S3
 
-/// The caller that a question describes, and the facts of its request.
+/// Builds the caller and the condition keys that a `dstnode policy explain` request describes.
 extension AdminPolicy {
     struct Caller {
         var requester = Requester(user: nil)

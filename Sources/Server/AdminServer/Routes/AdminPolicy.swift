@@ -4,7 +4,8 @@ import Core
 import ObjectStore
 import S3
 
-/// `dstnode policy explain`: gathers what a request would meet, and asks the same `Authorizer`.
+/// `dstnode policy explain`: gathers the policies and facts that would apply to a request, and
+/// evaluates them with the same `Authorizer` as real requests.
 struct AdminPolicy: AdminHandlers {
     let context: AdminContext
     let keys: AccessKeys

@@ -16,7 +16,7 @@ struct AdminRepair: AdminHandlers {
         }
     }
 
-    /// Asks all at once. Storage nodes that are known to be down are left out.
+    /// Queries all nodes in parallel, except storage nodes that are known to be down.
     private func ask(_ state: ClusterState) async -> [NodeID: RepairSurvey.Answer] {
         let pool = context.pool
         let deadline = pool.now + AdminLimits.statusDeadline

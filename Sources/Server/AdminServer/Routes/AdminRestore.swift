@@ -144,7 +144,7 @@ struct AdminRestore: AdminHandlers {
         if state.phase == .discarded {
             let result = try await context.system.result(
                 of: .deleteBucket(.with { $0.id = bucket.id }))
-            // A coordinator may have seen the fence first.
+            // A coordinator may have seen the bucket fence first, and deleted the bucket.
             if result.failure != .noSuchBucket {
                 try AdminCatalogue.check(result.failure, result.detail)
             }

@@ -7,12 +7,12 @@ import Messages
 import S3
 import Wire
 
-/// Join tokens by the admin API, or beside a coordinator: see ``DirectTokens``.
+/// Lists, creates and revokes join tokens, for the admin API and for ``DirectTokens``.
 package struct AdminTokens: AdminHandlers, Sendable {
     let door: AdminCatalogue
     let clocks: any Clocks
     let logger: Logger
-    /// Of the cluster's certificate authority.
+    /// The fingerprint of the cluster's certificate authority.
     let fingerprint: @Sendable () -> String?
 
     func register(in router: inout AdminRouter) {

@@ -42,10 +42,10 @@ struct AdminUpgrade: AdminHandlers {
 }
 
 extension UpgradeReport {
-    /// - Returns: `nil` without the word of a leader.
+    /// - Returns: `nil` without a report from the leader.
     init?(_ survey: ClusterSurvey) {
         guard let leader = survey.leader else { return nil }
-        // The leader's records are those that its verdict rests on.
+        // Use the leader's node records, because its decision is based on them.
         let nodes = leader.state.nodes.compactMap { ClusterState.Node($0) }
         let labels = Dictionary(nodes.map { ($0.id, $0.label) }) { first, _ in first }
         let voters = Set(leader.groups.flatMap { $0.voters + $0.learners })

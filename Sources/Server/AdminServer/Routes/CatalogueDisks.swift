@@ -7,8 +7,8 @@ struct CatalogueDisks {
     /// The disks that an operator drains or removes.
     let leaving: [ClusterState.Node]
 
-    /// A coordinator that is down has failed with its disk. One whose machine loses all its disks
-    /// is retired as a node of its own.
+    /// The catalogue replicas on those disks that must move. A coordinator that is down has failed
+    /// with its disk. One whose machine loses all its disks is retired as a node of its own.
     var replicas: [ClusterState.Node] {
         coordinators.filter { replica in
             leaving.contains { $0.role == .storage && Self.shareDisk($0, replica) }

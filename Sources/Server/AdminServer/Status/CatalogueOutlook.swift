@@ -17,7 +17,7 @@ enum CatalogueOutlook {
         return ranges + disks.sorted()
     }
 
-    /// Of the data ranges that have reported.
+    /// The object counts of the data ranges that have reported.
     static func objectCounts(_ survey: ClusterSurvey) -> [RangeID: UInt64] {
         let groups = survey.replies.flatMap(\.groups).filter(\.hasObjectCount)
         return Dictionary(

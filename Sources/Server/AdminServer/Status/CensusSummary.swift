@@ -4,7 +4,8 @@ import Core
 import Foundation
 import Messages
 
-/// The census of the ranges, as the coordinators report it. Pure.
+/// Summarizes the coordinators' reports of the census, which checks that every referenced chunk is
+/// on its replica nodes. Pure.
 enum CensusSummary {
     /// Sets `census` and adds its problems.
     static func describe(
@@ -121,7 +122,7 @@ enum CensusSummary {
         return census
     }
 
-    /// Of each range, by its leader, or else by the replica that has applied the most.
+    /// Each range's status, from its leader, or else from the replica that has applied the most.
     private static func statuses(_ survey: ClusterSurvey) -> [RangeID: ProtoCensusStatus] {
         var best: [RangeID: (rank: (UInt64, Int, UInt64), status: ProtoCensusStatus)] = [:]
         for reply in survey.replies {

@@ -9,7 +9,7 @@ import Synchronization
 
 /// Lists the policies from MinIO whose meaning has changed since an earlier release stored them.
 final class ChangedPolicies: Sendable {
-    /// For one report. The next goes on with what is left.
+    /// The time budget of one report. The next report continues with the unchecked policies.
     private static let checkTime: Duration = .seconds(1)
     private static let namesMax: Int = 50
 

@@ -5,7 +5,8 @@ enum ClockReport {
     /// Well above the delay of a heartbeat, and well below what makes requests fail.
     static let skewMillisecondsMax: Int64 = 10_000
 
-    /// - Parameter skews: Against the leader, in milliseconds; the leader's own is among them.
+    /// - Parameter skews: Each clock's offset from the leader's in milliseconds, the leader's
+    ///   included.
     static func problems(of skews: [NodeID: Int64]) -> [NodeID: String] {
         let sorted = skews.values.sorted()
         guard !sorted.isEmpty else { return [:] }

@@ -16,7 +16,7 @@ struct FailureTolerance {
 
     private var sets: Set<Holders> = []
 
-    /// Before some range loses its quorum.
+    /// The failures tolerated before some range loses its quorum.
     init(of groups: [ProtoGroupStatus], live: Set<NodeID>) {
         for group in groups where !group.voters.isEmpty {
             let nodes = group.voters.compactMap { NodeID(bytes: $0) }.filter(live.contains)
@@ -25,8 +25,8 @@ struct FailureTolerance {
         }
     }
 
-    /// Before some chunk cannot be read. The destination of a move does not count until the move
-    /// is committed.
+    /// The failures tolerated before some chunk cannot be read. The destination of a move does not
+    /// count until the move is committed.
     ///
     /// - Parameters:
     ///   - shortfalls: Each names the nodes that lack one same chunk of a partition.
@@ -52,7 +52,7 @@ struct FailureTolerance {
         }
     }
 
-    /// Of the chunks, by the map, the queued repairs and the census.
+    /// The failures that the chunks tolerate, by the map, the queued repairs and the census.
     init(_ survey: ClusterSurvey, census: CensusReport?) {
         let state = survey.state
         let live = Set(
@@ -94,7 +94,7 @@ struct FailureTolerance {
         }
     }
 
-    /// In the worst case, the domains with the most holders fail first.
+    /// In the worst case, the domains with the most replica nodes fail first.
     ///
     /// - Parameter domain: `nil` for a node that fails alone.
     private func count(by domain: (NodeID) -> String?) -> Int {

@@ -8,7 +8,7 @@ import Messages
 struct RepairSurvey {
     enum Answer: Sendable {
         case reply(ProtoRepairStatusReply)
-        /// Why there is none, to follow the node's name.
+        /// Why the node gave no reply, phrased to follow its name.
         case missing(String)
     }
 
@@ -28,7 +28,7 @@ struct RepairSurvey {
                 if reply.hasCopies { copies.append((node, reply.copies)) }
             case .missing(let reason) where node.role == .storage:
                 unknown.append("\(node.label) \(reason): its rate and own repair are not counted")
-            // Only leaders have figures, and those that are missing are named below.
+            // Only leaders report statistics, and missing leaders are reported below.
             case .missing, nil: break
             }
         }

@@ -3,8 +3,8 @@ import ClusterView
 import Core
 import Placement
 
-/// Whether the replication factor can be changed, how far that is, and what redundancy is missing.
-/// Pure.
+/// Reports whether the replication factor can be changed, the progress of a change, and what
+/// redundancy is missing. Pure.
 struct ReplicationSurvey {
     private let state: ClusterState
     private let members: [ClusterState.Node]
@@ -200,7 +200,7 @@ struct ReplicationSurvey {
             + (others ? " besides draining and lost ones" : "") + ": add \(factor - members.count)"
     }
 
-    /// Of the nodes that are up and have reported their disk.
+    /// The disk usage of the nodes that are up and have reported it.
     private var disks: [NodeID: DiskUse] {
         state.liveness.filter { $1.state == .up && ($1.usedBytes > 0 || $1.freeBytes > 0) }
             .mapValues { DiskUse(usedBytes: $0.usedBytes, freeBytes: $0.freeBytes) }

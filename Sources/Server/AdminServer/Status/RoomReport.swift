@@ -3,9 +3,9 @@ import ClusterView
 import Core
 import Placement
 
-/// Whether storage nodes have room for more, as operators should know it.
+/// Reports the storage nodes' free space, and the problems of full nodes, for `dstnode status`.
 enum RoomReport {
-    /// Of one that goes on filling up although others take what they can of its partitions.
+    /// The problem of a node that is nearly full although rebalancing moves its partitions away.
     static func problem(
         of node: ClusterState.Node, _ liveness: ClusterState.Liveness?
     ) -> String? {
@@ -36,7 +36,7 @@ enum RoomReport {
         let disks = state.nodes(of: .storage).filter(\.isMember).compactMap { node in
             state.liveness[node.id].flatMap { $0.state == .up ? $0 : nil }
         }
-        // The nodes' own figures: no sum of them may overflow.
+        // The nodes report these values, so limit them to keep every sum from overflowing.
         let bytesMax = UInt64.max / UInt64(Limits.nodeCountMax)
         let free = disks.map { min($0.freeBytes, bytesMax) }
         return ClusterReport.Space(
@@ -64,8 +64,8 @@ enum RoomReport {
             asFragments: state.erasureProfile.map(space.bytes(of:)) ?? 0)
     }
 
-    /// How much fits if each copy is on another node. Zones do not limit it: a node that is nearly
-    /// full hands partitions to nodes of any zone.
+    /// How much fits if each copy is on another node. Zones do not limit it: partitions are
+    /// rebalanced from a nearly full node to nodes of any zone.
     static func usableBytes(free: [UInt64], copies: Int) -> UInt64 {
         guard copies > 0, free.count >= copies else { return 0 }
         // The largest nodes take one copy each at most, and the rest share the other copies.
@@ -74,7 +74,7 @@ enum RoomReport {
             .min() ?? 0
     }
 
-    /// Of all together: where all are full, none can relieve another.
+    /// The problem of a cluster that is nearly full as a whole, which rebalancing cannot solve.
     static func problem(of state: ClusterState) -> String? {
         let disks = state.nodes(of: .storage).filter(\.isMember).compactMap {
             state.liveness[$0.id]

@@ -5,7 +5,7 @@ import Messages
 import Placement
 import Wire
 
-/// Puts together what the coordinators say of themselves.
+/// Builds the report of `dstnode status` from a ``ClusterSurvey``.
 package enum StatusReport {
     package static func ask(_ pool: WirePool, _ follower: ClusterFollower) async -> ClusterReport {
         make(await ClusterSurvey.take(pool, follower))
@@ -46,7 +46,7 @@ package enum StatusReport {
         var general = (problems[nil] ?? []).map(\.text) + quorum.problems
         general += [RoomReport.problem(of: state), missing(in: groups)].compactMap { $0 }
         general += WriteObstacles.problems(survey)
-        // Its advice does not apply while requests are refused.
+        // The hold's advice does not apply while requests are refused.
         let isServing = !survey.isStale && survey.unresolvedRollback == nil
         general += hold?.explanation.prefix(isServing ? .max : 1) ?? []
         let reported = survey.replies.first.flatMap { ClusterID(bytes: $0.cluster) }
@@ -89,7 +89,7 @@ package enum StatusReport {
         return notes.isEmpty ? nil : notes
     }
 
-    /// Of each data range, by the replica that has applied the most.
+    /// Sums the usage of each data range, taken from the replica that has applied the most.
     private static func usage(_ survey: ClusterSurvey) -> ClusterReport.Usage? {
         let replicas = survey.replies.flatMap(\.groups).filter(\.hasObjectCount)
         let byRange = Dictionary(grouping: replicas, by: \.range)
@@ -156,7 +156,7 @@ package enum StatusReport {
         }
     }
 
-    /// Of each group, what the coordinator with the newest term says.
+    /// The status of each Raft group, from the coordinator with the newest term.
     private static func newestGroups(_ replies: [ProtoStatusReply]) -> [ProtoGroupStatus] {
         var newest: [UInt32: ProtoGroupStatus] = [:]
         for group in replies.flatMap(\.groups) {
@@ -178,7 +178,8 @@ package enum StatusReport {
             learners: group.learners.compactMap { NodeID(bytes: $0) }.map { "\($0)" })
     }
 
-    /// What writes could not place is copied within seconds, unless a node is away or full.
+    /// Copies that a write could not store are repaired within seconds, unless a node is down or
+    /// full.
     private static func missing(in groups: [ProtoGroupStatus]) -> String? {
         let late = groups.filter { $0.missingS > AdminLimits.missingSecondsMax }
         guard let longest = late.map(\.missingS).max() else { return nil }

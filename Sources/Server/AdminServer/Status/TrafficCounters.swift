@@ -5,11 +5,11 @@ import Messages
 import RequestTrace
 import Synchronization
 
-/// This gateway's share of a `TrafficReport`. Any thread.
+/// This gateway's share of a `TrafficReport`. Thread-safe.
 package final class TrafficCounters: Sendable {
     private static let boundsNanoseconds = TrafficReport.latencyBounds.map { Int64($0 * 1e6) }
 
-    /// The single requests, while a listener wants them.
+    /// Records individual requests while a trace is running.
     package let tracer: RequestTracer
     private let totals: Mutex<TrafficReport.Gateway>
     private let started: MonotonicTime

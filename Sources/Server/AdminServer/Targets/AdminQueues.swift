@@ -55,7 +55,7 @@ struct AdminQueues: AdminHandlers {
         }
     }
 
-    /// - Returns: The status as it was before, which says what the request has acted on.
+    /// - Returns: The status before the action, which shows what the request has acted on.
     private func control(
         _ call: AdminCall<NoBody, DeliveryStatus>, _ action: String,
         _ perform: ([ProtoConsumer]) async throws -> Void

@@ -49,7 +49,7 @@ package final class DeclaredTargets: Sendable {
                 return isPending.store(false, ordering: .releasing)
             } catch {
                 try Task.checkCancellation()
-                // A rolling upgrade goes on only once this node is ready.
+                // A rolling upgrade continues only once this node is ready.
                 if (2..<FeatureVersion.upkeep).contains(context.follower.state.featureVersion) {
                     isPending.store(false, ordering: .releasing)
                 }

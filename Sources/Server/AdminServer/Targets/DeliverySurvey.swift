@@ -13,7 +13,7 @@ struct DeliverySurvey {
     private static let reviewNotesMax: Int = 20
 
     var targets: [ProtoTargetState]
-    /// Without watches.
+    /// Excludes the clients of `mc watch`.
     var consumers: [ProtoConsumer]
     var gatewayNames: [NodeID: String] = [:]
     var now: WallTime
