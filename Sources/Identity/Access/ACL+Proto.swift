@@ -3,7 +3,7 @@ import S3
 
 /// An object's ACL is stored in its head.
 extension ACL {
-    /// Leaves out a grant of a kind that this version does not know, so that it gives nothing.
+    /// Omits a grant of a kind that this release does not know, so that it allows nothing.
     package init(_ access: ProtoObjectAccess) {
         self.init(owner: access.owner, grants: access.grants.compactMap(Grant.init))
     }

@@ -2,8 +2,8 @@ import ObjectStore
 import S3
 import Synchronization
 
-/// What one request has been allowed to do. Its key or its permissions may be revoked while it is
-/// in flight, so they are checked again as its bytes move.
+/// Decides and records the permissions of one request. Its key or its permissions may be revoked
+/// while it is in flight, so they are checked again as its bytes are transferred.
 package final class AccessGrant: Sendable {
     /// One action on one bucket or key.
     package struct Question: Sendable {
@@ -14,7 +14,7 @@ package final class AccessGrant: Sendable {
         package var object = ObjectFacts.new
         /// Values of condition keys that differ from the request's own.
         package var overrides: [ConditionKey: String] = [:]
-        /// The tags that it sets, if the request does not state them.
+        /// The tags that the action sets, if they are not in the request itself.
         var tags: TagSet?
 
         package init(
@@ -28,7 +28,7 @@ package final class AccessGrant: Sendable {
         }
     }
 
-    /// For the audit log.
+    /// A decision, as the audit log records it.
     package struct Outcome: Sendable {
         package let action: PolicyAction
         package let decision: AccessDecision
@@ -41,7 +41,8 @@ package final class AccessGrant: Sendable {
 
     private struct State {
         var authorizer: Authorizer
-        /// At most two for each key of one DeleteObjects, twice.
+        /// The permissions granted. At most two for each key of a DeleteObjects, which may be
+        /// authorized twice.
         var allowed: [Question] = []
         var outcome: Outcome?
         var hasCheckedObject = false
@@ -74,9 +75,9 @@ package final class AccessGrant: Sendable {
 
     // MARK: Decisions
 
-    /// Decides without any effect.
+    /// Evaluates the policies without recording the decision.
     ///
-    /// - Returns: `nil` if it depends on an object that is unknown.
+    /// - Returns: `nil` if the decision depends on an object that has not been read yet.
     package func decide(_ question: Question) throws(S3Error) -> AccessDecision? {
         var authorizer = authorizer
         if let decision = authorizer.overridingDecision(for: question.action) { return decision }
@@ -93,7 +94,7 @@ package final class AccessGrant: Sendable {
         try enforce(try decide(question) ?? .noGrant, on: question)
     }
 
-    /// Records the decision; a permission is checked again from now on.
+    /// Records the decision. A granted permission is rechecked by every later ``check()``.
     ///
     /// - Throws: `AccessDenied`.
     package func enforce(_ decision: AccessDecision, on question: Question) throws(S3Error) {
@@ -132,12 +133,12 @@ package final class AccessGrant: Sendable {
         return true
     }
 
-    /// The check that the object store makes on the head that it is about to use.
+    /// Returns the check that the object store runs on the object head that it is about to use.
     ///
     /// - Parameters:
-    ///   - open: What could not be allowed without the object.
-    ///   - revealsAbsence: A missing key is reported as such without `s3:ListBucket`.
-    ///   - ifTagged: What is needed only for an object with tags, which a copy takes over.
+    ///   - open: The permissions that could not be decided without the object.
+    ///   - revealsAbsence: Whether a missing key is reported even without `s3:ListBucket`.
+    ///   - ifTagged: The permissions needed only if the object has tags, which a copy inherits.
     package func objectCheck(
         _ open: [Question], key: [UInt8], in bucket: BucketAccess, revealsAbsence: Bool,
         ifTagged: [Question]
@@ -150,7 +151,7 @@ package final class AccessGrant: Sendable {
                     state.allowed[index].object = ObjectFacts(object)
                 }
             }
-            // The documents were parsed for the first decision, so what is thrown here is a denial.
+            // The documents were parsed for the first decision, so any error here is a denial.
             do throws(S3Error) {
                 if let object {
                     for var question in open {
@@ -192,7 +193,8 @@ package final class AccessGrant: Sendable {
 
     // MARK: Revocation
 
-    /// Decides again what was allowed, if the settings that allowed it have changed.
+    /// Rechecks the credentials, and the granted permissions if the settings behind them have
+    /// changed.
     package func check() async throws(S3Error) {
         if let identity { try gate.authenticator.checkStillValid(identity) }
         let hasNewRights = try await refreshRights()
@@ -230,14 +232,15 @@ package final class AccessGrant: Sendable {
         }
     }
 
-    /// Before a write takes effect. A gateway without contact may have missed a revocation, but
-    /// none that the root key could not undo.
+    /// Call it before a write takes effect. A gateway without contact with the coordinators may
+    /// have missed a revocation, so it refuses all keys but the root key, which could undo any.
     package func checkBeforeCommit() async throws(S3Error) {
         guard identity?.isRoot == true || gate.isFresh() else { throw .noContact }
         try await check()
     }
 
-    /// Decides again by the settings that a change of them is about to be based on.
+    /// Rechecks the granted permissions against the bucket settings that a change is about to
+    /// replace.
     package func check(against current: BucketAccess) throws(S3Error) {
         for var question in state.withLock({ $0.allowed }) {
             question.bucket = current
@@ -273,7 +276,7 @@ extension AccessGrant.Question {
     }
 }
 
-/// What a gateway knows of keys, users and buckets, and whether that knowledge is current.
+/// A gateway's copy of keys, users and buckets, and whether that copy is current.
 package final class AccessGate: Sendable {
     package let authenticator: Authenticator
     package let access: AccessStore

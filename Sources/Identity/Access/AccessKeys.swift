@@ -4,23 +4,24 @@ import Foundation
 import Messages
 import Synchronization
 
-/// Who may sign requests, and with which secrets: the root key of the configuration and the keys of
-/// the cluster, unsealed.
+/// The access keys that may sign requests, with their decrypted secrets: the root key from this
+/// node's settings, and the keys in the catalogue.
 package final class AccessKeys: Sendable {
     package struct Entry: Sendable {
         package let secret: String
         package let isEnabled: Bool
         package let isRoot: Bool
-        /// 0: never.
+        /// 0 if the key never expires.
         package var expiresMilliseconds: Int64 = 0
         var lastUse: LastUse?
         package var user = UserName.builtIn
         /// 0: the key has no policy.
         package var policyRevision: UInt64 = 0
-        /// Why `isEnabled` is false, if not for the key's own state.
+        /// Whether the key's user is disabled, which also makes `isEnabled` false.
         package var isUserDisabled = false
-        /// Temporary credentials work only while this is what it was at their issue. It changes
-        /// when the key or its user is disabled, so that enabling them again revives none.
+        /// Temporary credentials work only while this has the value that it had when they were
+        /// issued. It changes when the key or its user is disabled, so that enabling them again
+        /// revives no session.
         var sessionGeneration: UInt64 = 0
         /// The id of the IAM user that has the key; `nil` for an account key.
         package var iamUser: String?
@@ -50,8 +51,8 @@ package final class AccessKeys: Sendable {
 
     /// - Parameters:
     ///   - root: The root key, if there is one.
-    ///   - sealKeys: See `AccessKeySeal`; the current one first. A node that joins by a token has
-    ///     them once it has its certificate, and others with the next one.
+    ///   - sealKeys: The keys that encrypt secrets, the current one first (`AccessKeySeal`). A node
+    ///     that joins by a token gets them with its certificate, and changed ones with the next.
     package init(
         root: (id: String, secret: String)?, sealKeys: @escaping @Sendable () -> [[UInt8]]
     ) {
@@ -64,7 +65,7 @@ package final class AccessKeys: Sendable {
     package func entry(_ id: String) -> Entry? {
         if let root, root.id == id { return root.entry }
         if let entry = state.withLock({ $0.entries[id] }) { return entry }
-        // What did not open when it came may open by now, by keys that came later.
+        // Retry a secret that could not be decrypted on arrival: its encryption key may be new.
         let state = state.withLock { $0 }
         return state.sealed[id].flatMap { unsealed($0, in: state) }
     }
@@ -92,14 +93,14 @@ package final class AccessKeys: Sendable {
         }
     }
 
-    /// By key, for those that this gateway has seen in use.
+    /// The time of the last use, by key id, of the keys that were used on this gateway.
     package var lastUses: [String: Int64] {
         state.withLock { $0.uses }.mapValues { $0.milliseconds.load(ordering: .relaxed) }
             .filter { $0.value != 0 }
     }
 
-    /// Takes the keys as the cluster has them now. Called for every change of the cluster's state,
-    /// so what has not changed is not unsealed again.
+    /// Replaces the keys with the cluster's current ones. It is called for every change of the
+    /// cluster's state, so unchanged keys are not decrypted again.
     package func update(_ keys: [String: ProtoAccessKey], users: [String: ProtoUser] = [:]) {
         let old = state.withLock { $0 }
         if old.sealed == keys, old.users == users { return }
@@ -128,10 +129,10 @@ package final class AccessKeys: Sendable {
         }
     }
 
-    // MARK: Seals
+    // MARK: Encryption of secrets
 
     /// - Parameter nonce: 12 random bytes.
-    /// - Returns: `nil` before the keys to seal with are known.
+    /// - Returns: `nil` until the encryption keys are known.
     package func seal(secret: String, id: String, nonce: [UInt8]) -> Data? {
         guard let key = sealKeys().first else { return nil }
         var cipher = BlockCipher(key: key)
@@ -140,8 +141,9 @@ package final class AccessKeys: Sendable {
         return Data(nonce + sealed)
     }
 
-    /// The keys that only an older cluster secret opens, sealed under the current one; and the ids
-    /// of those that none opens.
+    /// Re-encrypts under the current cluster secret the keys that only an older one decrypts.
+    ///
+    /// - Returns: Those keys, and the ids of the keys that no cluster secret decrypts.
     package func resealed() -> (keys: [ProtoAccessKey], unreadable: [String]) {
         let known = sealKeys()
         var resealed: [ProtoAccessKey] = []

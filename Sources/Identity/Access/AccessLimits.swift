@@ -8,20 +8,21 @@ enum AccessLimits {
     static let keyPolicyCacheBytes = ProcessMemory.cache(16 << 20, atLeast: 2 << 20)
     static let parsedDocumentFactor = 8
     static let documentEntryBytes = 1 << 10
-    /// Attempts at changing a bucket's documents while others change them too, and by how much the
-    /// longest random pause grows with each.
+    /// Attempts to change a bucket's documents despite concurrent changes, and how much the maximum
+    /// random pause grows with each attempt.
     static let documentChangeAttemptsMax = 24
     static let documentChangePauseMilliseconds = 5
-    /// Access keys of one cluster that are kept unsealed.
+    /// The most access keys that a gateway keeps decrypted.
     static let accessKeysMax = 100_000
-    /// Decrypted session tokens with their policies, and what one takes besides these.
+    /// The cache of decrypted session tokens and their policies, and the overhead of one entry.
     static let sessionCacheBytes = ProcessMemory.cache(8 << 20, atLeast: 2 << 20)
     static let sessionEntryBytes = 512
     /// A role session's token, which shares a request's 16 KiB of headers.
     static let roleTokenBytesMax = 8 << 10
     /// Pages of IAM changes in one fetch: three times the largest directory.
     static let iamPagesMax = 256
-    /// Compiled identity policies; the principals that refer to them, and one such reference.
+    /// The caches of compiled identity policies and of principals' rights, and the size of one
+    /// reference from the second to the first.
     static let identityPolicyCacheBytes = ProcessMemory.cache(32 << 20, atLeast: 2 << 20)
     static let rightsCacheBytes = ProcessMemory.cache(16 << 20, atLeast: 2 << 20)
     static let policyReferenceBytes = 256

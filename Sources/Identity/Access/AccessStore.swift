@@ -9,10 +9,11 @@ import ObjectStore
 import S3
 import Synchronization
 
-/// What authorization needs to know of the cluster: users and buckets from the watch, and documents
-/// from the catalogue, cached by the revisions that the watch reports.
+/// The cluster state that authorization needs: users and buckets from the watch, and documents
+/// (policies, ACLs and other settings) from the catalogue, cached by the revisions that the watch
+/// reports.
 package final class AccessStore: Sendable {
-    /// Until this gateway has seen what was changed; bounded in time.
+    /// Waits, for a limited time, until this gateway's view of the cluster satisfies a condition.
     package typealias Wait = @Sendable (@escaping @Sendable (ClusterState) -> Bool) async -> Bool
 
     private struct View {
@@ -38,7 +39,7 @@ package final class AccessStore: Sendable {
     private let buckets: DocumentCache<UInt64, BucketAccess>
     private let keyPolicies: DocumentCache<String, KeyPolicy>
 
-    /// - Parameter barrier: Returns once no gateway serves by an older revision.
+    /// - Parameter barrier: Returns once no gateway serves requests from an older revision.
     init(
         catalogue: any CatalogueDoor, clocks: any Clocks, logger: Logger, rootKeyID: String? = nil,
         corrections: (any PolicyCorrections)? = nil,
@@ -121,16 +122,16 @@ package final class AccessStore: Sendable {
     /// Whether every gateway enforces users and documents.
     package var isActive: Bool { view.withLock { $0.featureVersion >= FeatureVersion.recovery } }
 
-    /// BLOCK_PUBLIC_ACCESS. Nothing is public before ``isActive`` either.
+    /// The cluster's `BLOCK_PUBLIC_ACCESS`. Also true until ``isActive``.
     package var blocksPublicAccess: Bool {
         view.withLock { $0.blocksPublicAccess || $0.featureVersion < FeatureVersion.recovery }
     }
 
-    /// DEFAULT_OBJECT_OWNERSHIP.
+    /// The object ownership of new buckets (`DEFAULT_OBJECT_OWNERSHIP`).
     package var defaultOwnership: ObjectOwnership? { view.withLock { $0.defaultOwnership } }
 
-    /// A new cluster is at version 1 for a moment, until its founders have reported. A bucket that
-    /// was created then would count as one from before the upgrade.
+    /// A new cluster is at feature version 1 for a moment, until its founding coordinators have
+    /// reported theirs. A bucket created then would count as one from before the upgrade.
     package func waitForFirstVersion() async {
         guard view.withLock({ $0.featureVersion == 1 }) else { return }
         _ = await waitUntil { $0.featureVersion != 1 }
@@ -148,7 +149,7 @@ package final class AccessStore: Sendable {
         throw .needsVersion(needed, for: feature)
     }
 
-    /// Returns once no gateway serves by a revision older than this committed one.
+    /// Returns once no gateway serves requests from a revision older than this committed one.
     package func waitForGateways(toApply revision: UInt64) async throws {
         try await barrier(revision)
     }
@@ -214,13 +215,14 @@ package final class AccessStore: Sendable {
 
     // MARK: Buckets
 
-    /// Of the bucket's documents; `nil` if the watch does not show this very bucket.
+    /// The revision of the bucket's documents; `nil` if the watch shows no bucket with its name and
+    /// id.
     func watchedRevision(of bucket: BucketInfo) -> UInt64? {
         let watched = view.withLock { $0.buckets[bucket.name] }
         return watched?.id == bucket.id.rawValue ? watched?.documentsRevision : nil
     }
 
-    /// - Parameter isCurrent: Ask the catalogue even if the watch knows the name.
+    /// - Parameter isCurrent: Whether to query the catalogue even if the watch shows the bucket.
     /// - Returns: `nil` if there is no such bucket.
     /// - Throws: 503 if its documents cannot be loaded, or while it is being restored.
     package func bucket(
@@ -259,8 +261,9 @@ package final class AccessStore: Sendable {
         return access
     }
 
-    /// Commits what `plan` returns, on the very revision that it saw, and returns when every
-    /// gateway enforces it. After a concurrent change, `plan` is called again with the new state.
+    /// Commits the change that `plan` returns, if the revision that it saw is still current, and
+    /// returns when every gateway enforces it. After a concurrent change, `plan` is called again
+    /// with the new state.
     package func change(
         _ bucket: BucketAccess, plan: (BucketAccess) async throws -> DocumentChange
     ) async throws {
@@ -309,7 +312,7 @@ package struct DocumentChange: Sendable {
 
     package static func delete(_ kind: ProtoDocumentKind) -> Self { Self(delete: [kind]) }
 
-    /// What is put, as a new bucket takes it.
+    /// The documents of `put`, in the form that creating a bucket takes.
     package var documents: [ProtoDocument] {
         put.sorted { $0.key.rawValue < $1.key.rawValue }.map { kind, content in
             .with { ($0.kind, $0.content) = (kind, Data(content)) }

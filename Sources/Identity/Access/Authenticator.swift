@@ -3,13 +3,13 @@ import IAM
 import Messages
 import S3
 
-/// Finds out who sent a request. Nothing is done for a request before this has said who.
+/// Verifies a request's signature and identifies its sender. No operation runs before that.
 package struct Authenticator: Sendable {
     package let keys: AccessKeys
-    /// `nil`: clients may sign for any.
+    /// The region that clients must sign for; `nil` accepts any.
     let region: String?
     let clocks: any Clocks
-    /// `S3_ALLOW_SIGV2`.
+    /// Whether Signature Version 2 is accepted in headers (`S3_ALLOW_SIGV2`).
     private let allowsVersion2Headers: Bool
     private let cache = SigningKeyCache()
     private let sessions = SessionCache()
@@ -23,16 +23,16 @@ package struct Authenticator: Sendable {
         self.clocks = clocks
     }
 
-    /// A class, because every layer of a request passes it on.
+    /// The authenticated sender of a request. It is a class because every layer passes it on.
     package final class Identity: Sendable {
-        /// Of temporary credentials.
+        /// The session of temporary credentials.
         package struct Session: Sendable {
             package let policy: Policy?
             package let issued: WallTime
             let expires: WallTime
             /// See ``AccessKeys/Entry/sessionGeneration``.
             let generation: UInt64
-            /// Of a role or a federated user, whose rights are not those of a parent key.
+            /// Set for a role or a federated user, whose rights are not those of a parent key.
             var subject: IAMSubject?
 
             package var role: ProtoRoleSession? {
@@ -48,13 +48,14 @@ package struct Authenticator: Sendable {
         package let user: String
         /// `nil` for an account key and its temporary credentials.
         package let subject: IAMSubject?
-        /// Of the key's policy; 0 if it has none.
+        /// The revision of the key's policy; 0 if it has none.
         package let policyRevision: UInt64
         package let signature: PolicyContext.Signature
         package let session: Session?
         /// The root key itself, not temporary credentials derived from it.
         package let isRoot: Bool
-        /// A long-term key with neither a policy nor an expiry, which a new key could not escape.
+        /// A long-term key with neither a policy nor an expiry, so creating a new key gains it
+        /// nothing.
         package let isUnrestrictedKey: Bool
         private let isKeySelfNamed: Bool
         /// It rises with a new secret or policy, and differs for a later key with the same id.
@@ -96,7 +97,8 @@ package struct Authenticator: Sendable {
             return .iam(principal, accessKeyID: session?.subject == nil ? keyID : proof.accessKey)
         }
 
-        /// The same for all keys and sessions of a user, which can create any number of them.
+        /// The sender's name in fair queues. It is the same for all keys and sessions of a user,
+        /// because a user can create any number of them.
         package var queueName: String {
             switch subject {
             case .user(_, let id): id
@@ -105,7 +107,8 @@ package struct Authenticator: Sendable {
             }
         }
 
-        /// Such a signature covers little of the request. Not so that of a form.
+        /// Whether the request has a Version 2 signature, which covers little of it. False for a
+        /// form.
         package var isVersion2: Bool {
             signature == Self.version2 || signature == Self.version2Header
         }
@@ -182,7 +185,8 @@ package struct Authenticator: Sendable {
         return (try identity(of: signer, proof, .init(claim)), signer.secret)
     }
 
-    /// For a request in flight. Like a presigned URL, a session need only be current at its start.
+    /// Rechecks the key and account of a request in flight. Like a presigned URL, a session need
+    /// only be unexpired when the request starts.
     package func checkStillValid(_ identity: Identity) throws(S3Error) {
         let entry = identity.keyID.isEmpty ? nil : try entry(identity.keyID)
         try check(entry, identity.session)
@@ -211,7 +215,7 @@ package struct Authenticator: Sendable {
         return (token, token.secret(parentSecret: parent.secret), content.expires)
     }
 
-    /// Whose secret a signature must have been made with.
+    /// The credentials that a request claims, with the secret that must have signed it.
     private struct Signer {
         let secret: String
         /// The long-term key, and its entry.
@@ -261,7 +265,8 @@ package struct Authenticator: Sendable {
         return entry
     }
 
-    /// Only who has the secret learns that the key is disabled.
+    /// Call it after verifying the signature, so that only a client with the secret learns that the
+    /// key is disabled.
     private func check(_ entry: AccessKeys.Entry?, _ session: Identity.Session?) throws(S3Error) {
         if let role = session?.role { try checkAccounts(of: role) }
         guard let entry else { return }

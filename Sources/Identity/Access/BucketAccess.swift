@@ -4,7 +4,7 @@ import ObjectStore
 import S3
 import S3Lifecycle
 
-/// A bucket with its documents, all of one revision.
+/// A bucket with its documents (policy, ACL, CORS rules and other settings), all of one revision.
 ///
 /// A property throws 503 only if its own stored document does not parse, so that the root key can
 /// still replace that document.
@@ -28,7 +28,7 @@ package struct BucketAccess: Sendable {
         self.documents = documents
     }
 
-    /// As it was stored.
+    /// The document's stored bytes.
     package func content(of kind: ProtoDocumentKind) -> [UInt8]? { documents?.contents[kind] }
 
     package func isAltered(by change: DocumentChange) -> Bool {
@@ -40,7 +40,7 @@ package struct BucketAccess: Sendable {
 
     package var policy: Policy? { get throws(S3Error) { try documents?.policy?.get() } }
 
-    /// `nil`: private.
+    /// `nil` for a private bucket.
     package var acl: ACL? { get throws(S3Error) { try documents?.acl?.get() } }
 
     package var cors: CORSConfiguration? { get throws(S3Error) { try documents?.cors?.get() } }
@@ -63,7 +63,7 @@ package struct BucketAccess: Sendable {
         }
     }
 
-    /// The bucket's own, without BLOCK_PUBLIC_ACCESS.
+    /// The bucket's own setting, without the cluster's `BLOCK_PUBLIC_ACCESS`.
     package var publicAccessBlock: PublicAccessBlock? {
         get throws(S3Error) { hasDefaultBlock ? .all : try documents?.publicAccessBlock?.get() }
     }
@@ -83,7 +83,7 @@ final class BucketDocuments: Sendable {
     fileprivate let ownership: Parsed<ObjectOwnership>
     fileprivate let publicAccessBlock: Parsed<PublicAccessBlock>
 
-    /// - Parameter unreadable: What requests get that need a document which does not parse.
+    /// - Parameter unreadable: Returns the error for requests that need an unparsable document.
     init(
         of bucket: String, _ documents: [ProtoDocument],
         unreadable: (ProtoDocumentKind, any Error) -> S3Error

@@ -1,8 +1,8 @@
 import S3
 import Synchronization
 
-/// Which state of a subject's documents. Revisions of different timelines are unrelated: after a
-/// restore, the later timeline is the newer state, whatever its revision.
+/// Identifies one state of a subject's documents. Revisions of different timelines are unrelated:
+/// after a restore, the later timeline is the newer state, whatever its revision.
 struct DocumentVersion: Comparable, Sendable {
     var timeline: UInt64
     var revision: UInt64
@@ -12,8 +12,8 @@ struct DocumentVersion: Comparable, Sendable {
     }
 }
 
-/// Parsed documents by subject, within a byte limit, and with one fetch in flight per subject.
-/// Failures are not cached.
+/// Caches parsed documents by subject (a bucket or an access key), within a byte limit and with one
+/// fetch in flight per subject. Failures are not cached.
 final class DocumentCache<Subject: Hashable & Sendable, Value: Sendable>: Sendable {
     struct Loaded: Sendable {
         let value: Value
@@ -69,7 +69,7 @@ final class DocumentCache<Subject: Hashable & Sendable, Value: Sendable>: Sendab
         throw .catalogueBehind
     }
 
-    /// Of whichever version is there.
+    /// The cached documents, however old their version is.
     func cachedValue(of subject: Subject) -> Value? {
         state.withLock { $0.entries[subject]?.loaded.value }
     }
@@ -106,8 +106,8 @@ final class DocumentCache<Subject: Hashable & Sendable, Value: Sendable>: Sendab
         return outcome
     }
 
-    /// The least recently used entries, down to three quarters of the limit, so that sorting is
-    /// rare.
+    /// Evicts the least recently used entries, down to three quarters of the limit so that sorting
+    /// is rare.
     private func evict(from state: inout State) {
         for (subject, entry) in state.entries.sorted(by: { $0.value.lastUse < $1.value.lastUse }) {
             guard state.bytes > bytesMax / 4 * 3 else { return }

@@ -8,9 +8,9 @@ import S3
 /// The policy that narrows an access key.
 package struct KeyPolicy: Sendable {
     package let policy: Policy
-    /// As it was given.
+    /// The policy as it was submitted.
     package let text: [UInt8]
-    /// It is not compiled from `text`, but from the result of ``PolicyCorrections``.
+    /// Whether `policy` was compiled from the result of ``PolicyCorrections`` instead of `text`.
     package let isCorrected: Bool
 }
 

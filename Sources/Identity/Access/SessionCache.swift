@@ -9,10 +9,10 @@ final class SessionCache: Sendable {
     struct Entry: Sendable {
         let accessKey: String
         package let secret: String
-        /// Empty, and its secret `nil`, for a web identity.
+        /// Empty for a web identity, whose `parentSecret` is `nil`.
         let parentKey: String
         let parentSecret: String?
-        /// What a role's token is encrypted under.
+        /// The key that a role's token is encrypted under.
         var clusterKey: [UInt8]?
         let session: Authenticator.Identity.Session
     }

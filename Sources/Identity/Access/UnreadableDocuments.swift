@@ -9,7 +9,7 @@ package final class UnreadableDocuments: Sendable {
         case accessKey(String)
     }
 
-    /// Others are reported once these are replaced.
+    /// The most that the status reports at once. Others appear when these are replaced.
     private static let reportedMax = 4
     private static let subjectsMax = 1_000
 

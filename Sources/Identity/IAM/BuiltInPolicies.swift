@@ -36,7 +36,7 @@ package enum BuiltInPolicies {
         .setAccountLimits, .revokeJoinToken, .controlDelivery, .serviceRestart,
     ]
 
-    /// Those that grant rights to the cluster.
+    /// The built-in policies that grant admin rights on the cluster.
     static let clusterNames: Set<String> = ["viewer", "operator", "administrator"]
 
     static let byID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })

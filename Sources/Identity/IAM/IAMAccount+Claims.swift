@@ -2,7 +2,7 @@ import Core
 import Messages
 import S3
 
-/// What the names in a token's policy claim stand for.
+/// Resolves the names in an identity token's policy claim to policies.
 extension IAMAccount {
     /// The id of an entity that is imported from MinIO, where it has this name.
     ///
@@ -32,7 +32,7 @@ extension IAMAccount {
     }
 
     /// A name selects MinIO's policy, or else one that was created here, but never an imported one
-    /// by its name here. Other programs choose such names, so a built-in policy that could be
+    /// by its name here. Other software chooses such names, so a built-in policy that could be
     /// mistaken for another, or that grants cluster rights, must be named by its ARN.
     func policies(claimedAs claim: String) -> [IAMEntity] {
         if let builtIn = BuiltInPolicies.byARN[claim] { return [builtIn] }

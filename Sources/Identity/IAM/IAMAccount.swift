@@ -73,7 +73,7 @@ package struct IAMAccount: Sendable {
 /// Entities of one account to store and to delete, in one step.
 package struct IAMChange: Equatable, Sendable {
     package var put: [IAMEntity]
-    /// Ids.
+    /// The ids of the entities to delete.
     package var delete: [String]
 
     package init(put: [IAMEntity] = [], delete: [String] = []) {

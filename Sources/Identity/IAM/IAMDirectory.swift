@@ -30,7 +30,7 @@ package struct IAMDirectory: Sendable {
 /// of a change, so only the last page yields a directory.
 package struct IAMDirectoryUpdate: Sendable {
     private var directory: IAMDirectory
-    /// What to ask for next.
+    /// The revision from which to request the next page.
     package private(set) var since: UInt64
 
     package init(from directory: IAMDirectory) {

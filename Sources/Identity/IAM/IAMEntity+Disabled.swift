@@ -24,7 +24,7 @@ extension IAMEntity {
         inlinePolicies.append(.with { ($0.name, $0.document) = (name, Self.denyEverything) })
     }
 
-    /// Of a user that holds a root key's service accounts: the id of that key. `nil` for those that
+    /// For a user that owns a root key's service accounts: the id of that key. `nil` for users that
     /// were imported from a MinIO with another root user.
     package var rootKeyID: String? { minio.isRoot && !minio.name.isEmpty ? minio.name : nil }
 }

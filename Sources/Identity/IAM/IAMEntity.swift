@@ -34,12 +34,13 @@ extension IAMEntity {
         "arn:aws:iam::\(isBuiltIn ? "aws" : AccountID.of(account)):\(kind.arnType)\(path)\(name)"
     }
 
-    /// Of a managed policy.
+    /// The document of a managed policy's default version.
     package var defaultDocument: String? {
         versions.first { $0.number == defaultVersion }?.document
     }
 
-    /// What that document is translated from; empty if it is not, and in all parts but the first.
+    /// The MinIO policy that this document was translated from. Empty if there is none, and in all
+    /// parts of a split policy but the first.
     package var minIOSource: String {
         versions.first { $0.number == defaultVersion }?.minioSource ?? ""
     }

@@ -2,7 +2,7 @@ import Foundation
 import S3
 
 extension ProviderSettings {
-    /// By the field that holds the object.
+    /// The known fields of each JSON object, by the field that holds the object.
     private static let fields = [
         "Settings": ["policyClaim", "mappings", "console", "caCertificates", "jwksUrl"],
         "mappings": ["claim", "value", "policies", "groups"],

@@ -62,6 +62,6 @@ extension ProtoEntityKind {
     /// The parameter that selects an existing entity.
     var selector: String { noun + (isSelectedByARN ? "Arn" : "Name") }
 
-    /// Those that have inline and attached policies.
+    /// The kinds of entity that have inline and attached policies.
     static let holders: [Self] = [.user, .group, .role]
 }

@@ -53,7 +53,7 @@ extension IAMCall {
         caller.decide(name, for: action, on: arn, in: account.name, keys: keys)
     }
 
-    /// Why there is none is reported only to a caller that is authorized.
+    /// `nil` if the target does not exist. Only an authorized caller is told why.
     private var existingTarget: IAMEntity? {
         guard action.kind != .unknown, action.verb != .create, action.verb != .list else {
             return nil

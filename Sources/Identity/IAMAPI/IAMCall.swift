@@ -31,7 +31,7 @@ package struct IAMOutcome {
     package var change = IAMChange()
     package var keyChange: KeyChange?
     package var result: [IAMField]?
-    /// Those that the change adds.
+    /// The policies that the change adds.
     package var policies: [Policy] = []
 
     package enum KeyChange: Equatable {
@@ -46,16 +46,16 @@ package struct IAMOutcome {
     }
 }
 
-/// One request, on one state of the cluster.
+/// One IAM request, evaluated against one state of the cluster. It performs no I/O.
 package struct IAMCall {
     let request: IAMRequest
     let caller: IAMCaller
     let directory: IAMDirectory
-    /// The one that the request acts in.
+    /// The account that the request acts in.
     let account: IAMAccount
     let now: WallTime
     let encrypt: (_ secret: String, _ id: String) throws(S3Error) -> Data
-    /// Those of all accounts, by id.
+    /// The access keys of all accounts, by id.
     package var keys: [String: ProtoAccessKey] = [:]
     /// When keys were last used, if ``IAMAction/readsKeyUses``.
     package var keyUses: [String: Int64] = [:]

@@ -4,7 +4,7 @@ import S3
 
 /// The rules that requests and `dstnode policy explain` share.
 extension IAMCaller {
-    /// It stands in for an `Allow` in every account.
+    /// Decides the admin right that stands in for an `Allow` of this action in every account.
     func clusterRight(for action: IAMAction) -> AccessDecision {
         if action.isRead { return authorizer.decide(AdminAction.listIdentities) }
         let missing = AdminAction.ofAdministrator.first { !authorizer.decide($0).isAllowed }

@@ -23,7 +23,7 @@ package final class IdentityProvider: Sendable {
     }
 
     var issuer: Issuer { client.issuer }
-    /// Of the last fetch of its keys.
+    /// The error of the last fetch of its keys.
     package var failure: OIDCError? { state.withLock { $0.cache.failure } }
     private var cached: ProviderMetadata? {
         state.withLock { $0.cache.metadata(at: clocks.monotonic) }

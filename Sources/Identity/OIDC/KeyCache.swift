@@ -11,7 +11,7 @@ struct KeyCache {
     /// Why a request wants a fetch. Each has its own rate, so sign-ins do not delay a new key.
     enum Demand { case unknownKey, signIn }
 
-    /// Of the last fetch.
+    /// The error of the last fetch.
     private(set) var failure: OIDCError?
     private var fetched: (metadata: ProviderMetadata, at: UInt64)?
     private var nextRefresh: UInt64 = 0

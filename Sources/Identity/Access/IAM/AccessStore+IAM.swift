@@ -38,8 +38,9 @@ extension AccessStore {
         }
     }
 
-    /// Commits what `plan` returns, on the very revision that it saw, and returns when every
-    /// gateway enforces it. After a concurrent change, `plan` is called again with the new state.
+    /// Commits the change that `plan` returns, if the revision that it saw is still current, and
+    /// returns when every gateway enforces it. After a concurrent change, `plan` is called again
+    /// with the new state.
     package func changeIAM(
         of account: String, for client: QueueClient, plan: (IAMDirectory) async throws -> IAMChange
     ) async throws {

@@ -47,12 +47,14 @@ extension Authenticator {
         }
     }
 
-    /// Tells a key from a later one with the same id, such as the root key after a rotation.
+    /// A fingerprint that distinguishes a key from a later one with the same id, such as the root
+    /// key after a rotation.
     static func sourceCheck(secret: String) -> Data {
         Data(HMACSHA256.of("dstorage role session source".utf8, key: Array(secret.utf8)).prefix(16))
     }
 
-    /// Its role and its provider are checked when its rights are looked up.
+    /// Checks that a session's accounts are still enabled. Its role and its provider are checked
+    /// when its rights are looked up.
     func checkAccounts(of session: ProtoRoleSession) throws(S3Error) {
         if !session.providerAccount.isEmpty { _ = try generation(of: session.providerAccount) }
         guard try generation(of: session.account) == session.accountGeneration else {

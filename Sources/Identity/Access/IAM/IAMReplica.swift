@@ -35,7 +35,7 @@ final class IAMReplica: Sendable {
     /// Without I/O; `nil` if the copy is behind the watch.
     var current: IAMDirectory? { state.withLock { $0.current } }
 
-    /// As of the watch or later.
+    /// The directory at the revision that the watch reports, or a later one.
     func directory() async throws(S3Error) -> IAMDirectory {
         var (directory, wanted) = state.withLock { ($0.directory, $0.watched) }
         // A fetch in flight may have been answered before that revision. The second cannot be.

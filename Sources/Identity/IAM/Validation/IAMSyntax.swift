@@ -115,7 +115,7 @@ package enum IAMSyntax {
         return "'\(String(String.UnicodeScalarView(scalars.map { isText($0) ? $0 : "?" })))'"
     }
 
-    /// XML cannot carry the others, so one of them would break every listing.
+    /// XML cannot carry other characters, so one of them would break every listing.
     private static func isText(_ scalar: Unicode.Scalar) -> Bool {
         scalar.properties.generalCategory != .control && !scalar.properties.isNoncharacterCodePoint
     }

@@ -54,7 +54,7 @@ extension IAMCall {
 
     private var holders: [IAMEntity] { ProtoEntityKind.holders.flatMap(account.all) }
 
-    /// Their number, by the id of the policy.
+    /// The number of attachments, by the id of the policy.
     var attachments: [String: Int] {
         Dictionary(holders.flatMap(\.attachedPolicies).map { ($0, 1) }, uniquingKeysWith: +)
     }
@@ -75,7 +75,7 @@ extension IAMCall {
         return page.fields("AttachedPolicies")
     }
 
-    /// There are none.
+    /// Whether a listing asks for permissions boundaries, which do not exist here.
     private func listsBoundaries() throws(S3Error) -> Bool {
         let boundary = "PermissionsBoundary"
         return try request.choice("PolicyUsageFilter", of: ["PermissionsPolicy", boundary])
