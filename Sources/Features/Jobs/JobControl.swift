@@ -1,7 +1,7 @@
 import Core
 import Synchronization
 
-/// The progress, throttle, pause and stop of one run of a background job. Any thread.
+/// The progress, throttle, pause and stop of one run of a background job. Thread-safe.
 package final class JobControl<Progress: Sendable>: Sendable {
     private let clientTermMilliseconds: UInt64?
     private let clocks: any Clocks

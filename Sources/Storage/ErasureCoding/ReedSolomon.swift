@@ -29,8 +29,9 @@ package struct ReedSolomon: Sendable {
         self.init(generator: generator, sources: sources, targets: targets)
     }
 
-    /// For MinIO's code, in which slot `x` is the value at `x` of the polynomial through the data
-    /// slots. Making the matrix systematic would not change how slots follow from each other.
+    /// For MinIO's Vandermonde code, in which slot `x` is the value at `x` of the polynomial
+    /// through the data slots. The matrix need not be made systematic: that would not change how
+    /// one slot is computed from others.
     package init(vandermondeWidth width: Int, sources: [Int], targets: [Int]) {
         let generator = (0..<width).flatMap { slot in
             sequence(first: UInt8(1)) { gf_mul($0, UInt8(slot)) }.prefix(sources.count)

@@ -8,7 +8,8 @@ package struct StripeEncoder: Sendable {
     private let code: ReedSolomon
     /// The data blocks of the incomplete stripe.
     private var blocks: [ByteBuffer] = []
-    /// What has arrived of the split stripe.
+    /// The bytes received so far of a last stripe that is split into K equal parts
+    /// (`StripeLayout`).
     private var tail = ByteBuffer()
     private var consumedBytes = 0
 

@@ -1,7 +1,7 @@
 import Core
 import Foundation
 
-/// A backup's place in the history of its cluster.
+/// A backup's position in the history of its cluster.
 ///
 /// Neither of the two available orders is enough alone. Dates are wrong when a clock was, and the
 /// catalogue's position falls when a machine is rolled back to a snapshot. So one backup counts as

@@ -82,7 +82,7 @@ package final class BackupStarter: Worker {
         return producer.report
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     package func run() async {
         guard let schedule = backups.schedule else { return }
         let logger = context.logger

@@ -30,7 +30,7 @@ package protocol ChangeHandler: Sendable {
     /// Looks whether the consumer's destination is still the one that got its changes, and has them
     /// sent again if it is not. Any gateway may call it, without the lease.
     ///
-    /// - Returns: Why that cannot be told now.
+    /// - Returns: Why that cannot be checked now.
     func watch(_ consumer: ProtoConsumer) async -> String?
 
     func close() async

@@ -41,7 +41,7 @@ enum DeliveryLimits {
     /// Longer than a long poll and `relistPause`, so that no gateway still sees a backlog.
     static let idleRelease: UInt64 = 12_000
     static let handOverDelay: UInt64 = 30_000
-    /// A holder that delivers nothing for this long lets another gateway try.
+    /// A lease holder that delivers nothing for this long lets another gateway try.
     static let stallRelease: UInt64 = 120_000
     /// For the calls in flight before a release, and again for their acknowledgements.
     static let drainGrace: UInt64 = 750

@@ -8,7 +8,7 @@ import ObjectStore
 /// The work that one state of the migration's record asks for. It is cancelled when that changes,
 /// and every step is safe to repeat.
 struct MigrationJob: Sendable {
-    /// Each attempt in a full cluster downloads objects in vain, but may also find deletions.
+    /// Each attempt in a full cluster wastes downloads, but may also find deletions.
     private static let fullSecondsMax = 300
 
     let context: MigrationContext

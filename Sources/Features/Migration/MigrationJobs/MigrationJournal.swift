@@ -5,7 +5,7 @@ import Messages
 import Migration
 import Synchronization
 
-/// The ledger and the throttle of one tenure of the lease. Any thread.
+/// The ledger and the throttle of one tenure of the lease. Thread-safe.
 final class MigrationJournal: Sendable {
     private static let throttleRecheckMilliseconds = 200.0
 

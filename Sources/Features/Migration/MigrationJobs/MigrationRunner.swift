@@ -58,7 +58,7 @@ final class MigrationRunner: Sendable {
         return Set(rows.map(\.name).filter { (here[$0] ?? ProtoBucket()).migration == .none })
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async throws {
         var ended: UInt64 = 0
         for await revision in revisions where revision != ended {

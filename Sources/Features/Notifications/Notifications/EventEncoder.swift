@@ -119,7 +119,7 @@ struct EventEncoder: Sendable {
 }
 
 extension ProtoChangeRecord {
-    /// A retried event keeps its id, and its place among the changes of its key.
+    /// A retried event keeps its id, and its position among the changes of its key.
     fileprivate var originalSequence: UInt64 { firstSequence == 0 ? sequence : firstSequence }
 }
 

@@ -39,8 +39,8 @@ struct IdentityCheck {
         (binding.place, binding.timeline) = (facts.place, max(stored.timeline, cluster.timeline))
         binding.placeTimeline = facts.timeline ?? stored.placeTimeline
         var isLost = Self.isReplaced(stored, by: binding)
-        // Each question is a write at a dstorage, and one of release 0.3.0 would get back what its
-        // clients have deleted.
+        // At a dstorage destination each such probe is a write, and one of release 0.3.0 would get
+        // back what its clients have deleted.
         let asks =
             facts.store != .dstorage
             || (occasion != .idle && (facts.timeline != nil || stored.place.isEmpty))

@@ -129,7 +129,8 @@ struct ReplicaVerifier: Sendable {
             if try await exists(entry.id.filter { $0 != "-" }) { return true }
             return try await history(of: key) { MinIOVersion.id(of: $0.version) == entry.id }
         case .other:
-            // Such a store may get a delete marker twice, and nothing tells whose copy it is.
+            // Such a store may get a delete marker twice, and its markers do not record their
+            // origin.
             if entry.isMarker { return try await history(of: key) { $0.isDeleteMarker } }
             guard let replica = try await bucket.find(entry.id, of: key) else { return true }
             let origin = replica.headers[PlainDestination.originHeader]

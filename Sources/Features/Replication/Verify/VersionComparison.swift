@@ -54,7 +54,7 @@ struct VersionComparison: Sendable {
         return page
     }
 
-    /// Goes on for a few seconds, and returns the rest as another read.
+    /// Compares for a few seconds, and returns the rest as another read.
     func compareBytes(_ read: ReplicaVerifyPage.Read) async throws -> ReplicaVerifyPage {
         let key = try ObjectKey(read.key)
         guard let id = VersionID(anyText: read.versionId), read.offset >= 0 else {

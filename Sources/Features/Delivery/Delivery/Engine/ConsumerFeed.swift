@@ -44,7 +44,7 @@ final class ConsumerFeed: Sendable {
         }
     }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     ///
     /// - Parameter isOurs: Whether this gateway delivers to the target, or is the first that would.
     func follow(_ range: BucketID, isOurs: (String) -> Bool) async {

@@ -35,7 +35,7 @@ package final class DeliveryEngine: Sendable {
     /// By target name.
     package var counters: [String: DeliveryCounters] { context.counters.withLock { $0 } }
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     package func run() async {
         for await _ in context.relist.signals {
             while !(await context.readTargets()) {

@@ -9,7 +9,7 @@ struct DestinationWatch {
     let context: DeliveryContext
     let feed: ConsumerFeed
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async {
         var (revision, dueAt): (UInt64, UInt64) = (0, 0)
         while await context.clocks.pause(DeliveryLimits.directoryPause) {

@@ -9,7 +9,7 @@ struct QueueMaintenance {
     let context: DeliveryContext
     let feed: ConsumerFeed
 
-    /// Goes on until cancelled.
+    /// Runs until cancelled.
     func run() async {
         var schedule = RetrySchedule()
         while await context.clocks.pause(DeliveryLimits.directoryPause) {

@@ -34,7 +34,7 @@ struct TargetController: LeaseCandidate, Sendable {
         for await _ in wakeup.signals {
             let listing = context.listing
             guard let state = listing.targets[name], !Task.isCancelled else { return false }
-            // Only a holder can clear what a former one has left: its name, or a failure.
+            // Only a lease holder can clear what a former one has left: its name, or a failure.
             let hasWork =
                 !state.lease.holder.isEmpty || !state.health.failure.isEmpty
                 || feed.hasWork(for: name)

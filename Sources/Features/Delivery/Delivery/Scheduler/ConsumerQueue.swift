@@ -18,7 +18,8 @@ struct ConsumerQueue {
     private var delayed: Deque<(key: Data, until: UInt64)> = []
     /// Replication reads what an acknowledgement stores, so these keys wait for theirs.
     private var held: Set<Data> = []
-    /// Committed in order, so a new holder never repeats a record without the key's later ones.
+    /// Committed in order, so a new lease holder never repeats a record without the key's later
+    /// ones.
     private var acks: [(key: Data, ack: ProtoChangeAck)] = []
     private var ackAt: UInt64 = 0
     private var parkedSinceUpdate: UInt64 = 0

@@ -1,7 +1,8 @@
 import Core
 import Foundation
 
-/// Tells an outage of a consumer's destination from a record that can never be delivered. Pure.
+/// Distinguishes an outage of a consumer's destination from a record that can never be delivered.
+/// Pure.
 struct FailureTracker {
     private struct History {
         var attempts = 0

@@ -42,7 +42,7 @@ enum LeaseEnd: String {
     case lost = "the lease could not be renewed"
 }
 
-/// Decides when the holder releases a lease that it could keep, and what health it reports. Pure.
+/// Decides when a gateway releases a lease that it could keep, and what health it reports. Pure.
 struct LeaseTenure {
     private let gateway: NodeID
     private let startedAt: UInt64
@@ -57,7 +57,7 @@ struct LeaseTenure {
         (startedAt, busyAt) = (now, now)
     }
 
-    /// - Parameter mayYield: Whether a new holder could succeed where this one fails.
+    /// - Parameter mayYield: Whether another gateway could succeed where this one fails.
     mutating func end(
         _ scheduler: DeliveryScheduler, preferred current: NodeID?, mayYield: Bool, at now: UInt64
     ) -> LeaseEnd? {
@@ -74,7 +74,8 @@ struct LeaseTenure {
         return mayYield && isStalled && !health.failure.isEmpty ? .stalled : nil
     }
 
-    /// The failure that a former holder reported stands until this one knows better.
+    /// The failure that a former lease holder reported stands until this one has a result of its
+    /// own.
     mutating func updateHealth(_ scheduler: DeliveryScheduler, at now: UInt64, wall: WallTime) {
         if let failure = scheduler.failure, now >= failure.since + DeliveryLimits.failureGrace {
             if health.failure.isEmpty {

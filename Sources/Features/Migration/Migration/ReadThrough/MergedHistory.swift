@@ -82,7 +82,7 @@ enum VersionMarker {
         return .marker(ofNullAt: (VersionID(nativeBytes: next.version)?.sequence ?? 0) + 1)
     }
 
-    /// Whether it marks a place among the source's versions.
+    /// Whether it marks a position among the source's versions.
     static func isInSource(_ marker: VersionID) -> Bool {
         marker.sequence == VersionID.importedSequenceEnd && marker != startOfSource
     }

@@ -102,7 +102,7 @@ extension MinIODirectory {
         return Statement.document(statements.map { JSON.compact($0) })
     }
 
-    /// Who has which policy. Without any name, that is reported for all policies.
+    /// Lists which users and groups have which policy. Without any name, it covers all policies.
     package func attachments(users: [String], groups: [String], policies: [String]) -> String {
         func array(_ values: [String]) -> String? { values.isEmpty ? nil : JSON.array(values) }
         func list(_ texts: [String]) -> String { texts.isEmpty ? "null" : JSON.list(texts) }
