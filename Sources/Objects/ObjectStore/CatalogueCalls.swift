@@ -207,10 +207,10 @@ extension ObjectStoreError {
         case .clockAhead: self = .slowDown(.clockAhead)
         case .noSuchUpload: self = .noSuchUpload
         case .preconditionFailed: self = .preconditionFailed(condition: detail)
-        case .invalidPart: self = .invalidPart(number: Self.partNumber(in: detail))
+        case .invalidPart: self = .invalidPart(number: CatalogueDetail.partNumber(in: detail))
         case .invalidPartOrder: self = .invalidPartOrder
         case .entityTooSmall:
-            self = .entityTooSmall(part: Self.partNumber(in: detail), size: 0)
+            self = .entityTooSmall(part: CatalogueDetail.partNumber(in: detail), size: 0)
         case .bucketNotEmpty: self = .bucketNotEmpty
         case .bucketAlreadyExists: self = .bucketAlreadyExists
         case .noSuchUser: self = .accessDenied
@@ -228,10 +228,5 @@ extension ObjectStoreError {
         case .UNRECOGNIZED(let code):
             self = .uncertain("the catalogue returned the unknown error \(code)")
         }
-    }
-
-    /// Extracts the number from an error detail such as `part 7`.
-    private static func partNumber(in detail: String) -> Int {
-        Int(detail.drop { !$0.isNumber }) ?? 0
     }
 }

@@ -47,9 +47,10 @@ package struct HoldReport: Codable, Sendable, Equatable {
     }
 
     private var consequences: [String] {
-        let next =
-            "next: run `dstnode salvage` to get back newer objects whose chunks remain, check "
-            + "`dstnode key list` and `dstnode token list`, then run `dstnode hold release`"
+        let next: String = StatusAdvice.next(
+            "run `dstnode salvage` to get back newer objects whose chunks remain, "
+                + "check `dstnode key list` and `dstnode token list`, then run `dstnode "
+                + "hold release`")
         switch cause {
         case "rollback", "restore":
             let source = cause == "restore" ? "backup" : "copy"
@@ -66,7 +67,7 @@ package struct HoldReport: Codable, Sendable, Equatable {
                     + "deletions and revocations of keys and tokens",
                 next,
             ]
-        default: return ["next: run `dstnode hold release` when deletion may resume"]
+        default: return [StatusAdvice.next("run `dstnode hold release` when deletion may resume")]
         }
     }
 }

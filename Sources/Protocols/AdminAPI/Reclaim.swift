@@ -35,7 +35,8 @@ package struct ReclaimStatus: Codable, Sendable, Equatable {
 extension MigrationStatus {
     /// Begins the ``source`` of a take-over.
     package static let volumeScheme = "minio-volume://"
-    /// A ``waitingReason``.
+    /// A ``waitingReason``. The text is part of the protocol: released gateways store and send it,
+    /// and released clients match it.
     package static let lacksSpace =
         "the disk is too full to hold both MinIO's files and their copies: run "
         + "`dstnode migrate reclaim --wait`, or enlarge it"

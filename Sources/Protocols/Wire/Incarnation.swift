@@ -6,7 +6,8 @@ import Synchronization
 /// may still form a quorum under the same cluster id, so all calls to and from them are refused,
 /// except formation probes.
 package final class Incarnation: Sendable {
-    fileprivate static let refusal = "was superseded by a restore or recovery"
+    /// Part of the protocol: released nodes recognize the refusal by this text.
+    static let refusal = "was superseded by a restore or recovery"
 
     private let number = Atomic<UInt64>(0)
 

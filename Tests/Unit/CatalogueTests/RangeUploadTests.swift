@@ -36,6 +36,12 @@ struct RangeUploadTests {
         }
     }
 
+    @Test func `failure details keep the texts that released gateways match`() {
+        #expect(CatalogueDetail.part(7) == "part 7")
+        #expect(CatalogueDetail.partNumber(in: "part 7") == 7)
+        #expect(CatalogueDetail.neverVersioned == "the bucket has never been versioned")
+    }
+
     @Test mutating func `parts in any order become one object`() throws {
         let upload = try begin("k")
         let two = make.putPart(7, of: upload, key: "k", size: 1000, etag: "p7")

@@ -8,6 +8,10 @@ import Testing
 
 /// What a running cluster cannot easily be made to do. test_notifications.py has the rest.
 @Suite struct EventTests {
+    @Test func `omitted rules keep the prefix that released nodes have stored`() {
+        #expect(NotificationConfiguration.omissionPrefix == "Rule ")
+    }
+
     @Test func `an event keeps its id through a retry and a restore`() throws {
         func message(_ record: ProtoChangeRecord, timeline: UInt64 = 0) throws -> EventMessage {
             try #require(EventEncoder(.init(), region: "", timeline: timeline).message(record))

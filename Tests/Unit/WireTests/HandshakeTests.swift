@@ -18,6 +18,10 @@ import Testing
         }
     }
 
+    @Test func `a superseded peer is refused with the text that released nodes match`() {
+        #expect(Incarnation.refusal == "was superseded by a restore or recovery")
+    }
+
     @Test func `another cluster is refused, with the reason at the caller`() async throws {
         let addresses = AddressTable()
         let server = try await LoopbackNode(1, addresses: addresses, routes: CallTests.echo())

@@ -107,11 +107,10 @@ extension MigrationJob {
             objects: context.objects, target, options: options, observer: observer)
         do {
             try await pass.run(after: Array(start.cursor))
-        } catch ObjectStoreError.invalidBucketState(let text) where text.hasSuffix("been versioned")
-        {
+        } catch ObjectStoreError.invalidBucketState(CatalogueDetail.neverVersioned) {
             try await allowVersions(in: bucket, source)
             // The next attempt also copies a versioning that the source has just enabled.
-            throw MigrationFault(.cluster, text)
+            throw MigrationFault(.cluster, CatalogueDetail.neverVersioned)
         }
         try await reportSettingConflicts(in: bucket)
         if options.failsSuspects, record.hasMoreHiddenNames_p, checked.hidesKeys {

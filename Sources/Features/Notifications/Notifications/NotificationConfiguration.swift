@@ -40,6 +40,10 @@ package struct NotificationConfiguration: Sendable {
         }
     }
 
+    /// Begins each sentence about a single rule that is left out. The text is part of the stored
+    /// format: migration records of released nodes mark such a sentence in no other way.
+    package static let omissionPrefix: String = "Rule "
+
     /// The rules of a document that MinIO has stored, as far as they work here.
     ///
     /// - Parameter skip: Gets a sentence for each rule that is left out, wholly or in part.
@@ -49,6 +53,7 @@ package struct NotificationConfiguration: Sendable {
     ) throws(S3Error) {
         let xml = try XMLElement(settings: stored, root: Self.root, bytesMax: Self.bytesMax / 2)
         for (index, child) in xml.children.enumerated() {
+            let name: String = Self.omissionPrefix + String(index + 1)
             do throws(S3Error) {
                 var next = self
                 let rule = try NotificationRule(child) { "minio-rule-\(index + 1)" }
@@ -59,10 +64,10 @@ package struct NotificationConfiguration: Sendable {
                 _ = try next.consumers(of: bucket, targets: targets)
                 self = next
                 if child.children.contains(where: { $0.text.hasPrefix("s3:ObjectAccessed:") }) {
-                    skip("Rule \(index + 1) is copied, but reads send no events here.")
+                    skip("\(name) is copied, but reads send no events here.")
                 }
             } catch {
-                skip("Rule \(index + 1) is not copied. \(error.message)")
+                skip("\(name) is not copied. \(error.message)")
             }
         }
     }

@@ -92,7 +92,7 @@ extension BucketChange {
         }
         guard command.action != .remove else { return clockRefusal }
         if settings.versioning == .never, !head.version.isEmpty || command.action == .marker {
-            return RangeResult(.invalidBucketState, "the bucket has never been versioned")
+            return RangeResult(.invalidBucketState, CatalogueDetail.neverVersioned)
         }
         let position = StoredVersion.position(sequence: head.origin.sequence)
         if position != old?.order {

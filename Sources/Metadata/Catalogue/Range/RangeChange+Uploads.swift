@@ -149,7 +149,7 @@ extension RangeChange {
         var number: UInt32 = 0
         for part in command.parts {
             guard part.number > number else {
-                return .refused(RangeResult(.invalidPartOrder, "part \(part.number)"))
+                return .refused(RangeResult(.invalidPartOrder, CatalogueDetail.part(part.number)))
             }
             number = part.number
         }
@@ -160,12 +160,12 @@ extension RangeChange {
             defer { row.reset() }
             guard try row.step(), row.text(1) == part.etag,
                 part.checksum.isEmpty || part.checksum == storedChecksum(row)
-            else { return .refused(RangeResult(.invalidPart, "part \(part.number)")) }
+            else { return .refused(RangeResult(.invalidPart, CatalogueDetail.part(part.number))) }
             sizes.append(row.integer(0))
         }
         for (part, size) in zip(command.parts, sizes).dropLast()
         where size < partBytesMin {
-            return .refused(RangeResult(.entityTooSmall, "part \(part.number)"))
+            return .refused(RangeResult(.entityTooSmall, CatalogueDetail.part(part.number)))
         }
         let size = sizes.reduce(0, +)
         guard size == Int64(command.head.size), size <= Limits.objectBytesMax,

@@ -33,7 +33,7 @@ extension SignedClient {
     }
 
     func check(_ response: Response, of path: String) throws {
-        if response.status == 405, response.text.contains("The admin API has no") {
+        if AdminRequest.isNoSuchRoute(status: response.status, body: response.text) {
             throw CommandFailure(
                 "the gateway at \(endpoint) runs an older release, which does not have this "
                     + "command: finish the upgrade, or use a gateway that is upgraded. "

@@ -18,7 +18,7 @@ struct StatusSummary {
         let all: [HealthReport.Problem] = HealthReport(of: report).problems
         let hold: [String] = report.hold?.explanation ?? []
         let advice: [String] = report.problems.filter {
-            !hold.contains($0) && ($0.hasPrefix("next: ") || $0.hasPrefix("if "))
+            !hold.contains($0) && StatusAdvice.step(in: $0) != nil
         }
         let disks: [HealthReport.Problem] = all.filter { problem in
             report.nodes.contains { $0.concernsAnotherDisk(problem.text) }
@@ -106,7 +106,7 @@ struct StatusSummary {
         } else if !absent.isEmpty || report.partitions.underReplicated > 0 {
             steps.append(repairStep)
         }
-        steps += advice.map { $0.trimmingPrefix("next: ") }.map {
+        steps += advice.compactMap(StatusAdvice.step(in:)).map {
             $0.prefix(1).uppercased() + $0.dropFirst() + "."
         }
         // The remedies for storage nodes and partitions assume that repair is possible.

@@ -1,3 +1,4 @@
+import AdminAPI
 import ClusterView
 import Core
 import NodeConfiguration
@@ -132,7 +133,8 @@ final class DiskSet: Sendable {
         let machine = host.configuration.machine
         return host.problems
             + all.filter { !$0.isRemoved }.compactMap { disk in
-                disk.problem.map { "disk \(machine):\(disk.path) is out of service: \($0)" }
+                let name: String = DiskName.problemPrefix(machine: machine, path: disk.path)
+                return disk.problem.map { "\(name) is out of service: \($0)" }
             }
     }
 }

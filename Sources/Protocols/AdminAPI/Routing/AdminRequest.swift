@@ -4,6 +4,8 @@ import S3
 /// this, so they cannot disagree about what it asks for.
 package struct AdminRequest: Sendable {
     private static let placeholder: String = "{id}"
+    /// Part of the protocol: released gateways send this text, and released clients match it.
+    private static let noSuchRoutePrefix: String = "The admin API has no"
     private static let segmentsMax: Int = 8
     private static let table: [String: AdminOperation] = Dictionary(
         uniqueKeysWithValues: adminAPI.operations.flatMap { _, _, operation in
@@ -61,9 +63,13 @@ package struct AdminRequest: Sendable {
 
     package var bodyBytesMax: Int { operation?.bodyBytesMax ?? AdminOperation.defaultBodyBytesMax }
 
-    /// Released clients recognize an older gateway by the beginning of this message.
     package var noSuchRoute: S3Error {
-        S3Error(.methodNotAllowed, "The admin API has no \(head.path) with this method.")
+        S3Error(.methodNotAllowed, "\(Self.noSuchRoutePrefix) \(head.path) with this method.")
+    }
+
+    /// Whether a response is ``noSuchRoute``, which means that the gateway runs an older release.
+    package static func isNoSuchRoute(status: Int, body: String) -> Bool {
+        status == 405 && body.contains(noSuchRoutePrefix)
     }
 
     /// - Parameter body: `nil` before it is read. It can only raise the result to `administer`.

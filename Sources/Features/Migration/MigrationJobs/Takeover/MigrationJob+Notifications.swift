@@ -21,7 +21,7 @@ extension MigrationJob {
                 "notification", of: bucket.name)
         else { return }
         var reasons = stored.omissions.filter {
-            $0.subject == subject && $0.reason.hasPrefix("Rule ")
+            $0.subject == subject && $0.reason.hasPrefix(NotificationConfiguration.omissionPrefix)
         }
         .map(\.reason)
         if journal.ledger[bucket.name].stage == .planned,

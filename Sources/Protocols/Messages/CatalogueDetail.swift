@@ -1,0 +1,16 @@
+/// The details of catalogue failures that gateways act on.
+///
+/// These texts are part of the protocol: released coordinators send nothing else, and released
+/// gateways match them.
+package enum CatalogueDetail {
+    /// With `invalidBucketState`: an import has a version that the bucket cannot hold yet.
+    package static let neverVersioned: String = "the bucket has never been versioned"
+
+    /// Names the part for which the completion of a multipart upload is refused.
+    package static func part(_ number: UInt32) -> String { "part \(number)" }
+
+    /// The number in a ``part(_:)``, or 0 if there is none.
+    package static func partNumber(in detail: String) -> Int {
+        Int(detail.drop { !$0.isNumber }) ?? 0
+    }
+}
