@@ -12,14 +12,14 @@ package struct ClusterFinder: Sendable {
     private let clocks: any Clocks
     private let logger: Logger
     private let seeds: @Sendable () async -> [String]
-    private let waits: @Sendable (String) -> Void
+    private let waits: @Sendable (ContactProblem) -> Void
 
     /// - Parameter waits: Called with the reason why no cluster has been found yet, whenever it
     ///   changes.
     package init(
         pool: WirePool, addresses: AddressBook, clocks: any Clocks, logger: Logger,
         seeds: @escaping @Sendable () async -> [String],
-        waits: @escaping @Sendable (String) -> Void
+        waits: @escaping @Sendable (ContactProblem) -> Void
     ) {
         self.pool = pool
         self.addresses = addresses
@@ -31,16 +31,16 @@ package struct ClusterFinder: Sendable {
 
     /// - Throws: `CancellationError`.
     package func findCluster() async throws -> ClusterID {
-        var lastReason = ""
+        var lastReason: ContactProblem = ""
         let began = clocks.monotonic.milliseconds
         while true {
             try Task.checkCancellation()
             let (cluster, reason) = await ask(await seeds())
             if let cluster { return cluster }
             if reason != lastReason {
-                let text = "waiting for a cluster to join: \(reason)"
-                logger.info("\(text)")
-                waits(text)
+                let prefix: String = "waiting for a cluster to join: "
+                logger.info("\(prefix + reason.text)")
+                waits(ContactProblem(text: prefix + reason.text, brief: prefix + reason.brief))
                 lastReason = reason
             }
             let waited = clocks.monotonic.milliseconds - began
@@ -48,13 +48,13 @@ package struct ClusterFinder: Sendable {
         }
     }
 
-    private func ask(_ seeds: [String]) async -> (ClusterID?, String) {
+    private func ask(_ seeds: [String]) async -> (ClusterID?, ContactProblem) {
         if seeds.isEmpty {
             return (nil, "discovery finds no coordinator; `dstnode discover` shows why")
         }
-        return await withTaskGroup(of: (ClusterID?, String).self) { group in
+        return await withTaskGroup(of: (ClusterID?, ContactProblem).self) { group in
             for address in seeds { group.addTask { await ask(address) } }
-            var reasons: [String] = []
+            var reasons: [ContactProblem] = []
             for await (cluster, reason) in group {
                 if let cluster {
                     group.cancelAll()
@@ -62,11 +62,11 @@ package struct ClusterFinder: Sendable {
                 }
                 reasons.append(reason)
             }
-            return (nil, reasons.sorted().joined(separator: "; "))
+            return (nil, ContactProblem(joining: reasons))
         }
     }
 
-    private func ask(_ address: String) async -> (ClusterID?, String) {
+    private func ask(_ address: String) async -> (ClusterID?, ContactProblem) {
         do {
             let answer = try await pool.call(
                 .formationProbe, address: address, ProtoProbeRequest(),
@@ -80,7 +80,7 @@ package struct ClusterFinder: Sendable {
             else { return (nil, "coordinator \(address) is not in a cluster yet") }
             return (cluster, "")
         } catch {
-            return (nil, "\(address): \(error)")
+            return (nil, ContactProblem(error, at: address))
         }
     }
 }

@@ -77,11 +77,18 @@ package final class ClusterFollower: Sendable {
 
     /// Why there is no contact with the leader, for operators; `nil` while there is, and before the
     /// first attempt.
-    package var problem: String? { isFresh ? nil : shared.withLock { $0.troubles.text } }
+    package var contactProblem: ContactProblem? {
+        isFresh ? nil : shared.withLock { $0.troubles.problem }
+    }
+
+    /// The full text of ``contactProblem``.
+    package var problem: String? { contactProblem?.text }
 
     /// Records why there is no cluster to follow yet. It is the ``problem`` until the first round
     /// of attempts ends.
-    package func waits(_ reason: String) { shared.withLock { $0.troubles.text = reason } }
+    package func waits(_ reason: ContactProblem) {
+        shared.withLock { $0.troubles.problem = reason }
+    }
 
     /// Calls `body` after each reply of the leader, with a time at or after which the state that
     /// observers have seen was current. Call this before ``run()``.
@@ -214,13 +221,19 @@ package final class ClusterFollower: Sendable {
             case .failed(let problem):
                 search.failed(node)
                 note(node, problem)
+            case .callFailed(let error):
+                search.failed(node)
+                let problem: ContactProblem = ContactProblem(error, at: place(of: node))
+                shared.withLock { $0.troubles.add(problem) }
             }
         }
         releaseAll()
     }
 
+    private func place(of node: NodeID) -> String { addresses.address(of: node) ?? "\(node)" }
+
     private func note(_ node: NodeID, _ problem: String) {
-        let place = addresses.address(of: node) ?? "\(node)"
+        let place: String = place(of: node)
         shared.withLock { $0.troubles.add("\(place): \(problem)") }
     }
 
@@ -249,6 +262,7 @@ package final class ClusterFollower: Sendable {
         case redirected(NodeID?)
         case timedOut(String)
         case failed(String)
+        case callFailed(WireError)
     }
 
     /// - Parameter isSlow: The last watch timed out. When all nodes reload the whole state at once,
@@ -296,13 +310,13 @@ package final class ClusterFollower: Sendable {
             case .remote(let failure) where failure.code == .forbidden:
                 // A refusal makes the view stale at once: a write acknowledged now could be lost.
                 shared.withLock { $0.heardAt = nil }
-                return .failed("\(error)")
+                return .callFailed(error)
             case .refused:
                 // A seed's name may lead elsewhere by now. Its old connection would go on reporting
                 // this node at the wrong address.
                 if let address = addresses.address(of: node) { pool.redial(address: address) }
-                return .failed("\(error)")
-            default: return .failed("\(error)")
+                return .callFailed(error)
+            default: return .callFailed(error)
             }
         }
     }
@@ -374,14 +388,15 @@ package final class ClusterFollower: Sendable {
                     .formationProbe, address: address, ProtoProbeRequest(),
                     deadline: pool.now + ClusterViewLimits.watchDeadline, as: ProtoProbeReply.self)
                 guard answer.peer.role == .coordinator else {
-                    let text = "\(address): is a \(answer.peer.role.rawValue), not a coordinator"
+                    let text: ContactProblem =
+                        "\(address): is a \(answer.peer.role.rawValue), not a coordinator"
                     shared.withLock { $0.troubles.add(text) }
                     continue
                 }
                 addresses.set(address, of: answer.peer.node)
                 nodes.append(answer.peer.node)
             } catch {
-                shared.withLock { $0.troubles.add("\(address): \(error)") }
+                shared.withLock { $0.troubles.add(ContactProblem(error, at: address)) }
             }
         }
         nodes += pool.localCoordinators.filter { !nodes.contains($0) }

@@ -19,7 +19,7 @@ extension HTTPSender: CloudTransport {
             return try await exchange(request, within: limit)
         } catch {
             switch Self.translated(error, request) {
-            case .unreachable(let host, let reason): throw .unreachable(host, reason: reason)
+            case .unreachable(let host, let reason, _): throw .unreachable(host, reason: reason)
             case .late(let name): throw .late(name)
             case .tooLong(let name, let max): throw .tooLong(name, bytesMax: max)
             case .cancelled: throw .cancelled

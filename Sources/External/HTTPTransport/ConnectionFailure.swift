@@ -7,6 +7,33 @@ import NIOSSL
 
 /// Describes errors of the HTTP client for operators, without the names of Swift types.
 package enum ConnectionFailure {
+    /// The kinds of failure for which callers give different advice.
+    package enum Cause: Sendable {
+        /// `HTTPS_PROXY` or `HTTP_PROXY` is malformed.
+        case proxySetting
+        /// The TLS handshake failed, possibly because of a certificate.
+        case certificate
+        /// The server closed or reset the connection.
+        case closed
+        case other
+    }
+
+    package static func cause(of error: any Error) -> Cause {
+        switch error {
+        case is ProxySettings.Invalid: .proxySetting
+        case is CertificateName.Mismatch: .certificate
+        case let error as NIOConnectionError:
+            error.connectionErrors.last.map { cause(of: $0.error) } ?? .other
+        case let error as IOError: [ECONNRESET, EPIPE].contains(error.errnoCode) ? .closed : .other
+        case let error as HTTPClientError: error == .remoteConnectionClosed ? .closed : .other
+        case ChannelError.connectTimeout: .other
+        case is ChannelError, NIOSSLError.uncleanShutdown: .closed
+        case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError:
+            "\(error)".contains("WRONG_VERSION_NUMBER") ? .other : .certificate
+        default: .other
+        }
+    }
+
     /// Names the proxy if there is one, since the failure may be its own.
     package static func reason(
         _ error: any Error, reaching endpoint: CloudEndpoint

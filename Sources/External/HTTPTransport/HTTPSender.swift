@@ -83,25 +83,20 @@ package struct HTTPSender: Sendable {
     }
 
     package static func translated(_ error: any Error, _ request: CloudRequest) -> TransportError {
-        switch error {
+        let timeouts: [HTTPClientError] = [
+            .deadlineExceeded, .readTimeout, .connectTimeout, .getConnectionFromPoolTimeout,
+        ]
+        return switch error {
         case is CancellationError: .cancelled
         case is NIOTooManyBytesError:
             .tooLong(request.name, bytesMax: request.replyBytesMax)
-        case let error as HTTPClientError:
-            switch error {
-            case .deadlineExceeded, .readTimeout, .connectTimeout,
-                .getConnectionFromPoolTimeout:
-                .late(request.name)
-            case .cancelled: .cancelled
-            default:
-                .unreachable(
-                    request.endpoint.authority,
-                    reason: ConnectionFailure.reason(error, reaching: request.endpoint))
-            }
+        case let error as HTTPClientError where timeouts.contains(error): .late(request.name)
+        case let error as HTTPClientError where error == .cancelled: .cancelled
         default:
             .unreachable(
                 request.endpoint.authority,
-                reason: ConnectionFailure.reason(error, reaching: request.endpoint))
+                reason: ConnectionFailure.reason(error, reaching: request.endpoint),
+                cause: ConnectionFailure.cause(of: error))
         }
     }
 }

@@ -103,7 +103,7 @@ final class VaultConnection: Sendable {
 
     private static func reason(_ error: any Error) -> String {
         switch error {
-        case TransportError.unreachable(_, let reason): "cannot be reached (\(reason))"
+        case TransportError.unreachable(_, let reason, _): "cannot be reached (\(reason))"
         case TransportError.late: "did not respond in time"
         case TransportError.tooLong: "returned too long a response: check KMS_VAULT_URL"
         default: "did not respond (\(error))"

@@ -14,16 +14,11 @@ extension Field {
                     + (isOfBucket ? ", or use anonymous: public" : ""))
         }
         let document = Array((value.text ?? value.json).utf8)
-        do { _ = try Policy(document, kind: kind) } catch {
-            var text = error.message[...]
-            if text.hasPrefix("line ") {
-                // A position in generated JSON would mislead; the path of the element stays.
-                text =
-                    value.text != nil
-                    ? "in its JSON text, \(text)"
-                    : text.drop { $0 != "(" && $0 != ":" }.trimmingPrefix(": ")
-            }
-            throw problem(String(text), "see docs/access/policy-language.md")
+        // A position in generated JSON would mislead; the path of the element stays.
+        let isText: Bool = value.text != nil
+        do { _ = try Policy(document, kind: kind, showsPosition: isText) } catch {
+            let place: String = isText && error.hasPolicyPlace ? "in its JSON text, " : ""
+            throw problem(place + error.message, "see docs/access/policy-language.md")
         }
         return document
     }

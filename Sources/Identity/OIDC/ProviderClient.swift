@@ -69,7 +69,7 @@ struct ProviderClient: Sendable {
             replyBytesMax: OIDCLimits.responseBytesMax)
         do {
             return try await transport.send(request, receive: nil)
-        } catch TransportError.unreachable(let host, let reason) {
+        } catch TransportError.unreachable(let host, let reason, _) {
             throw issuer.unavailable("cannot reach \(host) (\(reason))")
         } catch {
             throw issuer.unavailable("\(error)")

@@ -202,19 +202,22 @@ package enum PortListenerError: Error, Hashable, Sendable, CustomStringConvertib
         if case .notLocal = self { true } else { false }
     }
 
-    package var description: String {
+    package var description: String { description(setting: "LISTEN_ADDRESS") }
+
+    /// - Parameter setting: The name of the setting that the address comes from.
+    package func description(setting: String) -> String {
         switch self {
         case .addressInUse(let address):
             "\(address) is in use by another process: stop it (ss -ltnp shows which it is) or set "
-                + "LISTEN_ADDRESS to a free port"
+                + "\(setting) to a free port"
         case .notPermitted(let address):
-            "no permission to listen on \(address): set LISTEN_ADDRESS to a port of 1024 "
+            "no permission to listen on \(address): set \(setting) to a port of 1024 "
                 + "or above"
         case .notLocal(let address):
             "\(address) is not an address of this machine, or not yet: wait for the network, or set "
-                + "LISTEN_ADDRESS to 0.0.0.0:PORT or to an address that `ip address` shows"
+                + "\(setting) to 0.0.0.0:PORT or to an address that `ip address` shows"
         case .badAddress(let address):
-            "'\(address)' is not a valid address: LISTEN_ADDRESS is host:port, such as 0.0.0.0:9000"
+            "'\(address)' is not a valid address: \(setting) is host:port, such as 0.0.0.0:9000"
         case .failed(let address, let reason):
             "cannot listen on \(address): \(reason)"
         }

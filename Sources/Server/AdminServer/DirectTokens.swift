@@ -6,13 +6,14 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// Join tokens straight from the coordinators, for who holds CLUSTER_SECRET: where gateways join by
-/// tokens, there is no gateway to ask for the first one.
+/// Manages join tokens directly on the coordinators, for an operator with `CLUSTER_SECRET`. If
+/// gateways join by tokens, no gateway exists yet that could create the first one.
 ///
-/// The coordinators see a gateway that registers nowhere and is gone after the answer.
+/// To the coordinators it looks like a gateway that never registers, and disconnects after the
+/// response.
 package struct DirectTokens: Sendable {
-    /// No coordinator of a cluster was found in time. The operator corrects secret or addresses, or
-    /// waits until the cluster has formed.
+    /// No coordinator of a cluster was found in time. The operator must correct the secret or the
+    /// addresses, or wait until the cluster has formed.
     package struct NoCluster: Error, CustomStringConvertible {
         package let description: String
     }
@@ -56,7 +57,7 @@ package struct DirectTokens: Sendable {
 
     /// Runs `body` once, and closes all connections after it.
     ///
-    /// - Throws: ``NoCluster``, and what `body` throws: errors of S3, as the admin API says them.
+    /// - Throws: ``NoCluster``, and the errors of `body`, which are `S3Error`s as in the admin API.
     package func run<Answer: Sendable>(
         _ body: @escaping @Sendable (AdminTokens) async throws -> Answer
     ) async throws -> Answer {
@@ -96,7 +97,7 @@ package struct DirectTokens: Sendable {
         let finder = ClusterFinder(
             pool: pool, addresses: addresses, clocks: clocks, logger: logger,
             seeds: { [seeds] in seeds },
-            waits: { [known] reason in known.reason.withLock { $0 = reason } })
+            waits: { [known] reason in known.reason.withLock { $0 = reason.text } })
         let clocks = clocks
         let found: ClusterID? = try await withThrowingTaskGroup(of: ClusterID?.self) { group in
             group.addTask { try await finder.findCluster() }

@@ -9,7 +9,7 @@ package struct AuditedRequest {
     package var operation = "Unknown"
     package var bucket: String?
     var key: [UInt8]?
-    /// The one that it names, or else the one that it has created or read.
+    /// The version that the request names, or else the one that it has created or read.
     var version: VersionID?
     var asksToBypassGovernance = false
     var source: CopySource?
@@ -20,6 +20,8 @@ package struct AuditedRequest {
     /// The key, token, node, backup, user, target or bucket that an admin request names or creates.
     package var resource: String?
     var isForced = false
+    /// Whether it creates an access key for the user in ``resource``.
+    var createsUserKey: Bool = false
     /// Only if no operation could be derived from it.
     var path: String?
 
@@ -63,6 +65,7 @@ package struct AuditedRequest {
         (bucket, key) = (nil, nil)
         operation = request.auditName.map { "Admin \($0)" } ?? "Admin"
         (isAdmin, resource, isForced) = (true, request.resource, request.isForced)
+        createsUserKey = request.matches(adminAPI.users.createKey)
     }
 
     /// The access key that a request names, even if the rest of its signature is malformed.

@@ -365,7 +365,7 @@ package final class RequestAudit {
                 Created.self, from: Data(body.readableBytesView))
             if record.request.resource == nil {
                 record.request.resource = (created?.id ?? created?.name).map(redacted)
-            } else if record.request.operation == "Admin POST /users/{id}/keys" {
+            } else if record.request.createsUserKey {
                 record.createdKey = created?.id
             }
         }

@@ -8,6 +8,15 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
 }
 
 @Suite struct TroublesTests {
+    @Test func `the brief form leaves out socket errors`() {
+        var troubles = Troubles()
+        troubles.add(ContactProblem(.unreachable("connection refused"), at: "b:9000"))
+        troubles.add("a:9000: knows no leader")
+        let text: String? = troubles.roundEnded(now: at(0))
+        #expect(text == "a:9000: knows no leader; b:9000: unreachable (connection refused)")
+        #expect(troubles.problem?.brief == "a:9000: knows no leader; b:9000 is unreachable")
+    }
+
     @Test func `a problem is logged once, and again when it changes`() {
         var troubles = Troubles()
         troubles.add("b:9000: no answer in time")

@@ -27,6 +27,15 @@ struct MigrationJobTests {
         return ledger
     }
 
+    @Test func `bucket problems keep the texts that released nodes have stored`() {
+        #expect(SourceError.missingBucket("a").reason == "the source has no bucket a")
+        let replaced: String =
+            "the source's bucket has a new creation date and other objects, so it has been "
+            + "replaced. The copies here are kept. Restore it, or run "
+            + "`dstnode migrate finish --accept-failures`"
+        #expect(SourceBuckets.replaced == replaced)
+    }
+
     @Test func aSecondStartKeepsWhatItDoesNotName() throws {
         var (first, second) = (request, request)
         (first.account, first.concurrency, first.buckets) = ("team", 3, ["a"])

@@ -113,7 +113,7 @@ import Testing
         ]
         for (fault, cause) in cases {
             let text =
-                fault.refusal(bucket: "b", now: WallTime(milliseconds: 0))
+                fault.refusal(bucket: "b", now: WallTime(milliseconds: 0))?.reason
                 ?? fault.error(ofObjectNeeding: "").reason
             #expect(text.contains(cause) && !text.contains("hunter2"), "\(text)")
         }

@@ -23,17 +23,19 @@ extension S3Client {
         -> BackupError
     {
         func refusal(_ reason: String) -> BackupError { .refused(location: name, reason: reason) }
+        func unreachable(_ reason: String) -> BackupError {
+            .unreachable(location: name, reason: reason)
+        }
         switch error {
         case .noCredentials(let cause):
             return refusal("no instance credentials: \(cause); \(access.identityAdvice)")
+        case .unreachable(.unreachable(_, let reason, .proxySetting)):
+            return unreachable(reason)
+        case .unreachable(.unreachable(_, let reason, .certificate)):
+            return unreachable("\(reason); name a private CA in BACKUP_S3_CA_FILE")
         case .unreachable(let cause):
-            let reason = if case .unreachable(_, let text) = cause { text } else { "\(cause)" }
-            if reason.contains("_PROXY ") { return .unreachable(location: name, reason: reason) }
-            let advice =
-                reason.contains("certificate")
-                ? "name a private CA in BACKUP_S3_CA_FILE"
-                : "check \(access.endpointAdvice) and the network"
-            return .unreachable(location: name, reason: "\(reason); \(advice)")
+            let reason = if case .unreachable(_, let text, _) = cause { text } else { "\(cause)" }
+            return unreachable("\(reason); check \(access.endpointAdvice) and the network")
         case .refused(let fault):
             if fault.isFull { return .full(location: name) }
             return refusal(

@@ -29,7 +29,7 @@ struct MigrationFault: Error, Equatable {
         case let fault as MigrationFault: self = fault
         case SourceError.unavailable(let text):
             self.init(.source, "the source is unavailable: \(text)")
-        case SourceError.refused(let text), SourceError.unreadable(let text),
+        case SourceError.refused(let text, _), SourceError.unreadable(let text),
             ObjectStoreError.quotaExceeded(let text),
             ObjectStoreError.accountQuotaExceeded(let text), ObjectStoreError.damaged(let text),
             ObjectStoreError.invalidBucketState(let text),

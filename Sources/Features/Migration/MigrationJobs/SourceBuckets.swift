@@ -6,6 +6,8 @@ import Synchronization
 
 /// The source's list of buckets, and the check that one is still the bucket that was copied.
 final class SourceBuckets: Sendable {
+    /// Part of the stored format: released nodes record this text as a bucket's problem, and match
+    /// it there.
     static let replaced =
         "the source's bucket has a new creation date and other objects, so it has been replaced. "
         + "The copies here are kept. Restore it, or run `dstnode migrate finish --accept-failures`"
@@ -62,7 +64,7 @@ final class SourceBuckets: Sendable {
         do {
             try await store.check(bucket: row.name)
         } catch {
-            if error == .refused(SourceBucket.absence(of: row.name)) { return nil }
+            if case .refused(_, isMissingBucket: true) = error { return nil }
             throw error
         }
         let created = try await creationTime(of: row.name)

@@ -179,7 +179,7 @@ package final class VolumeStore: SourceStore {
     func withBucket<Value: Sendable>(
         _ name: String, _ body: @escaping @Sendable (OpenBucket) throws -> Value
     ) async throws(SourceError) -> Value {
-        guard Self.isBucketName(name) else { throw .refused(SourceBucket.absence(of: name)) }
+        guard Self.isBucketName(name) else { throw .missingBucket(name) }
         return try await pool.run { [self] in
             do {
                 return try OpenBucket.with(name, on: layout.sets, staticKey: staticKey, body)
@@ -189,7 +189,7 @@ package final class VolumeStore: SourceStore {
                     try !hasDirectory(name) && Self.metadata(of: name, in: $0) == nil
                 }
                 throw isAbsent
-                    ? SourceError.refused(SourceBucket.absence(of: name)) : .unavailable(reason)
+                    ? SourceError.missingBucket(name) : .unavailable(reason)
             }
         }
     }

@@ -6,8 +6,7 @@ enum ConsolePort {
         let cause: PortListenerError
 
         var description: String {
-            cause.description.replacing(
-                "LISTEN_ADDRESS", with: "CONSOLE_ADDRESS (--console-address)")
+            cause.description(setting: "CONSOLE_ADDRESS (--console-address)")
         }
     }
 

@@ -9,14 +9,19 @@ enum MinIOVariables {
     private static let access = "use `dstnode user` and policies"
 
     /// By the start of the name after the prefix: what is asked for, and the alternative.
-    private static let protections: [(names: [String], feature: String, advice: String)] = [
-        (["KMS_", "SSE_"], "encryption by MinIO's key management", encryption),
-        (["IDENTITY_", "IAM_JWKS_"], "an identity provider in the environment", signIn),
-        (["POLICY_PLUGIN_", "POLICY_OPA_", "IAM_OPA_"], "external authorization", access),
-        (["AUDIT_"], "MinIO's audit log", "set AUDIT_LOG"),
-        (["WORM"], "write-once storage", "create buckets with Object Lock"),
-        (["CERT_PASSWD"], "an encrypted TLS key", "decrypt the key with `openssl pkey`"),
-    ]
+    private static func protections(
+        isStored: Bool = false
+    ) -> [(names: [String], feature: String, advice: String)] {
+        let provider: String = "an identity provider" + (isStored ? "" : " in the environment")
+        return [
+            (["KMS_", "SSE_"], "encryption by MinIO's key management", encryption),
+            (["IDENTITY_", "IAM_JWKS_"], provider, signIn),
+            (["POLICY_PLUGIN_", "POLICY_OPA_", "IAM_OPA_"], "external authorization", access),
+            (["AUDIT_"], "MinIO's audit log", "set AUDIT_LOG"),
+            (["WORM"], "write-once storage", "create buckets with Object Lock"),
+            (["CERT_PASSWD"], "an encrypted TLS key", "decrypt the key with `openssl pkey`"),
+        ]
+    }
 
     /// The sorted names of all `MINIO_` variables but those that Kubernetes and Docker's links set
     /// for a service whose name starts with "minio".
@@ -43,21 +48,26 @@ enum MinIOVariables {
         let bare = name.dropFirst(prefix.count)
         if bare == "API_ROOT_ACCESS" { return isOn(value) }
         return isOff(value) && (bare == "WORM" || bare.contains("_ENABLE"))
-            && (protections.flatMap(\.names) + ["ETCD_"]).contains(where: bare.hasPrefix)
+            && (protections().flatMap(\.names) + ["ETCD_"]).contains(where: bare.hasPrefix)
     }
 
-    /// As ``refusal(of:in:hasCommand:)``, for a variable that matters only to a take-over.
+    /// As ``refusal(of:in:hasCommand:isStored:)``, for a variable that matters only to a take-over.
     static func volumeRefusal(of name: String) -> (text: String, advice: String)? {
         guard name == "MINIO_ETCD_ENDPOINTS" else { return nil }
         return ("keeps the users in etcd, which is not read", "import them from an IAM export")
     }
 
     /// Why a node must not start while it ignores the variable; `nil` if it may.
+    ///
+    /// - Parameter isStored: Whether the variable stands for a setting in MinIO's volume.
     static func refusal(
-        of name: String, in environment: [String: String], hasCommand: Bool
+        of name: String, in environment: [String: String], hasCommand: Bool, isStored: Bool = false
     ) -> (text: String, advice: String)? {
         func refusal(_ feature: String, _ advice: String) -> (String, String) {
-            ("asks for \(feature), which is not supported", "remove it; \(advice)")
+            (
+                "asks for \(feature), which is not supported",
+                isStored ? advice : "remove it; \(advice)"
+            )
         }
         let value = environment[name]
         let bare = name.dropFirst(prefix.count)
@@ -70,8 +80,10 @@ enum MinIOVariables {
             return refusal("MinIO's settings from a file", "pass them as variables (env_file:)")
         default:
             guard !isOff(value), !isSwitchedOff(name, in: environment) else { return nil }
-            return protections.first { $0.names.contains { bare.hasPrefix($0) } }
-                .map { refusal($0.feature, $0.advice) }
+            return protections(isStored: isStored).first {
+                $0.names.contains { bare.hasPrefix($0) }
+            }
+            .map { refusal($0.feature, $0.advice) }
         }
     }
 

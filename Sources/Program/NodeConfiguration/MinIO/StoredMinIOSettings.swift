@@ -118,7 +118,8 @@ package struct StoredMinIOSettings {
         }
         guard
             let (text, advice) = MinIOVariables.volumeRefusal(of: name)
-                ?? MinIOVariables.refusal(of: name, in: environment, hasCommand: false)
+                ?? MinIOVariables.refusal(
+                    of: name, in: environment, hasCommand: false, isStored: true)
         else { return nil }
         let words = setting.split(separator: " ")[0].split(separator: ":", maxSplits: 1)
         let override =
@@ -131,9 +132,9 @@ package struct StoredMinIOSettings {
             name.hasPrefix("MINIO_IDENTITY_LDAP") || name.hasPrefix("MINIO_ETCD")
             ? ", which makes the users in the volume work again" : ""
         return Refusal(
-            text: "its setting \(setting) \(text.replacing(" in the environment", with: "")) "
+            text: "its setting \(setting) \(text) "
                 + "(to start without it, set \(override)=off"
-                + "\(effect); \(advice.replacing("remove it; ", with: "")))",
+                + "\(effect); \(advice))",
             appliesToEveryStart: name.hasPrefix("MINIO_POLICY_"))
     }
 

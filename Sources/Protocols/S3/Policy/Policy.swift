@@ -64,8 +64,9 @@ package struct Policy: Sendable {
     /// An upper estimate of the compiled form, for caches.
     package let memoryBytes: Int
 
+    /// - Parameter showsPosition: Whether an error's message has the line and the column.
     /// - Throws: `MalformedPolicy` with the position and the reason.
-    package init(_ document: [UInt8], kind: Kind) throws(S3Error) {
+    package init(_ document: [UInt8], kind: Kind, showsPosition: Bool = true) throws(S3Error) {
         guard document.count <= kind.bytesMax else {
             throw S3Error(
                 .malformedPolicy,
@@ -76,7 +77,7 @@ package struct Policy: Sendable {
         do {
             statements = try parser.statements()
         } catch {
-            throw parser.place(of: error.offset).error(error.reason)
+            throw parser.place(of: error.offset).error(error.reason, showsPosition: showsPosition)
         }
         accountIDs = parser.accountIDs
         deniedCallers = parser.deniedCallers

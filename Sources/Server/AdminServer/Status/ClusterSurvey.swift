@@ -4,9 +4,10 @@ import Messages
 import NIOCore
 import Wire
 
-/// What the coordinators report now, beside what this gateway knows. Needs no quorum.
+/// The coordinators' current status replies, combined with this gateway's view of the cluster. The
+/// status report is computed from it. It needs no quorum.
 struct ClusterSurvey {
-    /// Of the coordinators that responded.
+    /// The replies of the coordinators that responded.
     let replies: [ProtoStatusReply]
     /// The system leader's reply.
     let leader: ProtoStatusReply?
@@ -16,14 +17,14 @@ struct ClusterSurvey {
     let state: ClusterState
     /// Whether this gateway's watch is current, so that it serves requests.
     let isFresh: Bool
-    /// Why it is not; `nil` also before the first attempt has ended.
-    var contactProblem: String?
+    /// Why the watch is not current; `nil` also before its first attempt has ended.
+    var contactProblem: ContactProblem?
     /// Addresses of coordinators that ``state`` may lack.
     var addresses: [NodeID: String] = [:]
     /// Coordinators that run on a catalogue from before the last restore or recovery.
     var superseded: Set<NodeID> = []
 
-    /// Neither a leader nor the watch vouches for ``state``.
+    /// Whether neither a leader nor a current watch confirms ``state``.
     var isStale: Bool { leader == nil && !isFresh }
 
     /// Whether ``state`` has every change that the leader had applied when it responded.
@@ -33,7 +34,7 @@ struct ClusterSurvey {
         leader.flatMap { $0.unresolvedRollback.isEmpty ? nil : $0.unresolvedRollback }
     }
 
-    /// - Parameter watched: What this gateway knows by the watch.
+    /// - Parameter watched: The cluster's state according to this gateway's watch.
     init(_ replies: [ProtoStatusReply], watched: ClusterState, isFresh: Bool) {
         self.replies = replies
         self.isFresh = isFresh
@@ -93,7 +94,7 @@ struct ClusterSurvey {
             _ = await follower.wait(atMost: Duration(secondRound)) { $0.revision >= revision }
             survey = ClusterSurvey(replies, watched: follower.state, isFresh: isFresh)
         }
-        // Discovery may find only some, and these name the others.
+        // Discovery may find only some coordinators, whose replies list the others.
         let others = survey.state.nodes(of: .coordinator).filter {
             $0.membership != .left && !asked.contains($0.id)
         }
@@ -107,7 +108,7 @@ struct ClusterSurvey {
             survey = ClusterSurvey(replies, watched: follower.state, isFresh: follower.isFresh)
         }
         survey.superseded = superseded
-        survey.contactProblem = follower.problem
+        survey.contactProblem = follower.contactProblem
         for id in asked { survey.addresses[id] = follower.addresses.address(of: id) }
         return survey
     }

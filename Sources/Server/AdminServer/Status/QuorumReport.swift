@@ -1,3 +1,4 @@
+import AdminAPI
 import ClusterView
 import Core
 import Messages
@@ -74,26 +75,27 @@ struct QuorumReport {
     }
 
     private var diagnosis: [String] {
-        let start =
-            "next: start the missing coordinators on their own disks; if they are running, check "
-            + "the network"
+        let start: String = StatusAdvice.next(
+            "start the missing coordinators on their own disks; if they are running, "
+                + "check the network")
         if responding.isEmpty, !survey.superseded.isEmpty {
             return [
                 "these coordinators are refused, because their catalogue is from before the last "
                     + "restore or recovery: \(names(of: survey.superseded))",
-                "next: put the newer data directories back; or, to go on from this catalogue, stop "
-                    + "all coordinators and run `dstnode recover` on one of them",
+                StatusAdvice.next(
+                    "put the newer data directories back; or, to go on from this catalogue, "
+                        + "stop all coordinators and run `dstnode recover` on one of them"),
             ]
         }
         if responding.isEmpty {
-            let restore =
-                "if all disks are gone but one, run `dstnode recover` on that coordinator; if all "
-                + "are gone, run `dstnode restore` with a backup"
+            let restore: String = StatusAdvice.conditional(
+                "all disks are gone but one, run `dstnode recover` on that coordinator; "
+                    + "if all are gone, run `dstnode restore` with a backup")
             guard missing.isEmpty else { return [start, restore] }
             guard let problem = survey.contactProblem else {
                 return ["this gateway is still looking for the coordinators: try again"]
             }
-            return ["no coordinator answers: \(Self.shortened(problem))", start, restore]
+            return ["no coordinator answers: \(problem.brief)", start, restore]
         }
         let named = survey.replies.compactMap {
             $0.systemGroup.flatMap { NodeID(bytes: $0.leader) }
@@ -101,35 +103,28 @@ struct QuorumReport {
         if let leader = named.first(where: { !responding.contains($0) }) {
             return [
                 "the system range's leader, \(names(of: [leader])), does not answer this gateway",
-                "next: check the network between them",
+                StatusAdvice.next("check the network between them"),
             ]
         }
         guard responding.intersection(voters).count <= voters.count / 2 else {
             return [
                 "the system range has no leader, although a majority of its voters answers",
                 localFaults.isEmpty
-                    ? "next: check the network between the coordinators, and their logs"
-                    : "next: check the disks of those coordinators; an election needs three syncs",
+                    ? StatusAdvice.next(
+                        "check the network between the coordinators, and their logs")
+                    : StatusAdvice.next(
+                        "check the disks of those coordinators; an election needs three syncs"),
             ]
         }
         return [
             "the quorum is lost: the system range has no leader, and needs "
                 + "\(voters.count / 2 + 1) of its \(voters.count) voters",
             start,
-            "if their disks are gone, stop all coordinators and run `dstnode recover` on "
-                + "\(names(of: newestSurvivor)); if no coordinator's disk is left, run "
-                + "`dstnode restore` with a backup",
+            StatusAdvice.conditional(
+                "their disks are gone, stop all coordinators and run `dstnode recover` "
+                    + "on \(names(of: newestSurvivor)); if no coordinator's disk is left, run "
+                    + "`dstnode restore` with a backup"),
         ]
-    }
-
-    /// Drops the socket errors, which repeat each address twice. The gateway's log has them.
-    private static func shortened(_ problem: String) -> String {
-        problem.split(separator: "; ").map { part in
-            part.firstRange(of: ": unreachable (").map {
-                part[..<$0.lowerBound] + " is unreachable"
-            }
-                ?? part
-        }.joined(separator: "; ")
     }
 
     /// The responding coordinator that has committed the most entries.

@@ -74,7 +74,7 @@ package struct ImportService: Sendable {
             return .damaged("the object cannot be migrated: \(reason)")
         }
         switch error {
-        case SourceError.unavailable(let text), SourceError.refused(let text):
+        case SourceError.unavailable(let text), SourceError.refused(let text, _):
             return .source(text)
         // The client's own change has not been attempted, and can be retried.
         case ObjectStoreError.uncertain(let text), ObjectStoreError.invalidBucketState(let text):

@@ -38,7 +38,7 @@ extension ObjectStoreError {
     init(readingThrough error: SourceError) {
         switch error {
         case .notFound, .deleteMarker, .changed: self = .changedAtSource
-        case .unreadable(let why), .unavailable(let why), .refused(let why): self = .source(why)
+        case .unreadable(let why), .unavailable(let why), .refused(let why, _): self = .source(why)
         }
     }
 }

@@ -11,7 +11,13 @@ extension RemoteFault {
     var isLoop: Bool { status == 409 && headers.has(SourceConfiguration.loopHeader) }
 
     /// A cause that affects all requests to the source or to the bucket.
-    func refusal(bucket: String, now: WallTime) -> String? {
+    func refusal(bucket: String, now: WallTime) -> SourceError? {
+        if let text = accessRefusal(now: now) { return .refused(text) }
+        if code == "NoSuchBucket" { return .missingBucket(bucket) }
+        return endpointRefusal.map { .refused($0) }
+    }
+
+    private func accessRefusal(now: WallTime) -> String? {
         if isLoop || code == S3ErrorCode.migrationLoop.rawValue {
             return "the source is this cluster itself: give --from an address of the old store"
         }
@@ -22,7 +28,10 @@ extension RemoteFault {
             return "the clocks of the source and the gateway differ \(skew ?? "too much"): "
                 + "synchronize them"
         }
-        if code == "NoSuchBucket" { return SourceBucket.absence(of: bucket) }
+        return nil
+    }
+
+    private var endpointRefusal: String? {
         if code == "AuthorizationHeaderMalformed" || code == "InvalidRegion" {
             return "the source does not accept the region or the form of the access key "
                 + "(\(code)): check --source-region and SOURCE_ACCESS_KEY"

@@ -155,7 +155,7 @@ final class SourceConnection: Sendable {
             return try await attempt(request, mayMove: false, receive: receive)
         }
         if let refusal = fault.refusal(bucket: request.bucket, now: SystemClocks().wall) {
-            throw SourceError.refused(refusal)
+            throw refusal
         }
         // A HEAD has no document that would say NotImplemented.
         if fault.isTransient, fault.status != 501 || request.method == .get {

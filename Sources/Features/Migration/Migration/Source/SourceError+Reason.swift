@@ -7,7 +7,7 @@ extension SourceError {
         case .notFound: "the source has no such key or version"
         case .deleteMarker: "it is a delete marker at the source"
         case .changed: "it has changed at the source"
-        case .unreadable(let text), .unavailable(let text), .refused(let text): text
+        case .unreadable(let text), .unavailable(let text), .refused(let text, _): text
         }
     }
 }

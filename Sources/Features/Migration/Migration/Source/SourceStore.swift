@@ -12,7 +12,8 @@ package struct SourceBucket: Equatable, Sendable {
         self.created = created
     }
 
-    /// The text of the refusal when the source confirms that it has no such bucket.
+    /// The text of the refusal when the source confirms that it has no such bucket. It is part of
+    /// the stored format: released nodes record it as a bucket's problem, and match it there.
     package static func absence(of bucket: String) -> String {
         "the source has no bucket \(bucket.printable)"
     }
@@ -73,8 +74,8 @@ package protocol SourceStore: Sendable {
     /// Sorted by name.
     func buckets() async throws(SourceError) -> [SourceBucket]
 
-    /// Throws unless the bucket can be read: `refused` with ``SourceBucket/absence(of:)`` if the
-    /// store has no such bucket.
+    /// Throws unless the bucket can be read: ``SourceError/missingBucket(_:)`` if the store has no
+    /// such bucket.
     func check(bucket: String) async throws(SourceError)
 
     /// The body that S3 returns for a subresource of a bucket, or for an object's `acl`.

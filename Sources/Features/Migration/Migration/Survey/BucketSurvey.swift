@@ -46,7 +46,7 @@ package struct BucketSurvey: Sendable {
                 page.omissions += part.omissions.filter { !page.omissions.contains($0) }
             }
             page.next = try next?.text()
-        } catch SourceError.refused(let reason), SourceError.unreadable(let reason) {
+        } catch SourceError.refused(let reason, _), SourceError.unreadable(let reason) {
             page.refusal = reason
         }
         if page.next == nil, let bucket { page.quotaLeft = try await quotaLeft(in: bucket) }

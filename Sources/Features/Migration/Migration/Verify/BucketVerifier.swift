@@ -74,7 +74,7 @@ package struct BucketVerifier: Sendable {
                 page.differences.append(finding(.missing, text))
             }
             page.next = try SliceCursor(plain: .init()).text()
-        } catch SourceError.refused(let reason), SourceError.unreadable(let reason) {
+        } catch SourceError.refused(let reason, _), SourceError.unreadable(let reason) {
             page.differences.append(finding(.notCompared, "cannot be compared: \(reason)"))
         }
         return page

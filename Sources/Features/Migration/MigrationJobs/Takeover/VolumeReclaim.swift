@@ -130,7 +130,7 @@ final class VolumeReclaim: Sendable {
             } catch ObjectStoreError.invalidBucketState {
                 // The migration has just finished.
                 try await reclaim(name, run, mode)
-            } catch SourceError.unreadable(let reason), SourceError.refused(let reason) {
+            } catch SourceError.unreadable(let reason), SourceError.refused(let reason, _) {
                 keep(name, because: reason)
             }
         case .reportKeptMetadata:
@@ -187,7 +187,8 @@ final class VolumeReclaim: Sendable {
         var isWhole = record.buckets.contains(name) && !record.incomplete.contains(name)
         if let target, !isActive, isWhole {
             // The bucket may have been restored from a backup that was created during the copy.
-            let settings = try await ImportService(context.objects).importSettings(of: target.bucket.id)
+            let settings = try await ImportService(context.objects).importSettings(
+                of: target.bucket.id)
             isWhole = settings.pastMigration.finishedMs != 0
         }
         let files = Files(

@@ -1,5 +1,6 @@
 import Core
 import Delivery
+import HTTPTransport
 import NIOPosix
 import NIOSSL
 
@@ -33,19 +34,18 @@ actor BrokerSink<Publisher: BrokerPublisher>: EventSink {
         let failure = await withConnection { connection, session in
             try await publisher.publish(messages, on: &connection, session, outcomes: &outcomes)
         }
-        return outcomes.map { $0 ?? .failed(failure ?? "the server sent no acknowledgement") }
+        return outcomes.map {
+            $0 ?? .failed(failure?.reason ?? "the server sent no acknowledgement")
+        }
     }
 
     func probe() async -> String? {
-        guard let reason = await withConnection({ try await publisher.probe(&$0, $1) }) else {
+        guard let failure = await withConnection({ try await publisher.probe(&$0, $1) }) else {
             return nil
         }
         // A server that refuses the handshake may close the connection before its alert is read.
-        guard
-            ["closed the connection", "reset by peer", "broken pipe"].contains(
-                where: reason.hasSuffix)
-        else { return reason }
-        return reason + "; it may require "
+        guard failure.cause == .closed else { return failure.reason }
+        return failure.reason + "; it may require "
             + (tls == nil ? "TLS" : "a TLS client certificate that it trusts")
     }
 
@@ -62,9 +62,9 @@ actor BrokerSink<Publisher: BrokerPublisher>: EventSink {
     private func withConnection(
         _ body:
             nonisolated(nonsending) (inout BrokerConnection, Publisher.Session) async throws -> Void
-    ) async -> String? {
+    ) async -> SinkFailure? {
         var link: Link
-        do { link = try await take() } catch { return error.reason }
+        do { link = try await take() } catch { return error }
         link.connection.close(after: settings.timeout, because: settings.timedOut)
         do {
             try await body(&link.connection, link.session)
@@ -72,7 +72,7 @@ actor BrokerSink<Publisher: BrokerPublisher>: EventSink {
             link.connection.close()
             // After a failover the name leads to another server, and these do not.
             closeIdle()
-            return demote(link.connection.server, after: error).reason
+            return demote(link.connection.server, after: error)
         }
         if isClosed || Task.isCancelled || idle.count >= concurrencyMax {
             link.connection.close()
@@ -99,7 +99,8 @@ actor BrokerSink<Publisher: BrokerPublisher>: EventSink {
 
     private func demote(_ server: HostPort, after error: any Error) -> SinkFailure {
         servers = servers.filter { $0 != server } + [server]
-        return SinkFailure("\(server): \(SinkFailure(describing: error).reason)")
+        let failure: SinkFailure = SinkFailure(describing: error)
+        return SinkFailure("\(server): \(failure.reason)", cause: failure.cause)
     }
 
     private func connect(to server: HostPort) async throws -> Link {
