@@ -6,6 +6,9 @@ package enum CatalogueDetail {
     /// With `invalidBucketState`: an import has a version that the bucket cannot hold yet.
     package static let neverVersioned: String = "the bucket has never been versioned"
 
+    /// With `tooMany`: the cluster's space for documents is used up.
+    package static let documentsFull: String = "bytes in policies and bucket settings"
+
     /// Names the part for which the completion of a multipart upload is refused.
     package static func part(_ number: UInt32) -> String { "part \(number)" }
 

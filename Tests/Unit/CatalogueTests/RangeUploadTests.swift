@@ -39,6 +39,7 @@ struct RangeUploadTests {
     @Test func `failure details keep the texts that released gateways match`() {
         #expect(CatalogueDetail.part(7) == "part 7")
         #expect(CatalogueDetail.partNumber(in: "part 7") == 7)
+        #expect(CatalogueDetail.documentsFull == "bytes in policies and bucket settings")
         #expect(CatalogueDetail.neverVersioned == "the bucket has never been versioned")
     }
 

@@ -26,6 +26,7 @@ package final class ModelCatalogue: CatalogueDoor {
     struct State: Sendable {
         var buckets: [String: ProtoBucket] = [:]
         var bucketsMax = Int.max
+        var limitDetail = "buckets"
         var fenced: Set<UInt64> = []
         var confirmed: Set<UInt64> = []
         var contents: [UInt64: ModelBucket] = [:]
@@ -123,6 +124,7 @@ package final class ModelCatalogue: CatalogueDoor {
                 }
                 guard state.buckets.count < state.bucketsMax else {
                     result.failure = .tooMany
+                    result.detail = state.limitDetail
                     return result
                 }
                 let bucket = ProtoBucket.with {

@@ -102,6 +102,11 @@ import Testing
         await #expect(throws: ObjectStoreError.tooManyBuckets) {
             try await world.service.createBucket("three", owner: "root")
         }
+        world.catalogue.state.withLock { $0.limitDetail = CatalogueDetail.documentsFull }
+        let full = await #expect(throws: ObjectStoreError.self) {
+            try await world.service.createBucket("three", owner: "root")
+        }
+        #expect("\(full as Any)".contains("space for bucket policies"))
         let found = try await world.service.bucket("two")
         #expect(found.name == "two" && found.owner == "root")
         let page = try await world.service.listBuckets(limit: 1)

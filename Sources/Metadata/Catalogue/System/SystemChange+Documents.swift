@@ -9,7 +9,7 @@ extension SystemChange {
     /// Whether the tables of users and documents exist.
     var hasDocuments: Bool { writer.rules >= FeatureVersion.recovery }
 
-    var documentsFull: [UInt8] { result(.tooMany, "bytes in policies and bucket settings") }
+    var documentsFull: [UInt8] { result(.tooMany, CatalogueDetail.documentsFull) }
 
     func hasSpace(forDocumentBytes added: Int) -> Bool {
         added <= 0
