@@ -418,7 +418,8 @@ package nonisolated struct ProtoDamagedObject: Sendable {
   fileprivate var _address: ProtoBodyAddress? = nil
 }
 
-/// Has no effect unless the body still contains the witness.
+/// Has no effect unless the body still contains `witness`, the chunk or inline body that it
+/// concerns.
 package nonisolated struct ProtoFinding: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -789,7 +789,7 @@ package nonisolated struct ProtoReplicationScan: Sendable {
   package init() {}
 }
 
-/// What changes seldom.
+/// The part of a consumer's state that seldom changes.
 package nonisolated struct ProtoConsumerProgress: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// What gateways and coordinators ask of storage nodes, and storage nodes of each other.
+/// Requests to storage nodes, from gateways, coordinators and other storage nodes.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -42,7 +42,7 @@ package nonisolated enum ProtoChunkStatus: SwiftProtobuf.Enum, Swift.CaseIterabl
   /// partition moving, or not this node's by its newer map: refresh
   case staleEpoch // = 5
 
-  /// a tombstone stands in the way
+  /// the chunk has a tombstone
   case deleted // = 6
 
   /// refuses writes
@@ -166,8 +166,8 @@ package nonisolated struct ProtoFragmentInfo: Sendable {
   package init() {}
 }
 
-/// chunk.write: followed by `bytes` raw bytes on the stream, in sealed blocks. Acknowledged when on
-/// stable storage. Writing the same chunk again with the same bytes is acknowledged.
+/// chunk.write: followed by `bytes` raw bytes on the stream, in encrypted blocks. Acknowledged when
+/// on stable storage. Writing the same chunk again with the same bytes is acknowledged.
 package nonisolated struct ProtoWriteChunkRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -175,10 +175,10 @@ package nonisolated struct ProtoWriteChunkRequest: Sendable {
 
   package var chunk: Data = Data()
 
-  /// sealed bytes
+  /// encrypted bytes
   package var bytes: UInt32 = 0
 
-  /// sealed owner record
+  /// encrypted owner record
   package var owner: Data = Data()
 
   /// of the sender's map
@@ -269,7 +269,7 @@ package nonisolated struct ProtoReadChunkReply: Sendable {
 
   package var detail: String = String()
 
-  /// sealed bytes of the whole chunk
+  /// encrypted bytes of the whole chunk
   package var chunkBytes: UInt32 = 0
 
   /// only if the whole chunk was asked for
@@ -301,7 +301,7 @@ package nonisolated struct ProtoReadChunkReply: Sendable {
   fileprivate var _fragment: ProtoFragmentInfo? = nil
 }
 
-/// chunk.delete: tombstones, also for chunks that are not there.
+/// chunk.delete: writes tombstones, also for chunks that the node does not have.
 package nonisolated struct ProtoDeleteChunksRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -341,7 +341,7 @@ package nonisolated struct ProtoListChunksRequest: Sendable {
   /// 1...10,000
   package var limit: UInt32 = 0
 
-  /// Answer only once the node's map is at this epoch or above and writes that began under an
+  /// The node responds only once its map is at this epoch or above, and writes that began under an
   /// older one have ended; else STALE_EPOCH.
   package var atEpoch: UInt64 = 0
 
@@ -368,7 +368,8 @@ package nonisolated struct ProtoListChunksReply: Sendable {
   package init() {}
 }
 
-/// chunk.pull: copy these chunks here from other nodes; answers when on stable storage.
+/// chunk.pull: the receiver copies these chunks from other nodes, and responds when they are on
+/// stable storage.
 package nonisolated struct ProtoPullChunksRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -397,7 +398,7 @@ package nonisolated struct ProtoPullChunksReply: Sendable {
 
   package var detail: String = String()
 
-  /// chunks that no source could give
+  /// chunks that no source could supply
   package var failed: [Data] = []
 
   /// chunks of which a good copy was here before
@@ -408,8 +409,8 @@ package nonisolated struct ProtoPullChunksReply: Sendable {
   package init() {}
 }
 
-/// partition.pull: bring the whole partition here: list on every source that answers, pull what is
-/// missing. Answers when nothing is missing any more.
+/// partition.pull: the receiver lists the partition on every source that responds, and copies the
+/// chunks that it lacks. It responds when none is missing any more.
 package nonisolated struct ProtoPullPartitionRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -440,10 +441,10 @@ package nonisolated struct ProtoPullPartitionReply: Sendable {
 
   package var bytesCopied: UInt64 = 0
 
-  /// sources that could not be asked
+  /// sources that did not respond
   package var unreachable: [Data] = []
 
-  /// chunks listed somewhere that no source could give (at most 100)
+  /// listed chunks that no source could supply (at most 100)
   package var failed: [Data] = []
 
   /// all of those; 0 from release 0.1.0
@@ -486,7 +487,7 @@ package nonisolated struct ProtoProbePoolReply: Sendable {
   package init() {}
 }
 
-/// chunk.probe: what the index says of these chunks; no chunk is read. Not in release 0.1.0.
+/// chunk.probe: looks these chunks up in the index; no chunk is read. Not in release 0.1.0.
 package nonisolated struct ProtoProbeChunksRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -314,7 +314,7 @@ package nonisolated enum ProtoReplicationStatus: SwiftProtobuf.Enum, Swift.CaseI
 
 }
 
-/// A data key sealed under the cluster's key-encryption key (AES-256-GCM).
+/// A data key encrypted under the cluster's key-encryption key (AES-256-GCM).
 package nonisolated struct ProtoWrappedKey: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -376,7 +376,7 @@ package nonisolated struct ProtoInlineBody: Sendable {
   /// Clears the value of `key`. Subsequent reads from it will return its default value.
   package mutating func clearKey() {self._key = nil}
 
-  /// one sealed block; empty for an empty object
+  /// one encrypted block; empty for an empty object
   package var sealed: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -386,8 +386,8 @@ package nonisolated struct ProtoInlineBody: Sendable {
   fileprivate var _key: ProtoWrappedKey? = nil
 }
 
-/// Chunks in order, all sealed with one key. The nonce of block i of chunk j is 128 * j + i, as 12
-/// big-endian bytes, even if earlier chunks have fewer than 128 blocks.
+/// Chunks in order, all encrypted with one key. The nonce of block i of chunk j is 128 * j + i, as
+/// 12 big-endian bytes, even if earlier chunks have fewer than 128 blocks.
 package nonisolated struct ProtoChunkedBody: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

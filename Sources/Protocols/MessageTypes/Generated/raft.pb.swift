@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// What the members of Raft groups say to each other.
+/// The messages between the members of Raft groups.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -27,8 +27,8 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
-/// raft, one way: everything one node has to say to another at one time, for all groups. Sender and
-/// receiver are those of the connection.
+/// raft, one way: all pending messages from one node to another, for all groups. Sender and receiver
+/// are those of the connection.
 package nonisolated struct ProtoRaftBatch: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -303,7 +303,7 @@ package nonisolated struct ProtoRaftTimeoutNow: Sendable {
   package init() {}
 }
 
-/// What a snapshot stands for.
+/// The log position and the membership that a snapshot represents.
 package nonisolated struct ProtoRaftMark: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// Commands to and questions of one range of the object index.
+/// Commands and queries of one range of the object index.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -50,7 +50,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
   /// a limit on rows is reached
   case tooMany // = 15
 
-  /// born before the sweep's fence: may be gone already
+  /// created before the sweep fence: may be deleted
   case chunkTooOld // = 16
   case noSuchJoinToken // = 17
 
@@ -233,7 +233,7 @@ package nonisolated struct ProtoPrecondition: Sendable {
   fileprivate var _expected: ProtoExpectedVersion? = nil
 }
 
-/// A copy that was not acknowledged; its repair is queued by the commit that names the chunk.
+/// A copy that was not acknowledged. The command that references the chunk queues its repair.
 package nonisolated struct ProtoMissingCopy: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -683,8 +683,8 @@ package nonisolated struct ProtoFenceBucket: Sendable {
   package init() {}
 }
 
-/// The system range has removed the bucket: the fence needs no more attention (it stays for ever;
-/// bucket ids are never reused).
+/// The system range has removed the bucket, so ListFences omits it. The fence stays permanently;
+/// bucket ids are never reused.
 package nonisolated struct ProtoConfirmFence: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -737,8 +737,8 @@ package nonisolated struct ProtoRepairDone: Sendable {
   package init() {}
 }
 
-/// Chunks born before this second are refused to whoever would name them from now on, so that those
-/// that nothing names by then can be swept. It only ever rises.
+/// From now on, no command can reference a chunk created before this second, so the sweep can delete
+/// those that are unreferenced. The fence only rises.
 package nonisolated struct ProtoRaiseSweepFence: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -900,8 +900,8 @@ package nonisolated struct ProtoSetObjectAccess: @unchecked Sendable {
   fileprivate var _storage = _StorageClass.defaultInstance
 }
 
-/// From the next command on this version of the rules is in force, unless a newer one is; see
-/// Catalogue.docc. For the system range as well.
+/// Activates this feature version from the next command on, unless a newer one is active; see
+/// Catalogue.docc. Also a command of the system range.
 package nonisolated struct ProtoRaiseRules: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -1481,7 +1481,7 @@ package nonisolated struct ProtoRangeResult: @unchecked Sendable {
     set {_uniqueStorage()._failure = newValue}
   }
 
-  /// for people: the part, the key …
+  /// for messages: the part, the key …
   package var detail: String {
     get {_storage._detail}
     set {_uniqueStorage()._detail = newValue}
@@ -1503,7 +1503,7 @@ package nonisolated struct ProtoRangeResult: @unchecked Sendable {
     set {_uniqueStorage()._deletedCount = newValue}
   }
 
-  /// COMMAND_TOO_OLD: what is as new as this is new to the ledger
+  /// COMMAND_TOO_OLD: the earliest time that the ledger accepts
   package var forgottenBeforeMs: Int64 {
     get {_storage._forgottenBeforeMs}
     set {_uniqueStorage()._forgottenBeforeMs = newValue}
@@ -1907,7 +1907,7 @@ package nonisolated struct ProtoGarbageRow: Sendable {
   /// instead of chunks: some parts of an upload, a bounded batch whose
   package var upload: Data = Data()
 
-  /// chunks are in `chunks`; answer with GarbagePartsDone up to here
+  /// chunks are in `chunks`; report GarbagePartsDone up to here
   package var upToPart: UInt32 = 0
 
   /// …and with GarbageDone when this is set
@@ -1928,7 +1928,7 @@ package nonisolated struct ProtoGarbageList: Sendable {
   /// of the whole queue; 0 where it is empty
   package var newestRow: UInt64 = 0
 
-  /// the sweep's fence as the answer saw it
+  /// the sweep fence in the state that was read
   package var fenceS: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2007,7 +2007,7 @@ package nonisolated struct ProtoFenceList: Sendable {
   package init() {}
 }
 
-/// Which of these chunks nothing in this range names: no object, no part, not the garbage queue.
+/// Which of these chunks no object, part or garbage row of this range references.
 package nonisolated struct ProtoFindUnnamed: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -2016,7 +2016,8 @@ package nonisolated struct ProtoFindUnnamed: Sendable {
   /// at most 1,000
   package var chunks: [Data] = []
 
-  /// Also judge chunks born after the sweep fence. They may yet be named: never delete by this.
+  /// Also considers chunks created after the sweep fence. They may yet be referenced, so the result
+  /// must never be used for deletion.
   package var ignoresFence: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2029,10 +2030,10 @@ package nonisolated struct ProtoUnnamedChunks: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// the sweep's fence as the answer saw it
+  /// the sweep fence in the state that was read
   package var fenceS: UInt32 = 0
 
-  /// of those asked for, born before the fence
+  /// of those asked for, created before the fence
   package var chunks: [Data] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2040,7 +2041,7 @@ package nonisolated struct ProtoUnnamedChunks: Sendable {
   package init() {}
 }
 
-/// Uploads under way to which nothing was added since a time: neither a part nor they themselves.
+/// Uploads in progress that began before `idle_since_ms`, and have had no new part since.
 package nonisolated struct ProtoListStaleUploads: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -2085,7 +2086,7 @@ package nonisolated struct ProtoStaleUploadList: Sendable {
   /// Clears the value of `last`. Subsequent reads from it will return its default value.
   package mutating func clearLast() {self._last = nil}
 
-  /// the sweep's fence as the answer saw it
+  /// the sweep fence in the state that was read
   package var fenceS: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()

@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// What nodes say to coordinators: commands, questions, heartbeats, the watch.
+/// Requests from nodes to coordinators: commands, queries, heartbeats and the watch.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -100,7 +100,7 @@ package nonisolated enum ProtoNodeState: SwiftProtobuf.Enum, Swift.CaseIterable 
   /// for 10 s
   case down // = 3
 
-  /// has said that it stops; not heard since
+  /// sent a shutdown notice, and no heartbeat since
   case stopped // = 4
   case UNRECOGNIZED(Int)
 
@@ -218,9 +218,9 @@ package nonisolated struct ProtoQueryReply: Sendable {
   package init() {}
 }
 
-/// catalogue.sweep: a storage node asks the leader of one range which of these chunks nothing in it
-/// names. Only chunks born before the range's fence are judged; the fence is raised to SWEEP_AGE
-/// before the earlier of the two clocks first.
+/// catalogue.sweep: a storage node asks the leader of one range which of these chunks are
+/// unreferenced there. Only chunks created before the range's sweep fence are considered. The leader
+/// first raises the fence to SWEEP_AGE before the earlier of the two clocks.
 package nonisolated struct ProtoSweepRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -228,7 +228,7 @@ package nonisolated struct ProtoSweepRequest: Sendable {
 
   package var range: UInt32 = 0
 
-  /// the asker's clock
+  /// the sender's clock
   package var timeMs: Int64 = 0
 
   /// at most 1,000; none: for the fence alone
@@ -295,14 +295,14 @@ package nonisolated struct ProtoNodeLiveness: Sendable {
   /// stopping, read-only or full
   package var refusesWrites: Bool = false
 
-  /// This leader has heard the node itself. Else, shortly after an election, it knows nothing of its
-  /// disk: what the leader before it said goes on to hold.
+  /// This leader has received a heartbeat from the node. If not, as shortly after an election, it
+  /// knows nothing of the node's disk, and the previous leader's values still apply.
   package var isHeard: Bool = false
 
-  /// a coordinator that lacks much of what others have committed
+  /// a coordinator that is far behind the committed log
   package var isBehind: Bool = false
 
-  /// a coordinator whose disk has too little room for more objects
+  /// a coordinator with too little free space for more objects
   package var isShortOfRoom: Bool = false
 
   /// a coordinator that is close to that: gateways store nothing inline
@@ -367,7 +367,7 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
     set {_uniqueStorage()._problems = newValue}
   }
 
-  /// its machine is about to go: DRAINING, where that can be done
+  /// its machine is being terminated: DRAINING, if possible
   package var wantsDrain: Bool {
     get {_storage._wantsDrain}
     set {_uniqueStorage()._wantsDrain = newValue}
@@ -379,7 +379,7 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
     set {_uniqueStorage()._isBehind = newValue}
   }
 
-  /// its machine was about to go, and stays: MEMBER again
+  /// the termination did not happen: MEMBER again
   package var isBack: Bool {
     get {_storage._isBack}
     set {_uniqueStorage()._isBack = newValue}
@@ -551,7 +551,7 @@ package nonisolated struct ProtoCatalogueMark: Sendable {
   package init() {}
 }
 
-/// cluster.watch, answered by the system leader at once where there is something new, else within
+/// cluster.watch: a long poll. The system leader responds at once if there is a change, else within
 /// `wait_ms`.
 package nonisolated struct ProtoWatchRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -1032,7 +1032,7 @@ package nonisolated struct ProtoStatusReply: @unchecked Sendable {
   fileprivate var _storage = _StorageClass.defaultInstance
 }
 
-/// What heartbeats tell the leader and the watch does not carry.
+/// Values that heartbeats report to the leader and the watch does not carry.
 package nonisolated struct ProtoNodeDetail: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// What nodes say to each other before anything else: the payload of the HELLO frame.
+/// The handshake between two nodes: the payload of the HELLO frame.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -49,7 +49,7 @@ package nonisolated struct ProtoHello: Sendable {
   /// 1 control, 2 bulk
   package var lane: UInt32 = 0
 
-  /// version of the program, for people
+  /// version of the binary, for display
   package var program: String = String()
 
   /// bytes that may be sent on a new stream before credit comes

@@ -36,7 +36,7 @@ package nonisolated enum ProtoFormationPhase: SwiftProtobuf.Enum, Swift.CaseIter
   /// has proposed, may still withdraw
   case proposing // = 2
 
-  /// has accepted somebody's proposal
+  /// has accepted another coordinator's proposal
   case accepted // = 3
   case formed // = 4
   case UNRECOGNIZED(Int)
@@ -98,7 +98,7 @@ package nonisolated struct ProtoFormationMember: Sendable {
   package init() {}
 }
 
-/// Everything the members must agree on for ever.
+/// The values that the members must agree on permanently.
 package nonisolated struct ProtoFormationProposal: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -198,7 +198,7 @@ package nonisolated struct ProtoProbeReply: @unchecked Sendable {
   /// Clears the value of `proposal`. Subsequent reads from it will return its default value.
   package mutating func clearProposal() {_uniqueStorage()._proposal = nil}
 
-  /// proposals of this node that it has taken back (the last few)
+  /// proposals of this node that it has withdrawn (the last few)
   package var withdrawn: [Data] {
     get {_storage._withdrawn}
     set {_uniqueStorage()._withdrawn = newValue}
@@ -265,7 +265,7 @@ package nonisolated struct ProtoProposalReply: Sendable {
 
   package var phase: ProtoFormationPhase = .unknown
 
-  /// what stands in the way
+  /// the conflicting proposal
   package var proposal: ProtoFormationProposal {
     get {_proposal ?? ProtoFormationProposal()}
     set {_proposal = newValue}
@@ -318,7 +318,7 @@ package nonisolated struct ProtoDecisionReply: Sendable {
   package init() {}
 }
 
-/// formation.withdraw: the proposer has taken the proposal back.
+/// formation.withdraw: the proposer has withdrawn the proposal.
 package nonisolated struct ProtoWithdrawalRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

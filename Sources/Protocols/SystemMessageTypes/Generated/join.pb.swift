@@ -101,7 +101,7 @@ package nonisolated struct ProtoCertificateReply: Sendable {
   /// Why there is no certificate, for the operator of either side; empty otherwise.
   package var refusal: String = String()
 
-  /// Asking again changes nothing until a person does something.
+  /// A retry cannot succeed until an operator acts.
   package var isFinal: Bool = false
 
   /// Ask there instead, if this is not empty: host:port of the system range's leader.
@@ -116,7 +116,7 @@ package nonisolated struct ProtoCertificateReply: Sendable {
   /// ClusterID
   package var cluster: Data = Data()
 
-  /// Gateways: what the secrets of access keys are sealed with, the current one first.
+  /// For gateways: the keys that encrypt the secrets of access keys, the current one first.
   package var sealKeys: [Data] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()

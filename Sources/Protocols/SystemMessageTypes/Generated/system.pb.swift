@@ -69,7 +69,7 @@ package nonisolated enum ProtoRole: SwiftProtobuf.Enum, Swift.CaseIterable {
 
 }
 
-/// What is decided about a node for ever; how it is doing just now is NodeLiveness.
+/// A node's durable status in the cluster. Its current health is in NodeLiveness.
 package nonisolated enum ProtoMembership: SwiftProtobuf.Enum, Swift.CaseIterable {
   package typealias RawValue = Int
   case unknown // = 0
@@ -78,7 +78,7 @@ package nonisolated enum ProtoMembership: SwiftProtobuf.Enum, Swift.CaseIterable
   /// gets nothing new; its partitions move away
   case draining // = 2
 
-  /// gone longer than REPAIR_DELAY: left out of the map; may come back
+  /// down longer than REPAIR_DELAY: left out of the map; may rejoin
   case lost // = 3
 
   /// removed: its certificate is refused
@@ -396,7 +396,7 @@ package nonisolated struct ProtoNode: Sendable {
   /// NodeID
   package var id: Data = Data()
 
-  /// NODE_ID: for people
+  /// the node name (NODE_ID)
   package var label: String = String()
 
   package var role: ProtoRole = .unknown
@@ -413,14 +413,14 @@ package nonisolated struct ProtoNode: Sendable {
 
   package var joinedMs: Int64 = 0
 
-  /// of the program
+  /// of the binary
   package var version: String = String()
 
   /// The newest feature version that the binary supports. 0: a coordinator that has not reported
   /// yet (1), or another role of release 0.1.0 (2).
   package var rules: UInt32 = 0
 
-  /// Lost nodes: it drained, and goes on with that when it is back. Since version 2 of the rules.
+  /// A lost node that was draining, and resumes the drain when it rejoins. Since feature version 2.
   package var wasDraining: Bool = false
 
   /// Coordinators: since when all nodes have supported the next feature version; 0: they do not.
@@ -658,7 +658,8 @@ package nonisolated struct ProtoAccessKey: Sendable {
 
   package var id: String = String()
 
-  /// The secret sealed under a key derived from the cluster secret: nonce (12) ‖ ciphertext ‖ tag.
+  /// The secret, encrypted under a key derived from the cluster secret: nonce (12) ‖ ciphertext ‖
+  /// tag.
   package var sealedSecret: Data = Data()
 
   package var isEnabled: Bool = false
@@ -710,7 +711,7 @@ package nonisolated struct ProtoJoinToken: Sendable {
   /// 8 bytes
   package var id: Data = Data()
 
-  /// SHA-256 of the secret, which nobody but its holders knows
+  /// SHA-256 of the secret, which the cluster does not store
   package var secretHash: Data = Data()
 
   /// storage or gateway
@@ -1246,7 +1247,7 @@ package nonisolated struct ProtoHold: Sendable {
 
   package var setMs: Int64 = 0
 
-  /// The last release. It accepts the loss of unreferenced chunks born before it, so the sweep
+  /// The last release. It accepts the loss of unreferenced chunks created before it, so the sweep
   /// brake does not count them.
   package var releasedMs: Int64 = 0
 
@@ -1280,7 +1281,7 @@ package nonisolated struct ProtoReleaseHold: Sendable {
   package init() {}
 }
 
-/// The catalogue goes on from an older state: sets the hold, and moves revision and epoch to
+/// The cluster continues from an older catalogue: sets the hold, and moves revision and epoch to
 /// `timeline` or beyond, so that every follower reloads. No effect unless `timeline` is higher.
 package nonisolated struct ProtoBeginTimeline: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -2626,7 +2627,7 @@ package nonisolated struct ProtoChanges: @unchecked Sendable {
     set {_uniqueStorage()._revision = newValue}
   }
 
-  /// forget what you had
+  /// replaces the receiver's whole state
   package var isFull: Bool {
     get {_storage._isFull}
     set {_uniqueStorage()._isFull = newValue}
