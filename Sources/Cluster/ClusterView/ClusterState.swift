@@ -17,7 +17,7 @@ package struct ClusterState: PartitionMap, Sendable {
         package let membership: ProtoMembership
         package let version: String
         /// The newest feature version that its binary supports.
-        package let rules: Int
+        package let featureVersionMax: Int
         /// The node was marked lost while draining. It resumes the drain when it rejoins.
         package let wasDraining: Bool
         /// When the node first registered, in milliseconds since 1970.
@@ -336,7 +336,9 @@ extension ClusterState.Node {
             id: id, label: message.label, role: role, address: message.address,
             zone: message.zone, capacityBytes: message.capacityBytes,
             membership: message.membership, version: message.version,
-            rules: max(role == .coordinator ? 1 : FeatureVersion.firstRelease, Int(message.rules)),
+            featureVersionMax: max(
+                role == .coordinator ? 1 : FeatureVersion.firstRelease,
+                Int(message.featureVersionMax)),
             wasDraining: message.wasDraining, joinedMilliseconds: message.joinedMs,
             upgradeReadyMilliseconds: message.upgradeReadyMs, machine: message.machine,
             disk: message.disk)

@@ -20,8 +20,8 @@ package protocol CatalogueStore: AnyObject, Sendable {
     /// The last index that survives a power cut. The log may be truncated up to here.
     var durableIndex: UInt64 { get }
 
-    /// The active feature version (``CatalogueRules``) in the applied state; 1 at first.
-    var rules: Int { get }
+    /// The active feature version (``SupportedFeatureVersions``) in the applied state; 1 at first.
+    var featureVersion: Int { get }
 
     /// The change log's revision in the applied state; 0 without a change log.
     var changeRevision: UInt64 { get }
@@ -152,7 +152,7 @@ package enum CatalogueError: Error, Equatable {
     case unknownSchema(path: String, found: Int, known: Int)
     /// A feature version that this binary does not support is active, or an entry would activate
     /// it. Nothing was changed; the process exits and reports that it needs an upgrade.
-    case unknownRules(path: String, found: Int, known: Int)
+    case unsupportedFeatureVersion(path: String, found: Int, known: Int)
     /// The file belongs to another range, or is not a catalogue file. The process refuses to start.
     case foreign(path: String, detail: String)
     /// The log does not continue where the file ends. The replica's data is removed and fetched

@@ -10,7 +10,7 @@ enum CommandVersions {
         switch kind {
         case .initialize, .putNode, .setMembership, .createBucket, .deleteBucket, .putAccessKey,
             .setAccessKeyEnabled, .deleteAccessKey, .changePartitions, .putJoinToken,
-            .revokeJoinToken, .raiseRules:
+            .revokeJoinToken, .raiseFeatureVersion:
             1
         case .controlConversion, .changeIam, .setAccountLimits: FeatureVersion.interoperability
         case .putTarget, .deleteTarget, .acquireTarget, .renewTarget:
@@ -36,7 +36,7 @@ enum CommandVersions {
         switch kind {
         case .putObject, .deleteObjects, .createUpload, .putPart, .completeUpload, .abortUpload,
             .fenceBucket, .confirmFence, .garbageDone, .garbagePartsDone, .repairDone,
-            .raiseSweepFence, .replaceHead, .raiseRules:
+            .raiseSweepFence, .replaceHead, .raiseFeatureVersion:
             1
         case .restoreBucket: FeatureVersion.interoperability
         case .pinGarbage, .unpinGarbage, .digestSpan, .recordFindings, .finishCensus,

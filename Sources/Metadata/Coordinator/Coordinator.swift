@@ -27,7 +27,7 @@ package final class Coordinator: Service {
         package var sealKeys: [[UInt8]] = []
         /// The feature versions that this binary supports. The ranges' stores must be opened with
         /// the same value.
-        package var rules = CatalogueRules.current
+        package var supportedVersions = SupportedFeatureVersions.current
         /// The event loops that serve this node. `nil` turns stall detection off: a simulation runs
         /// all nodes on one thread.
         package var eventLoops: (any EventLoopGroup)?
@@ -133,7 +133,7 @@ package final class Coordinator: Service {
             seeds: {
                 let found = await seeds()
                 return found.contains(own) ? found : found + [own]
-            }, featureVersion: configuration.rules.newest)
+            }, featureVersion: configuration.supportedVersions.newest)
         probes = CoordinatorProbes(me: configuration.me.node, pool: base.pool, follower: follower)
         adoptIncarnation(of: formation.formedAtStart)
         base.server.setRoutes(formationRoutes)
@@ -339,7 +339,7 @@ package final class Coordinator: Service {
         report.refusesWrites = isDeparting.load(ordering: .relaxed)
         let consensus = running.withLock { $0 }
         report.omitsMachine =
-            max(consensus?.rules(of: .system) ?? 0, follower.state.featureVersion)
+            max(consensus?.featureVersion(of: .system) ?? 0, follower.state.featureVersion)
             < FeatureVersion.interoperability
         report.isBehind = consensus?.isBehind ?? true
         if consensus?.isLogSlow == true {
@@ -434,7 +434,7 @@ extension ProtoNode {
             $0.disk = configuration.disk
             $0.membership = .member
             $0.version = configuration.version
-            $0.rules = UInt32(configuration.rules.newest)
+            $0.featureVersionMax = UInt32(configuration.supportedVersions.newest)
         }
     }
 }

@@ -39,7 +39,7 @@ struct CoordinatorServices: Sendable {
         heartbeats = HeartbeatService(context, nodes: keeper)
         upgrade = UpgradeController(
             consensus: consensus, mirror: mirror, nodes: keeper, client: context.client,
-            newest: configuration.rules.newest,
+            newest: configuration.supportedVersions.newest,
             waitMilliseconds: configuration.settings.milliseconds(.data.upgradeFinalizeAfter),
             clocks: clocks,
             logger: logger)

@@ -10,7 +10,7 @@ struct RangeContent {
     /// The index of the last applied log entry.
     private(set) var applied: Int64 = 0
     /// The active feature version.
-    private(set) var rules = 1
+    private(set) var featureVersion = 1
     /// Chunks created before this second since 1970 can no longer get a reference.
     private(set) var sweepFence: Int64 = 0
     /// A digest of each table's rows.
@@ -42,7 +42,7 @@ struct RangeContent {
     /// The register slots that are read here; see the catalogue's own list.
     private enum Slot {
         static let applied: Int64 = 1
-        static let rules: Int64 = 6
+        static let featureVersion: Int64 = 6
         static let objectCount: Int64 = 11
         static let objectBytes: Int64 = 12
         static let uploadCount: Int64 = 13
@@ -71,7 +71,7 @@ struct RangeContent {
             registers[row.integer(0)] = row.integer(1)
         }
         applied = registers[Slot.applied] ?? 0
-        rules = Int(registers[Slot.rules] ?? 1)
+        featureVersion = Int(registers[Slot.featureVersion] ?? 1)
         guard range != .system else { return }
         sweepFence = registers[Slot.sweepFence] ?? 0
         commands = try blobs("SELECT id FROM commands", db)

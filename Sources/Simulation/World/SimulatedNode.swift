@@ -27,7 +27,7 @@ final class SimulatedNode: @unchecked Sendable {
     private(set) var process: SimulatedProcess?
     let driftMillionths: Int64
     /// The feature versions that the node's binary supports.
-    private(set) var rules = CatalogueRules.current
+    private(set) var supportedVersions = SupportedFeatureVersions.current
     /// Whether chunks on it were ever damaged.
     private(set) var hasRotted = false
     /// Chunks that injected disk damage has hit. The cluster cannot know that such a copy is
@@ -58,7 +58,7 @@ final class SimulatedNode: @unchecked Sendable {
         address = "\(name):9000"
         if role == .coordinator { network.coordinator(name, isAt: address) }
         // Only coordinators apply commands, so the other roles may as well be upgraded first.
-        if settings.upgrades, role != .coordinator { rules = .simulatedNext }
+        if settings.upgrades, role != .coordinator { supportedVersions = .simulatedNext }
         let drift = settings.driftMillionthsMax
         driftMillionths = .random(in: -drift...drift, using: &time.random)
         chunkDisk = Self.emptyDisk(settings)
@@ -236,7 +236,7 @@ final class SimulatedNode: @unchecked Sendable {
     func wipe() {
         guard let process else { return }
         self.process = nil
-        if settings.upgrades { rules = .simulatedNext }
+        if settings.upgrades { supportedVersions = .simulatedNext }
         let (before, deadDisk) = (directory, chunkDisk)
         generation += 1
         logDisk = SimulatedDisk()

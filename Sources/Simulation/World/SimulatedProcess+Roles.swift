@@ -33,7 +33,7 @@ extension SimulatedProcess {
                     repairDelayMilliseconds: settings.repairDelayMilliseconds,
                     erasureCoding: settings.erasureProfile?.description)),
             settings: settings.ofCoordinator)
-        configuration.rules = node.rules
+        configuration.supportedVersions = node.supportedVersions
         let (clocks, pool, loop, logger) = (base.clocks, base.pool, base.loop, base.logger)
         let (me, disk, watch, name) = (identity.node, logDisk, node.watch, node.name)
         let coordinator = try Coordinator(
@@ -80,7 +80,7 @@ extension SimulatedProcess {
         let settings = node.settings
         var configuration = try RaftHost.Configuration(
             me: me, directory: directory, proposal: proposal, seed: Randomness.system.next(),
-            rules: node.rules)
+            supportedVersions: node.supportedVersions)
         configuration.logDisk = disk
         configuration.segmentBytes = node.logSegmentBytes
         configuration.freeBytes = { [home = node.home] in
@@ -109,7 +109,8 @@ extension SimulatedProcess {
                 node: identity.node, label: node.name, address: node.address, zone: node.zone,
                 version: "simulated", directory: directory.path,
                 capacityBytes: settings.capacityBytes
-            ).simulated(on: node.chunkDisk, settings, featureVersion: node.rules.newest),
+            ).simulated(
+                on: node.chunkDisk, settings, featureVersion: node.supportedVersions.newest),
             on: StorageNode.Foundation(
                 pool: base.pool, server: server, addresses: base.addresses, clocks: base.clocks,
                 logger: base.logger, seeds: { [network = node.network] in network.seeds },
@@ -126,7 +127,7 @@ extension SimulatedProcess {
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
             seeds: { [network = node.network] in network.seeds },
             mark: HighWaterMark(directory: directory.path, logger: base.logger),
-            featureVersion: node.rules.newest)
+            featureVersion: node.supportedVersions.newest)
         let view = ClusterByWatch(zone: node.zone)
         follower.observe { [watch = MapWatch(of: node.name, node.watch)] in
             view.update($0)
@@ -152,7 +153,7 @@ extension SimulatedProcess {
                 $0.zone = node.zone
                 $0.membership = .member
                 $0.version = "simulated"
-                $0.rules = UInt32(node.rules.newest)
+                $0.featureVersionMax = UInt32(node.supportedVersions.newest)
             }, pool: base.pool, follower: follower, logger: base.logger,
             report: { Heartbeats.Report() })
         unreadiness = {

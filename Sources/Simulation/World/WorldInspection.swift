@@ -116,8 +116,8 @@ struct WorldInspection {
             return
         }
         if byApplied.count > 1 { unfinished.append("\(range): not all have applied all entries") }
-        let known = nodes.map(\.rules.newest).min() ?? 1
-        if newest.rules < known {
+        let known = nodes.map(\.supportedVersions.newest).min() ?? 1
+        if newest.featureVersion < known {
             unfinished.append("\(range): version \(known) of the rules is not in force yet")
         }
         if newest.repairCount > 0 {

@@ -431,7 +431,7 @@ extension ProtoNode {
             }
             $0.membership = .member
             $0.version = configuration.version
-            $0.rules = UInt32(configuration.featureVersion)
+            $0.featureVersionMax = UInt32(configuration.featureVersion)
         }
     }
 }

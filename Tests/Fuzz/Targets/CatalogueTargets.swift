@@ -235,7 +235,7 @@ private enum CatalogueSeeds {
         let fence = command { $0.fenceBucket.bucket = 1 }
         let confirm = command { $0.confirmFence.bucket = 1 }
         let sweep = command { $0.raiseSweepFence.beforeS = 7 }
-        let rules = command { $0.raiseRules.version = 1 }
+        let rules = command { $0.raiseFeatureVersion.version = 1 }
         let head = command {
             $0.replaceHead.bucket = 1
             $0.replaceHead.key = key
@@ -339,14 +339,14 @@ private enum CatalogueSeeds {
     }
 
     private static func pinning(_ steps: [UInt8]) -> [UInt8] {
-        let raise = command { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        let raise = command { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) }
         let pin = command { $0.pinGarbage.backup = "b" }
         let list = question { $0.listPins = ProtoListPins() }
         return raise + pin + steps + list + command { $0.unpinGarbage.backup = "b" }
     }
 
     private static var recovery: [UInt8] {
-        let raise = change { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        let raise = change { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) }
         let hold = change { $0.setHold.reason = "why" }
         let backup = change { $0.beginBackup.record.id = "b" }
         let timeline = change { $0.beginTimeline.timeline = 9 }

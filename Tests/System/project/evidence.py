@@ -49,7 +49,7 @@ GUARANTEES = {
     "access": Topic("no access without a signature or certificate", "S3Tests GatewayTests WireTests"),
     "bounds": Topic("bounded queues and memory", "GatewayTests WireTests"),
     "releases": Topic(
-        "each release's data stays readable, through an upgrade", "CatalogueRulesTests UpgradePlanTests", "upgrade"
+        "each release's data stays readable, through an upgrade", "SupportedFeatureVersionsTests UpgradePlanTests", "upgrade"
     ),
     "rollback": Topic("an older catalogue deletes nothing", "RollbackPlanTests", "rollback"),
     "delivery": Topic("every change reaches its targets", "ChangeLogTests DeliveryTests ReplicaTests", "delivery"),

@@ -21,7 +21,7 @@ struct BackupRecordTests {
         }
         #expect(try begin("early") == .invalidCommand)
         #expect(try records.isEmpty)
-        try apply { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        try apply { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) }
     }
 
     @discardableResult
@@ -62,7 +62,7 @@ struct BackupRecordTests {
         try begin("a", after: "")
         try change("a", .completeBytes(1))
         #expect(try change("a", .pruneFailure("in use")) == .invalidCommand)
-        try apply { $0.raiseRules.version = UInt32(FeatureVersion.integrity) }
+        try apply { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.integrity) }
         try change("a", .pruneFailure("in use"))
         #expect(try records.map(\.pruneFailure) == ["in use"])
     }
@@ -77,7 +77,7 @@ struct BackupRecordTests {
             }
             #expect(try records.last?.pin == .held)
             try change(id, .completeBytes(1))
-            try apply { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+            try apply { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.interoperability) }
         }
         #expect(try records.map(\.data.bytes) == [0, 5])
         #expect(try records.map(\.pin) == [.held, .none])

@@ -21,7 +21,7 @@ struct BucketUsageTests {
     }
 
     private mutating func finalize() throws {
-        try apply(make.raiseRules(to: FeatureVersion.recovery))
+        try apply(make.raiseFeatureVersion(to: FeatureVersion.recovery))
     }
 
     @discardableResult

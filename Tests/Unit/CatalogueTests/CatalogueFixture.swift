@@ -115,8 +115,8 @@ struct CommandMaker {
         range { $0.raiseSweepFence.beforeS = seconds }
     }
 
-    mutating func raiseRules(to version: Int) -> ProtoRangeCommand {
-        range { $0.raiseRules.version = UInt32(version) }
+    mutating func raiseFeatureVersion(to version: Int) -> ProtoRangeCommand {
+        range { $0.raiseFeatureVersion.version = UInt32(version) }
     }
 
     mutating func delete(_ keys: String..., bucket: UInt64 = 1) -> ProtoRangeCommand {

@@ -15,7 +15,7 @@ struct CatalogueSpeedTests {
         scratch = try ScratchDirectory()
         store = try RangeStore.open(path: scratch.file("range"), range: RangeID(rawValue: 1))
         var make = CommandMaker(seed: 2)
-        _ = try store.apply(make.raiseRules(to: FeatureVersion.current))
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.current))
     }
 
     /// Prints the microseconds of this process's CPU time for each of `count` operations.

@@ -14,7 +14,7 @@ struct CensusTests {
     init() throws {
         scratch = try ScratchDirectory()
         store = try RangeStore.open(path: scratch.file("range"), range: RangeID(rawValue: 1))
-        _ = try store.apply(make.raiseRules(to: FeatureVersion.recovery))
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.recovery))
     }
 
     private mutating func put(_ key: String, chunks: Int = 1, bucket: UInt64 = 1) throws -> [Data] {

@@ -11,7 +11,7 @@ struct ChangeLogTests {
 
     init() throws {
         bucket = try VersionedBucket()
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
     }
 
     @Test func `only changes that happen and match are logged, once`() throws {
@@ -43,7 +43,7 @@ struct ChangeLogTests {
         try set([authorized, spec(2)])
         let item = ProtoNameValue.with { ($0.name, $0.value) = ("a", "b") }
         try bucket.put { $0.head.userMetadata = [item] }
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.integrity))
         var ahead = bucket.make.put("k", size: 1)
         ahead.putObject.head.userMetadata = [item]
         ahead.timeMs += 60_000
@@ -158,7 +158,7 @@ struct ChangeLogTests {
     }
 
     @Test func `a rule that is re-added catches up, but not on changes that preceded it`() throws {
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.integrity))
         try bucket.set(.enabled)
         try bucket.put("existing")
         try replicate { $0.kinds = .max }
@@ -175,7 +175,7 @@ struct ChangeLogTests {
     }
 
     @Test func `deletions beyond the queue limit are found by a scan`() throws {
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.integrity))
         try bucket.set(.enabled)
         try replicate { $0.kinds = .max }
         for _ in 0..<400 { try bucket.delete(version: bucket.put().version) }
@@ -190,7 +190,7 @@ struct ChangeLogTests {
         #expect(try drain().count == 1)
         try control(.recheck)
         #expect(try state(version).status == .completed)
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.integrity))
         try control(.recheck)
         #expect(try state(version).status == .pending)
         #expect(try drain().map(\.isResync) == [true])

@@ -27,7 +27,8 @@ struct ConversionControlTests {
         }
         #expect(try send(.isPaused(true)) == .invalidCommand)
         _ = try store.apply(
-            make.system { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) })
+            make.system { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.interoperability) }
+        )
         let (first, second) = (Data(repeating: 1, count: 16), Data(repeating: 255, count: 16))
         #expect(try [take(first), take(second), take(first)] == [true, false, true])
         #expect(try [take(second, expired: 1), take(second, expired: 2)] == [false, true])

@@ -13,7 +13,7 @@ import Testing
 
     init() throws {
         bucket = try VersionedBucket()
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
     }
 
     @discardableResult
@@ -203,7 +203,7 @@ import Testing
         try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 64)
             .execute("INSERT INTO registers VALUES (\(slot), \(ConversionLimits.tasksMax - 1))")
         let store = try RangeStore.open(path: path, range: range)
-        _ = try store.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        _ = try store.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
         _ = try store.apply(bucket.make.range { $0.setConversionPolicy.profile = coded })
         for key in ["a", "b", "c"] { _ = try store.apply(bucket.make.put(key, size: large)) }
         let due = try store.ask { $0.getConversionQueue = .init() }.conversionQueue.due
@@ -240,7 +240,7 @@ import Testing
             try bucket.put(key, size: size) { $0.body.chunked.chunks[0].id = id }
         }
         #expect(try work().isEmpty)
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.integrity))
         #expect(try work().map(\.address.key) == [Data("small".utf8)])
         #expect(try queue().taskCount == 0)
     }

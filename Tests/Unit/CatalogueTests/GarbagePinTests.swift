@@ -16,7 +16,7 @@ struct GarbagePinTests {
     }
 
     private mutating func finalize() throws {
-        _ = try store.apply(make.raiseRules(to: FeatureVersion.recovery))
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.recovery))
     }
 
     @discardableResult

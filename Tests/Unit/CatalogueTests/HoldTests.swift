@@ -36,7 +36,7 @@ struct HoldTests {
     }
 
     private mutating func finalize() throws {
-        try apply { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        try apply { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) }
     }
 
     private var state: ProtoChanges { get throws { try store.changes(since: 0) } }
@@ -44,7 +44,7 @@ struct HoldTests {
     @Test mutating func `before its feature version a command is treated like undecodable bytes`()
         throws
     {
-        try apply { $0.raiseRules.version = UInt32(FeatureVersion.firstRelease) }
+        try apply { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.firstRelease) }
         _ = try store.writeSnapshot(to: scratch.file("snapshot"))
         let other = try SystemStore.open(path: scratch.file("other"))
         _ = try other.install(snapshot: scratch.file("snapshot"))

@@ -30,7 +30,7 @@ final class IAMTableTests {
     }
 
     private func upgrade(to version: Int = FeatureVersion.interoperability) throws {
-        try run { $0.raiseRules.version = UInt32(version) }
+        try run { $0.raiseFeatureVersion.version = UInt32(version) }
     }
 
     private func user(_ id: String, named name: String? = nil, bytes: Int = 0) -> IAMEntity {

@@ -16,7 +16,7 @@ struct ImportTests {
 
     init() throws {
         bucket = try VersionedBucket()
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
         #expect(try begin() == .none)
     }
 
@@ -197,7 +197,7 @@ struct ImportTests {
     }
 
     @Test func `changes before and after a cancellation bind the next migration`() throws {
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.integrity))
         for key in ["before", "after"] { try send(.put, "null", 1, key: key) }
         try bucket.delete("before")
         #expect(try end(.interrupted).deletedCount == 0)
@@ -208,7 +208,7 @@ struct ImportTests {
     }
 
     @Test func `without a record of changes, imports wait for the adoption`() throws {
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.integrity))
         try send(.put, "null", 1)
         try end(.complete)
         #expect(try resume() == .none && send(.put, "null", 1, key: "new") == .invalidBucketState)

@@ -14,7 +14,7 @@ struct LargeRangeTests {
     private func store(in scratch: ScratchDirectory, objects: Int) throws -> RangeStore {
         let store = try RangeStore.open(path: scratch.file("a"), range: range)
         var make = CommandMaker()
-        _ = try store.apply(make.raiseRules(to: FeatureVersion.integrity))
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.integrity))
         try store.addChecksums()
         let entries = try (0..<objects).map { number in
             let key = "\(make.random.next())"

@@ -20,7 +20,7 @@ final class MigrationTablesTests {
             $0.initialize.ranges = [.with { $0.range = 1 }]
         }
         for (version, expected) in [(3, ProtoCatalogueFailure.invalidCommand), (4, .none)] {
-            try run { $0.raiseRules.version = UInt32(version) }
+            try run { $0.raiseFeatureVersion.version = UInt32(version) }
             let failure = try put(adding: ["a", "b"]) {
                 ($0.id, $0.phase, $0.source.url) = (1, .copying, "http://source")
                 $0.source.encryptedSecret = Data([1])

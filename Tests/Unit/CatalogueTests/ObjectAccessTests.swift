@@ -43,7 +43,7 @@ struct ObjectAccessTests {
     }
 
     @Test mutating func `an ACL changes only on the head that was read, and nothing else`() throws {
-        _ = try store.apply(make.raiseRules(to: FeatureVersion.recovery))
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.recovery))
         let first = try store.apply(make.put("k")).head
         let (before, listed) = (try store.get("k").object, try store.list())
         #expect(try set(Self.access("alice", grants: 101), on: first) == .invalidCommand)
@@ -71,7 +71,7 @@ struct ObjectAccessTests {
         #expect(try set(Self.access("alice"), on: head) == .invalidCommand)
         try copyOntoItself(with: Self.access("alice"))
         #expect(try !store.get("k").object.head.hasAccess)
-        _ = try store.apply(make.raiseRules(to: FeatureVersion.recovery))
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.recovery))
         try copyOntoItself(with: Self.access("alice"))
         #expect(try store.get("k").object.head.access.owner == "alice")
         try copyOntoItself(with: nil)
@@ -79,7 +79,7 @@ struct ObjectAccessTests {
     }
 
     @Test mutating func `a list of uploads has their owners, but no grants`() throws {
-        _ = try store.apply(make.raiseRules(to: FeatureVersion.recovery))
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.recovery))
         var (create, _) = make.createUpload("k")
         create.createUpload.upload.head.access = Self.access("alice", grants: 100)
         create.createUpload.upload.policyHeaders = [.with { $0.name = "x-amz-acl" }]

@@ -155,7 +155,7 @@ struct ObjectLockTests {
             return try bucket.store.apply(command)
         }
         #expect(try postdated(bucket.make.put("k")).failure == .clockAhead)
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
         let put = bucket.make.put("k")
         let written = try postdated(put)
         #expect(written.head.retention.untilMs == put.timeMs + day)

@@ -16,7 +16,8 @@ struct RangeRepairTests {
         let repair = try RangeRepair(
             of: SampleRange.range, from: damaged, into: sample.scratch.file("new"),
             buckets: [1, 2],
-            rules: FeatureVersion.integrity, now: WallTime(milliseconds: 1_700_000_100_000))
+            featureVersion: FeatureVersion.integrity, now: WallTime(milliseconds: 1_700_000_100_000)
+        )
         if source == .backup { try repair.offer(backupAt: sample.path) }
         for command in sample.commands.reversed() where source == .log {
             try repair.offer(command: command.serializedBytes())

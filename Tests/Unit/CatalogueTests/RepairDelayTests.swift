@@ -21,7 +21,8 @@ struct RepairDelayTests {
                 $0.initialize.settings.repairDelayMs = 600_000
                 $0.initialize.ranges = [.with { $0.range = 1 }]
             })
-        _ = try store.apply(make.system { $0.raiseRules.version = UInt32(FeatureVersion.recovery) })
+        _ = try store.apply(
+            make.system { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) })
     }
 
     private mutating func set(_ delay: Int64, configured: Int64 = 0) throws -> ProtoCatalogueFailure
@@ -60,12 +61,14 @@ struct RepairDelayTests {
         }
         let node = ProtoNode.with {
             ($0.id, $0.label, $0.role) = (Data(repeating: 1, count: 16), "s1", .storage)
-            ($0.address, $0.zone, $0.capacityBytes, $0.rules) = ("s1:9000", "a", 1 << 30, 5)
+            ($0.address, $0.zone, $0.capacityBytes, $0.featureVersionMax) = (
+                "s1:9000", "a", 1 << 30, 5
+            )
         }
         let lower = ProtoRaiseReplication.with { ($0.factor, $0.mayLower) = (1, true) }
         let failures: [ProtoCatalogueFailure] = try [
-            apply { $0.putNode.node = node }, apply { $0.raiseRules.version = 4 },
-            apply { $0.raiseReplication = lower }, apply { $0.raiseRules.version = 5 },
+            apply { $0.putNode.node = node }, apply { $0.raiseFeatureVersion.version = 4 },
+            apply { $0.raiseReplication = lower }, apply { $0.raiseFeatureVersion.version = 5 },
             apply { $0.raiseReplication.factor = 1 }, apply { $0.raiseReplication = lower },
         ]
         #expect(failures == [.none, .none, .preconditionFailed, .none, .preconditionFailed, .none])

@@ -112,7 +112,7 @@ import Testing
 
     private func site(isVersioned: Bool = true) throws -> VersionedBucket {
         let site = try VersionedBucket()
-        try site.apply(site.make.raiseRules(to: FeatureVersion.interoperability))
+        try site.apply(site.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
         if isVersioned { try site.lock() }
         return site
     }

@@ -12,7 +12,7 @@ struct RestoreTests {
 
     private static func bucket() throws -> VersionedBucket {
         let bucket = try VersionedBucket()
-        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
         return bucket
     }
 

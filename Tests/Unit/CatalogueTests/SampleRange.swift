@@ -24,7 +24,7 @@ struct SampleRange {
         scratch = try ScratchDirectory(isInMemory: true)
         let store = try RangeStore.open(path: scratch.file("sample"), range: Self.range)
         var make = CommandMaker()
-        var commands = [make.raiseRules(to: FeatureVersion.integrity)]
+        var commands = [make.raiseFeatureVersion(to: FeatureVersion.integrity)]
         if isVersioned {
             commands.append(
                 make.range {

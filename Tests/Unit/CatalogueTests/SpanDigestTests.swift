@@ -16,7 +16,7 @@ import Testing
     private func replica(_ name: String, batch: Int = 500, edit: String = "") throws -> RangeStore {
         var maker = CommandMaker()
         let commands =
-            [maker.raiseRules(to: FeatureVersion.recovery)]
+            [maker.raiseFeatureVersion(to: FeatureVersion.recovery)]
             + (0..<SpanDigest.rowsMax + 100).map { maker.put("key-\($0)") }
         let entries = try commands.enumerated().map {
             CatalogueEntry(index: UInt64($0 + 1), payload: try $1.serializedBytes())

@@ -180,7 +180,7 @@ struct SystemStoreTests {
         }
         try giveUp(&self)
         #expect(try isRemembered(store) == false, "the first rules know nothing of it")
-        _ = try store.apply(make.system { $0.raiseRules.version = 2 })
+        _ = try store.apply(make.system { $0.raiseFeatureVersion.version = 2 })
         try giveUp(&self)
         #expect(try isRemembered(store) == true)
         var elsewhere = Self.node(1, label: "s1")

@@ -30,7 +30,7 @@ final class UserAndDocumentTests {
     }
 
     private func upgrade() throws {
-        try run { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        try run { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) }
     }
 
     private func document(_ kind: ProtoDocumentKind, bytes: Int = 3) -> ProtoDocument {
@@ -212,7 +212,7 @@ final class UserAndDocumentTests {
         #expect(try change(1, put: new) == unknown)
         #expect(try change(1, delete: [kind]) == unknown)
         #expect(try createBucket("b", id: 2, owner: "", new).failure == .invalidCommand)
-        try run { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+        try run { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.interoperability) }
         try change(1, put: new)
         #expect(try documents(.bucket(1)).documents.documents == new)
     }
@@ -255,7 +255,7 @@ final class UserAndDocumentTests {
         try upgrade()
         try createUser("alice")
         #expect(try set("alice") == .invalidCommand)
-        try run { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+        try run { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.interoperability) }
         #expect(try [set("alice"), set(UserName.builtIn)] == [.none, .none])
         #expect(try set("bob") == .noSuchUser)
         #expect(try set("alice", rate: 0) == .invalidCommand)
@@ -267,7 +267,7 @@ final class UserAndDocumentTests {
         }
         try upgrade()
         #expect(try set("ObjectWriter") == .invalidCommand)
-        try run { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+        try run { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.interoperability) }
         #expect(try set("ObjectWriter") == .none)
         #expect(try set("Nobody") == .invalidCommand)
     }

@@ -32,7 +32,7 @@ struct VerificationCommandTests {
     }
 
     private mutating func finalize() throws {
-        try apply { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        try apply { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) }
     }
 
     private var state: ProtoChanges { get throws { try store.changes(since: 0) } }

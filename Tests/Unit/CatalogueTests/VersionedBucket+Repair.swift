@@ -18,7 +18,8 @@ extension VersionedBucket {
         try file.write(contentsOf: Data(count: 4096))
         try file.close()
         let findings = try RangeRepair(
-            of: SampleRange.range, from: damaged, into: new, buckets: [1], rules: store.rules,
+            of: SampleRange.range, from: damaged, into: new, buckets: [1],
+            featureVersion: store.featureVersion,
             now: WallTime(milliseconds: make.time)
         ).finish(note: (1, [1]))
         return (try RangeStore.open(path: new, range: SampleRange.range), findings)

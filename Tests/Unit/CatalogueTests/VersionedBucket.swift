@@ -19,7 +19,9 @@ final class VersionedBucket {
         if isFinalized { try finalize() }
     }
 
-    func finalize() throws { _ = try store.apply(make.raiseRules(to: FeatureVersion.recovery)) }
+    func finalize() throws {
+        _ = try store.apply(make.raiseFeatureVersion(to: FeatureVersion.recovery))
+    }
 
     @discardableResult
     func apply(_ command: ProtoRangeCommand) throws -> ProtoRangeResult {

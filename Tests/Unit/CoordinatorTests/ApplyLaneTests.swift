@@ -24,7 +24,7 @@ private final class FailingStore: CatalogueStore {
 
     var appliedIndex: UInt64 { 0 }
     var durableIndex: UInt64 { 0 }
-    var rules: Int { 1 }
+    var featureVersion: Int { 1 }
     var byteCount: Int { 0 }
     var reusableBytes: Int { 0 }
     var note: [UInt8] { [] }

@@ -53,7 +53,7 @@ import Wire
         let ofLeader: [ProtoSystemCommand.OneOf_Kind] = [
             .finishReplication(.init()),
             .initialize(.init()), .putNode(.init()), .changePartitions(.init()),
-            .raiseRules(.init()), .setMembership(.with { $0.membership = .lost }),
+            .raiseFeatureVersion(.init()), .setMembership(.with { $0.membership = .lost }),
             .beginTimeline(.init()),
         ]
         for kind in ofLeader { #expect(try senders(system: kind).isEmpty, "\(kind)") }
@@ -75,7 +75,7 @@ import Wire
             .raiseSweepFence(.init()), .unpinGarbage(.init()), .countUsage(.init()),
             .expireVersions(.init()),
         ]
-        #expect(try senders(range: .raiseRules(.init())) == [.coordinator])
+        #expect(try senders(range: .raiseFeatureVersion(.init())) == [.coordinator])
         for kind in ofLeader { #expect(try senders(range: kind).isEmpty, "\(kind)") }
     }
 

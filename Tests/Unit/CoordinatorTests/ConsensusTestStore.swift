@@ -93,7 +93,7 @@ final class CounterStore: CatalogueStore {
 
     var appliedIndex: UInt64 { state.withLock { $0.applied } }
     var durableIndex: UInt64 { disk.durable.applied }
-    var rules: Int { 1 }
+    var featureVersion: Int { 1 }
     var byteCount: Int {
         state.withLock { $0.byteCount } + disk.claimedBytes.load(ordering: .relaxed)
     }

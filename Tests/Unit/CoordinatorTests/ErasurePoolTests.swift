@@ -49,7 +49,7 @@ final class ErasurePoolTests {
             $0.initialize.settings.initialErasureCoding = setting
             $0.initialize.ranges = [.with { $0.range = 1 }]
         }
-        try apply { $0.raiseRules.version = version }
+        try apply { $0.raiseFeatureVersion.version = version }
         for number in 1...nodes { try join(number) }
     }
 
@@ -111,7 +111,7 @@ final class ErasurePoolTests {
         #expect(try assign([1, 2, 3, 4, 5]) == .invalidCommand)
         #expect(try change(.with { $0.retirePool = 99 }) == .none)
         #expect(try join(6, machine: long) == .none)
-        try apply { $0.raiseRules.version = 4 }
+        try apply { $0.raiseFeatureVersion.version = 4 }
         #expect(try join(7, machine: long) == .invalidCommand)
         #expect(try applySetting() == "3+2")
     }

@@ -13,7 +13,7 @@ final class FakeConsensus: Consensus {
         /// How many local queries fail before one succeeds.
         var failureCount = 0
         /// The active feature version of every group.
-        var rules = 1
+        var featureVersion = 1
         /// The response to every leader query; `nil` if another node leads.
         var answer: [UInt8]?
         /// The number of proposals, all of which are refused.
@@ -44,7 +44,7 @@ final class FakeConsensus: Consensus {
     func isLeader(_ range: RangeID) -> Bool {
         content.withLock { $0.groups[range]?.isLeader ?? false }
     }
-    func rules(of range: RangeID) -> Int { content.withLock { $0.rules } }
+    func featureVersion(of range: RangeID) -> Int { content.withLock { $0.featureVersion } }
     func state(of range: RangeID) async -> ConsensusState? {
         content.withLock { $0.groups[range] }
     }

@@ -247,7 +247,7 @@ private final class GarbageQueue: Consensus {
     }
 
     func isLeader(_ range: RangeID) -> Bool { isLeading.load(ordering: .relaxed) }
-    func rules(of range: RangeID) -> Int { 1 }
+    func featureVersion(of range: RangeID) -> Int { 1 }
     func state(of range: RangeID) async -> ConsensusState? { nil }
     func change(_ range: RangeID, _ step: VoterPlan.Step, deadline: NIODeadline) async -> Bool {
         false

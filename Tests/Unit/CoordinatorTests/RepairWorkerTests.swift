@@ -52,7 +52,7 @@ private final class RepairQueue: Consensus {
 
     func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] { [] }
     func isLeader(_ range: RangeID) -> Bool { true }
-    func rules(of range: RangeID) -> Int { 1 }
+    func featureVersion(of range: RangeID) -> Int { 1 }
     var now: NIODeadline { .now() }
     var isBehind: Bool { false }
     var ranges: [RangeID] { [] }

@@ -13,7 +13,7 @@ import Wire
     private static func node(_ number: UInt64) -> NodeID { NodeID(high: 0, low: number) }
 
     private static func message(
-        _ number: UInt64, rules: UInt32, _ membership: ProtoMembership = .member,
+        _ number: UInt64, featureVersion: UInt32, _ membership: ProtoMembership = .member,
         role: ProtoRole = .coordinator, readyAt: Int64 = 0
     ) -> ProtoNode {
         .with {
@@ -21,7 +21,7 @@ import Wire
             $0.label = "n\(number)"
             $0.role = role
             $0.membership = membership
-            $0.rules = rules
+            $0.featureVersionMax = featureVersion
             $0.upgradeReadyMs = readyAt
         }
     }
@@ -36,42 +36,44 @@ import Wire
 
     @Test(arguments: [ProtoRole.storage, .gateway])
     func `a live node of any role holds the version back`(role: ProtoRole) {
-        let new = Self.message(1, rules: 3)
+        let new = Self.message(1, featureVersion: 3)
         for membership in [ProtoMembership.member, .draining] {
             // Release 0.1.0 reports no version for these roles.
-            let mixed = plan([new, Self.message(2, rules: 0, membership, role: role)])
+            let mixed = plan([new, Self.message(2, featureVersion: 0, membership, role: role)])
             #expect(mixed.supported == 2 && mixed.target == 3)
             #expect(mixed.blockers == [Self.node(2)])
         }
-        #expect(plan([new, Self.message(2, rules: 0, .lost, role: role)]).supported == 3)
-        let stopped = plan([new, Self.message(2, rules: 0, role: role)], stopped: [2])
+        #expect(plan([new, Self.message(2, featureVersion: 0, .lost, role: role)]).supported == 3)
+        let stopped = plan([new, Self.message(2, featureVersion: 0, role: role)], stopped: [2])
         #expect(stopped.supported == (role == .gateway ? 3 : 2))
     }
 
     @Test func `a coordinator that has not reported supports only the first version`() {
-        let new = Self.message(1, rules: 3)
-        #expect(plan([new, Self.message(2, rules: 0)]).supported == 1)
+        let new = Self.message(1, featureVersion: 3)
+        #expect(plan([new, Self.message(2, featureVersion: 0)]).supported == 1)
         #expect(plan([new], members: [1, 2]).supported == 1)
     }
 
     @Test(arguments: [ProtoMembership.lost, .left])
     func `a lost or removed coordinator counts while it is in a group`(membership: ProtoMembership)
     {
-        let all = [Self.message(1, rules: 3), Self.message(2, rules: 2, membership)]
+        let all = [
+            Self.message(1, featureVersion: 3), Self.message(2, featureVersion: 2, membership),
+        ]
         #expect(plan(all, members: [1, 2]).supported == 2)
         #expect(plan(all, members: [1]).supported == 3)
     }
 
     @Test func `the wait runs from the earliest record, and only while all nodes are new`() {
         let ready = [
-            Self.message(1, rules: 3, readyAt: 500), Self.message(2, rules: 3),
-            Self.message(3, rules: 3, .lost, readyAt: 1),
+            Self.message(1, featureVersion: 3, readyAt: 500), Self.message(2, featureVersion: 3),
+            Self.message(3, featureVersion: 3, .lost, readyAt: 1),
         ]
         #expect(plan(ready).finalizationTime(after: 100) == 600)
         #expect(plan(ready).finalizationTime(after: nil) == nil)
-        let old = Self.message(4, rules: 0, role: .gateway)
+        let old = Self.message(4, featureVersion: 0, role: .gateway)
         #expect(plan(ready + [old]).finalizationTime(after: 100) == nil)
-        #expect(plan([Self.message(1, rules: 3)]).finalizationTime(after: 100) == nil)
+        #expect(plan([Self.message(1, featureVersion: 3)]).finalizationTime(after: 100) == nil)
     }
 
     @Test(arguments: NodeRole.allCases)
@@ -85,7 +87,7 @@ import Wire
                 changes: .with {
                     $0.revision = 1
                     $0.settings.replicationFactor = 3
-                }, rules: 3))
+                }, featureVersion: 3))
         let mirror = SystemMirror(
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
             told: { ClusterState() })
@@ -94,17 +96,19 @@ import Wire
             consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         await keeper.leads(term: 1)
-        for rules in 0...4 as ClosedRange<UInt32> {
+        for featureVersion in 0...4 as ClosedRange<UInt32> {
             let reply = try await keeper.heard(
-                .with { $0.node = Self.message(2, rules: rules, role: role.message) },
+                .with {
+                    $0.node = Self.message(2, featureVersion: featureVersion, role: role.message)
+                },
                 from: PeerIdentity(node: Self.node(2), role: role))
             #expect(reply.status == .done)
-            #expect(reply.refusal.contains("upgrade dstnode") == (rules < 3))
+            #expect(reply.refusal.contains("upgrade dstnode") == (featureVersion < 3))
         }
     }
 
     @Test func `an unknown feature version is reported as the reason for exiting`() {
-        let unknown = CatalogueError.unknownRules(path: "a", found: 2, known: 1)
+        let unknown = CatalogueError.unsupportedFeatureVersion(path: "a", found: 2, known: 1)
         #expect(RaftHostError.whileRunning(.system, unknown) == .catalogue(.system, unknown))
         let full = RaftHostError.whileRunning(.system, .full(path: "a"))
         #expect(full != .catalogue(.system, .full(path: "a")))

@@ -24,7 +24,7 @@ import Testing
                 $0.label = (number < 4 ? "c" : "s") + "\(number)"
                 $0.address = "host\(number):9000"
                 $0.membership = .member
-                $0.rules = number == 4 ? 0 : UInt32(FeatureVersion.current)
+                $0.featureVersionMax = number == 4 ? 0 : UInt32(FeatureVersion.current)
             }
         }
     }

@@ -24,7 +24,8 @@ import Wire
             RaftHostError.forgotten(.system, "ends at 3"),
             RaftHostError.log(.corrupt(file: "1.log", offset: 7, what: "checksum")),
             RaftHostError.catalogue(.system, .damaged(path: "/d", detail: "x")),
-            RaftHostError.catalogue(.system, .unknownRules(path: "/d", found: 2, known: 1)),
+            RaftHostError.catalogue(
+                .system, .unsupportedFeatureVersion(path: "/d", found: 2, known: 1)),
             ChunkStoreError.unusable("the file 'store' is damaged"),
             CloudError.badEndpoint(name: "DST_AWS_EC2_ENDPOINT", value: "x"),
         ]
@@ -53,7 +54,8 @@ import Wire
         #expect(damaged.description.contains("1.log"))
         #expect(damaged.description.contains("empty DATA_PATH"))
         let old = ExitReason(
-            RaftHostError.catalogue(.system, .unknownRules(path: "/d", found: 2, known: 1)))
+            RaftHostError.catalogue(
+                .system, .unsupportedFeatureVersion(path: "/d", found: 2, known: 1)))
         #expect(old.description.hasSuffix("upgrade dstnode on this node"))
         #expect(
             ExitReason(PortListenerError.addressInUse("0.0.0.0:9000")).description

@@ -43,7 +43,7 @@ final class MirroredCatalogue: CatalogueDoor {
         let store = try RangeStore.open(path: directory + "/range", range: Self.range)
         let raise = ProtoRangeCommand.with {
             ($0.id, $0.timeMs) = (Data(count: 16), clocks.wall.milliseconds)
-            $0.raiseRules.version = UInt32(FeatureVersion.recovery)
+            $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery)
         }
         #expect(try Self.apply(raise, to: store).failure == .none)
         state = Mutex(State(store: store))

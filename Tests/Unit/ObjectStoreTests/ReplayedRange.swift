@@ -25,7 +25,7 @@ final class ReplayedRange: CatalogueDoor, SalvageDoor {
         _ = try apply(
             .with {
                 ($0.id, $0.timeMs) = (Data(count: 16), world.clocks.wall.milliseconds)
-                $0.raiseRules.version = UInt32(FeatureVersion.integrity)
+                $0.raiseFeatureVersion.version = UInt32(FeatureVersion.integrity)
             })
     }
 

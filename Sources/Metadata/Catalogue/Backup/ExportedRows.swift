@@ -50,7 +50,7 @@ package final class ExportedRows {
             ).bind(1, RangeSchema.column(bucket))
         }
         guard withUploads else { return }
-        if try Registers.read(.rules, on: connection) >= FeatureVersion.integrity {
+        if try Registers.read(.featureVersion, on: connection) >= FeatureVersion.integrity {
             replication = ReplicationTables(connection: connection, bucket: bucket)
         }
         uploads = try connection.prepare(

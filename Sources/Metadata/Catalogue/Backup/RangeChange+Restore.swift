@@ -49,15 +49,15 @@ extension RangeChange {
         guard var usage = try usageTable?.usage(of: bucket) else { return }
         (usage.settings, usage.lastSequence) = (restored.settings, restored.lastSequence)
         (usage.settings.migration, usage.settings.hasConsumers_p) = (0, false)
-        if writer.rules >= FeatureVersion.integrity { usage.settings.restoredMs = time }
-        if writer.rules >= FeatureVersion.integrity, restored.hasPastMigration {
+        if writer.featureVersion >= FeatureVersion.integrity { usage.settings.restoredMs = time }
+        if writer.featureVersion >= FeatureVersion.integrity, restored.hasPastMigration {
             usage.settings.pastMigration = restored.pastMigration
             state.takesChanges = true
             try imports.create()
         }
         try usageTable?.save(usage)
         state.settings = restored
-        guard writer.rules >= FeatureVersion.integrity else { return }
+        guard writer.featureVersion >= FeatureVersion.integrity else { return }
         writer.registers[.eventClock] = max(writer.registers[.eventClock], restored.eventClock &+ 1)
     }
 

@@ -4,7 +4,7 @@ import Messages
 /// Stateless validation of the commands of a restore. A row or record has the limits of the command
 /// that usually writes it. Each check returns the problem, or `nil`.
 extension RestoreLimits {
-    private static let rules = FeatureVersion.interoperability
+    private static let featureVersion = FeatureVersion.interoperability
 
     static func broken(by command: ProtoRestoreBucket) -> String? {
         if command.token == 0 { return "the token is missing" }
@@ -35,8 +35,10 @@ extension RestoreLimits {
     private static func broken(by row: ProtoRestoredRow) -> String? {
         switch row.kind {
         case .upload(let upload):
-            RangeLimits.broken(by: .createUpload(.with { $0.upload = upload }), rules: rules)
-        case .part: RangeLimits.broken(by: .putPart(row.putPart(in: 0)), rules: rules)
+            RangeLimits.broken(
+                by: .createUpload(.with { $0.upload = upload }), featureVersion: featureVersion)
+        case .part:
+            RangeLimits.broken(by: .putPart(row.putPart(in: 0)), featureVersion: featureVersion)
         case .version(let version): place(of: version) ?? content(of: version)
         case .change(let change): RangeLimits.version(change.overridden)
         case .deleted(let deleted):
@@ -107,8 +109,10 @@ extension RestoreLimits {
         case .entity(let entity):
             SystemLimits.iam(.with { ($0.account, $0.put) = (entity.account, [entity]) })
         case .target(let target):
-            SystemLimits.broken(by: .putTarget(.with { $0.target = target }), version: rules)
-        case .accessKey(let key): SystemLimits.broken(by: .createAccessKey(key), version: rules)
+            SystemLimits.broken(
+                by: .putTarget(.with { $0.target = target }), version: featureVersion)
+        case .accessKey(let key):
+            SystemLimits.broken(by: .createAccessKey(key), version: featureVersion)
         case .deletedAccessKey(let id) where version >= FeatureVersion.integrity,
             .deletedEntity(let id) where version >= FeatureVersion.integrity:
             (1...CatalogueLimits.textBytesMax).contains(id.utf8.count)
@@ -125,6 +129,6 @@ extension RestoreLimits {
             return "the source's name is too long"
         }
         return RangeLimits.time(bucket.createdMs)
-            ?? SystemLimits.broken(by: .createBucket(bucket.creation), version: rules)
+            ?? SystemLimits.broken(by: .createBucket(bucket.creation), version: featureVersion)
     }
 }

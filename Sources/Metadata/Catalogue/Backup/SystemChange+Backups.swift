@@ -33,10 +33,11 @@ extension SystemChange {
                 $0.intervalMs = command.record.intervalMs
                 $0.startedMs = command.record.startedMs
                 $0.pinExpiresMs = command.record.pinExpiresMs
-                if command.record.hasData, writer.rules >= FeatureVersion.interoperability {
+                if command.record.hasData, writer.featureVersion >= FeatureVersion.interoperability
+                {
                     $0.data = ProtoBackupData()
                 }
-                if writer.rules >= FeatureVersion.upkeep {
+                if writer.featureVersion >= FeatureVersion.upkeep {
                     $0.targetID = String(
                         decoding: command.record.targetID.utf8.prefix(
                             CatalogueLimits.backupIDBytesMax), as: UTF8.self)

@@ -99,7 +99,7 @@ extension BucketChange {
         var record = record
         record.rule = rule.id
         if let requester = range.requester { record.requester = requester }
-        if range.writer.rules >= FeatureVersion.integrity {
+        if range.writer.featureVersion >= FeatureVersion.integrity {
             record.clock = tickEventClock()
             if let head, queue.spec.isAuthorized {
                 record.metadata.headers = head.headers

@@ -90,7 +90,7 @@ extension RangeChange {
     }
 
     func updateResyncing(of bucket: UInt64) throws(SQLiteError) {
-        guard writer.rules >= FeatureVersion.integrity else { return }
+        guard writer.featureVersion >= FeatureVersion.integrity else { return }
         let isResyncing = try queues.all(of: bucket).contains { $0.state.progress.scan.isResync }
         try updateSettings(of: bucket) { $0.isResyncing = isResyncing }
     }

@@ -102,7 +102,7 @@ struct ReplicationTables {
 extension RangeChange {
     /// `nil` before feature version 5.
     func replicationTables(of bucket: UInt64) -> ReplicationTables? {
-        writer.rules >= FeatureVersion.integrity
+        writer.featureVersion >= FeatureVersion.integrity
             ? ReplicationTables(connection: connection, bucket: bucket) : nil
     }
 }

@@ -169,7 +169,7 @@ extension RangeChange {
     }
 
     func indexRepair(_ row: Int64, ofWrite copy: ProtoMissingCopy) throws(SQLiteError) {
-        guard writer.rules >= FeatureVersion.recovery else { return }
+        guard writer.featureVersion >= FeatureVersion.recovery else { return }
         try connection.statement(
             "INSERT OR IGNORE INTO repair_index (chunk, node, row, origin) VALUES (?1, ?2, ?3, ?4)"
         ).bind(1, copy.chunk).bind(2, copy.node).bind(3, row)
@@ -178,7 +178,7 @@ extension RangeChange {
 
     /// Call it before the row leaves the queue.
     func unindexRepair(_ row: Int64) throws(SQLiteError) {
-        guard writer.rules >= FeatureVersion.recovery else { return }
+        guard writer.featureVersion >= FeatureVersion.recovery else { return }
         // Two statements, because RETURNING needs SQLite 3.35.
         let indexed = try connection.statement(
             """

@@ -9,7 +9,7 @@ import SwiftProtobuf
 extension RangeReader {
     var hasCensusTables: Bool {
         get throws(SQLiteError) {
-            try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
+            try Registers.read(.featureVersion, on: connection) >= FeatureVersion.recovery
         }
     }
 

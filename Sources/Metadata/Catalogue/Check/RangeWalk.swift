@@ -51,7 +51,7 @@ struct RangeWalk {
         var walk = try RangeWalk(query, connection)
         walk.task = task
         walk.codesSmallChunks =
-            try Registers.read(.rules, on: connection) >= FeatureVersion.integrity
+            try Registers.read(.featureVersion, on: connection) >= FeatureVersion.integrity
         try connection.readingAhead { () throws(SQLiteError) in try walk.objects() }
         var page = ProtoConversionPage()
         (page.entries, page.examinedBytes) = (walk.page.entries, walk.examinedBytes)

@@ -30,8 +30,8 @@ struct SpanDigest {
 
     func digest(_ command: ProtoDigestSpan) throws(SQLiteError) -> ProtoSpanDigest {
         if command.table.isEmpty { return try schema() }
-        let rules: Int64 = try Registers.read(.rules, on: connection)
-        let isLong: Bool = command.isLong && rules >= FeatureVersion.integrity
+        let featureVersion: Int64 = try Registers.read(.featureVersion, on: connection)
+        let isLong: Bool = command.isLong && featureVersion >= FeatureVersion.integrity
         return try connection.readingAhead { () throws(SQLiteError) in
             try rows(
                 of: command.table, before: command.before, factor: isLong ? Self.longFactor : 1)

@@ -13,7 +13,7 @@ extension RangeChange {
     }
 
     private func needConversion(_ chunks: [ProtoChunkRef], to policy: ErasureProfile?) -> Bool {
-        let codesSmallChunks = writer.rules >= FeatureVersion.integrity
+        let codesSmallChunks = writer.featureVersion >= FeatureVersion.integrity
         return chunks.contains {
             $0.needsConversion(to: policy, codesSmallChunks: codesSmallChunks)
         }
@@ -23,7 +23,7 @@ extension RangeChange {
 
     /// A coded chunk can arrive before the first policy does.
     func prepareConversion(for chunks: [ProtoChunkRef]) throws(SQLiteError) {
-        guard !hasTables, writer.rules >= FeatureVersion.interoperability else { return }
+        guard !hasTables, writer.featureVersion >= FeatureVersion.interoperability else { return }
         if needConversion(chunks, to: nil) { try tables.create(in: writer) }
     }
 

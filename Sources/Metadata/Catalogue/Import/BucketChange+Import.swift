@@ -33,7 +33,9 @@ extension BucketChange {
     /// After a delete by version id, the version that has become current must outlive its expiry
     /// at the source, where it is still noncurrent. A delete marker keeps following the source.
     func keepUncovered(by target: ProtoDeleteTarget, deleted: StoredVersion?) throws(SQLiteError) {
-        guard recordsChanges, range.writer.rules >= FeatureVersion.integrity else { return }
+        guard recordsChanges, range.writer.featureVersion >= FeatureVersion.integrity else {
+            return
+        }
         var uncovered: StoredVersion?
         if target.hasUncovered {
             uncovered = try find(target.key, version: target.uncovered)
@@ -45,7 +47,8 @@ extension BucketChange {
 
     /// Logs the deletion of a version that only the source has. Call it before that is recorded.
     func logUncopied(_ target: ProtoDeleteTarget) throws(SQLiteError) {
-        guard isMigrating, target.hasUncopied, range.writer.rules >= FeatureVersion.integrity,
+        guard isMigrating, target.hasUncopied,
+            range.writer.featureVersion >= FeatureVersion.integrity,
             try !range.imports.isOverridden(bucket, target.key, id: target.uncopied.version)
         else { return }
         var listed = target.uncopied

@@ -13,7 +13,7 @@ extension RangeChange {
         }
         var usage = try table.usage(of: command.bucket)
         if usage.settings.migration == command.migration { return .done }
-        let resumes = command.resumes && writer.rules >= FeatureVersion.integrity
+        let resumes = command.resumes && writer.featureVersion >= FeatureVersion.integrity
         let hasChanges = try imports.hasChanges(command.bucket)
         guard usage.settings.migration == 0, resumes || !hasChanges else {
             return RangeResult(.invalidBucketState, "another migration has the bucket")
@@ -36,7 +36,7 @@ extension RangeChange {
     }
 
     func endImport(_ command: ProtoEndImport) throws(SQLiteError) -> RangeResult {
-        let outcome = writer.rules >= FeatureVersion.integrity ? command.outcome : .unknown
+        let outcome = writer.featureVersion >= FeatureVersion.integrity ? command.outcome : .unknown
         if var usage = try usageTable?.usage(of: command.bucket) {
             let before = usage.settings
             guard [0, command.migration].contains(before.migration) else {

@@ -100,7 +100,7 @@ extension SystemChange {
         guard try migrationTables?.state().lease.token == command.token else { return leaseIsLost }
         if var bucket = try StoredBuckets.read(id: command.bucket.id, on: connection) {
             bucket.migration = command.mark
-            if command.hasOrigin, writer.rules >= FeatureVersion.integrity {
+            if command.hasOrigin, writer.featureVersion >= FeatureVersion.integrity {
                 bucket.migrationOrigin = command.origin
             }
             try write(bucket, revision: nextRevision())

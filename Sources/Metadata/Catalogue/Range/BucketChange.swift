@@ -72,7 +72,9 @@ struct BucketChange {
     /// Gives a new version or delete marker its id and its place in the order.
     mutating func identify(_ head: inout ProtoObjectHead) {
         (head.version, head.nullSequence) = (Data(), 0)
-        if head.hasOrigin || head.hasReplication, writer.rules >= FeatureVersion.interoperability {
+        if head.hasOrigin || head.hasReplication,
+            writer.featureVersion >= FeatureVersion.interoperability
+        {
             head.clearOrigin()
             head.clearReplication()
         }

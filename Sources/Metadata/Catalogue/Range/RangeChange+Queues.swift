@@ -34,7 +34,7 @@ extension RangeChange {
         object.bind(1, RangeSchema.column(bucket))
         defer { object.reset() }
         if try object.step() { return true }
-        if writer.rules >= FeatureVersion.recovery {
+        if writer.featureVersion >= FeatureVersion.recovery {
             let version = try connection.statement(
                 "SELECT 1 FROM versions WHERE bucket = ?1 LIMIT 1")
             version.bind(1, RangeSchema.column(bucket))
@@ -120,7 +120,7 @@ extension RangeChange {
                 var result = ProtoRangeResult()
                 result.failure = .chunkTooOld
                 result.detail = "chunk \(id) was born \(seconds) s before the fence"
-                if writer.rules >= FeatureVersion.interoperability, clocks.leader > 0,
+                if writer.featureVersion >= FeatureVersion.interoperability, clocks.leader > 0,
                     fence * 1000 > clocks.leader
                 {
                     result.futureFenceS = UInt32(clamping: fence)

@@ -5,15 +5,18 @@ import Messages
 /// Stateless validation of a data range's commands: these checks see the command alone.
 enum RangeLimits {
     /// - Returns: A description of the problem; `nil` if the command is valid.
-    static func broken(by kind: ProtoRangeCommand.OneOf_Kind, rules: Int) -> String? {
+    static func broken(by kind: ProtoRangeCommand.OneOf_Kind, featureVersion: Int) -> String? {
         // Release 0.1.0 knows no owners, grants, tags or locks, so no replica may check them before
         // feature version 3.
         broken(by: kind)
-            ?? (rules >= FeatureVersion.integrity ? nil : ImportLimits.restoredChange(in: kind))
-            ?? (rules >= FeatureVersion.recovery ? access(in: kind) ?? versions(in: kind) : nil)
-            ?? (rules >= FeatureVersion.interoperability
+            ?? (featureVersion >= FeatureVersion.integrity
+                ? nil : ImportLimits.restoredChange(in: kind))
+            ?? (featureVersion >= FeatureVersion.recovery
+                ? access(in: kind) ?? versions(in: kind) : nil)
+            ?? (featureVersion >= FeatureVersion.interoperability
                 ? kms(in: kind) : ImportLimits.foreignVersion(in: kind))
-            ?? (rules < FeatureVersion.integrity ? RestoreLimits.replicationRow(in: kind) : nil)
+            ?? (featureVersion < FeatureVersion.integrity
+                ? RestoreLimits.replicationRow(in: kind) : nil)
     }
 
     private static func kms(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
@@ -57,7 +60,7 @@ enum RangeLimits {
         case .garbageDone(let command): return rows(command.rows)
         case .garbagePartsDone(let command): return rows([command.row])
         case .repairDone(let command): return rows(command.rows)
-        case .raiseSweepFence, .raiseRules, .controlConsumer: return nil
+        case .raiseSweepFence, .raiseFeatureVersion, .controlConsumer: return nil
         case .setVersioning, .setObjectLock, .deleteVersions, .updateVersion, .expireVersions:
             return nil
         case .restoreBucket(let command): return RestoreLimits.broken(by: command)

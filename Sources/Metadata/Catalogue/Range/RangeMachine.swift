@@ -9,7 +9,7 @@ struct RangeMachine: StoreMachine {
     let applicationID: Int64 = 0x4453_5452  // "DSTR"
     let schemaVersion: Int64 = 2
     let schema = RangeSchema.tables
-    var rules = CatalogueRules.current
+    var supportedVersions = SupportedFeatureVersions.current
     let largeTables: Set<String> = [
         "heads", "bodies", "parts", "layouts", "named", "commands", "damaged", "repair_index",
         "versions", "tags", "version_aliases", "changed_keys", "overrides", "changes",
@@ -26,13 +26,13 @@ struct RangeMachine: StoreMachine {
     func execute(_ payload: [UInt8], in writer: StoreWriter) throws(SQLiteError) -> [UInt8] {
         guard let command = try? ProtoRangeCommand(serializedBytes: payload),
             command.id.count == CommandID.byteCount, let kind = command.kind,
-            CommandVersions.needed(by: kind) <= writer.rules,
+            CommandVersions.needed(by: kind) <= writer.featureVersion,
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return RangeResult(.invalidCommand, "the command cannot be decoded").bytes }
-        if let broken = RangeLimits.broken(by: kind, rules: writer.rules) {
+        if let broken = RangeLimits.broken(by: kind, featureVersion: writer.featureVersion) {
             return RangeResult(.invalidCommand, broken).bytes
         }
-        if command.hasRequester, writer.rules >= FeatureVersion.interoperability,
+        if command.hasRequester, writer.featureVersion >= FeatureVersion.interoperability,
             let broken = ChangeLogLimits.broken(by: command.requester)
         {
             return RangeResult(.invalidCommand, broken).bytes
@@ -41,7 +41,9 @@ struct RangeMachine: StoreMachine {
         case .applied where Mutation.isOn(.applyTwice):
             return try perform(kind, command, in: writer).bytes
         case .applied(let result):
-            return try RangeResult.repeated(result, of: command, rules: writer.rules).bytes
+            return try RangeResult.repeated(
+                result, of: command, featureVersion: writer.featureVersion
+            ).bytes
         case .forgotten:
             return RangeResult(forgottenBefore: writer.registers[.forgottenBefore]).bytes
         case .new: break
@@ -59,7 +61,8 @@ struct RangeMachine: StoreMachine {
         let change = RangeChange(
             writer: writer,
             clocks: CommandClocks(
-                proposer: envelope.proposerTime(rules: writer.rules), leader: leaderTime),
+                proposer: envelope.proposerTime(featureVersion: writer.featureVersion),
+                leader: leaderTime),
             ledgerTime: envelope.timeMs,
             random: envelope.id.withUnsafeBytes {
                 UInt64(bigEndian: $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
@@ -112,7 +115,7 @@ struct RangeMachine: StoreMachine {
             try writer.consumers.write(to: writer.connection)
             try writer.digest(command)
             return .done
-        case .raiseRules(let command): return try change.raiseRules(command)
+        case .raiseFeatureVersion(let command): return try change.raiseFeatureVersion(command)
         }
     }
 
@@ -126,8 +129,8 @@ struct RangeMachine: StoreMachine {
 
 extension ProtoRangeCommand {
     /// The proposer's clock, even if the command was postdated for the ledger.
-    fileprivate func proposerTime(rules: Int) -> Int64 {
-        guard rules >= FeatureVersion.interoperability else { return timeMs }
+    fileprivate func proposerTime(featureVersion: Int) -> Int64 {
+        guard featureVersion >= FeatureVersion.interoperability else { return timeMs }
         return timeMs - min(max(0, postdatedMs), timeMs)
     }
 }
@@ -186,7 +189,7 @@ struct RangeResult {
 
     /// The original result, for a command that is repeated.
     static func repeated(
-        _ remembered: [UInt8], of command: ProtoRangeCommand, rules: Int
+        _ remembered: [UInt8], of command: ProtoRangeCommand, featureVersion: Int
     ) throws(SQLiteError) -> RangeResult {
         let message = try decode(ProtoRangeResult.self, remembered)
         guard message.failure == .none else { return RangeResult(message) }
@@ -197,8 +200,10 @@ struct RangeResult {
         case .completeUpload(let complete): (head, tags) = (complete.head, complete.tags)
         default: return RangeResult(message)
         }
-        if rules >= FeatureVersion.recovery { head.complete(with: message, tags: tags) }
-        if head.modifiedMs == 0 { head.modifiedMs = command.proposerTime(rules: rules) }
+        if featureVersion >= FeatureVersion.recovery { head.complete(with: message, tags: tags) }
+        if head.modifiedMs == 0 {
+            head.modifiedMs = command.proposerTime(featureVersion: featureVersion)
+        }
         return RangeResult(message, head: encode(head))
     }
 }

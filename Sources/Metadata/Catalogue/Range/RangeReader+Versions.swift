@@ -195,7 +195,7 @@ extension SQLiteConnection {
     /// Whether the tables of feature version 3 exist. They are never dropped, so `true` is cached.
     func hasVersions() throws(SQLiteError) -> Bool {
         if knownRules < FeatureVersion.recovery {
-            knownRules = try Registers.read(.rules, on: self)
+            knownRules = try Registers.read(.featureVersion, on: self)
         }
         return knownRules >= FeatureVersion.recovery
     }

@@ -12,16 +12,18 @@ package final class RangeStore: SQLiteStore, @unchecked Sendable {
 
     /// Opens the range's file, or creates it.
     ///
-    /// - Parameter rules: The feature versions that the binary supports. Simulations pass those of
+    /// - Parameter supportedVersions: The feature versions that the binary supports. Simulations pass those of
     ///   another release.
     /// - Throws: ``CatalogueError`` of each kind but `gap`.
     package static func open(
-        path: String, range: RangeID, rules: CatalogueRules = .current, space: FileSpace = .kept,
+        path: String, range: RangeID, supportedVersions: SupportedFeatureVersions = .current,
+        space: FileSpace = .kept,
         opening: StoreOpening = .checked
     ) throws(CatalogueError) -> RangeStore {
         precondition(range != .system, "the system range has a store of its own")
         let file = try StoreFile(
-            path: path, machine: RangeMachine(rules: rules), identity: Int64(range.rawValue),
+            path: path, machine: RangeMachine(supportedVersions: supportedVersions),
+            identity: Int64(range.rawValue),
             space: space, opening: opening)
         return RangeStore(file: file, range: range)
     }

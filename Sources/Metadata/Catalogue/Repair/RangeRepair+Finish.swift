@@ -138,7 +138,7 @@ extension RangeRepair {
         for table in ["repairs", "repair_index", "damaged", "census"] {
             try connection.execute("DELETE FROM \(table)")
         }
-        if writer.rules >= FeatureVersion.integrity {
+        if writer.featureVersion >= FeatureVersion.integrity {
             for statement in ReplicationTables.schema { try connection.execute(statement) }
         }
         let tables: [String] = try connection.tableNames()

@@ -51,9 +51,10 @@ package final class RangeRepair {
 
     /// - Parameters:
     ///   - buckets: Those of the range.
-    ///   - rules: The feature version, for a file that has lost its own.
+    ///   - featureVersion: The feature version, for a file that has lost its own.
     package init(
-        of range: RangeID, from damaged: String, into path: String, buckets: [UInt64], rules: Int,
+        of range: RangeID, from damaged: String, into path: String, buckets: [UInt64],
+        featureVersion: Int,
         now: WallTime
     ) throws {
         let identity = Int64(range.rawValue)
@@ -63,12 +64,13 @@ package final class RangeRepair {
         ).writer.connection
         // The file is discarded after any failure.
         try connection.execute("PRAGMA journal_mode = OFF; BEGIN")
-        try StoreWriter(connection: connection).raiseRules(
+        try StoreWriter(connection: connection).raiseFeatureVersion(
             to: UInt32(FeatureVersion.recovery), adding: RangeSchema.additions)
         rescue = try RowRescue(from: DamagedDatabase(path: damaged), into: connection)
         writer = try StoreWriter(connection: connection)
-        let own: Int = rescue.incomplete.contains("registers") ? rules : writer.rules
-        writer.registers[.rules] = Int64(max(own, FeatureVersion.recovery))
+        let own: Int =
+            rescue.incomplete.contains("registers") ? featureVersion : writer.featureVersion
+        writer.registers[.featureVersion] = Int64(max(own, FeatureVersion.recovery))
         recordedObjectCount = writer.registers[.objectCount]
         change = RangeChange(
             writer: writer,

@@ -4,7 +4,7 @@ extension CatalogueError: CustomStringConvertible {
         case .damaged(let path, let detail): "\(path) is damaged: \(detail)"
         case .unknownSchema(let path, let found, let known):
             "\(path) has schema version \(found); this binary supports \(known)"
-        case .unknownRules(let path, let found, let known):
+        case .unsupportedFeatureVersion(let path, let found, let known):
             "\(path) uses feature version \(found); this binary supports up to \(known)"
         case .foreign(let path, let detail): "\(path) does not belong to this range: \(detail)"
         case .gap(let path, let applied, let next):

@@ -12,7 +12,7 @@ struct Registers {
         case blockTime = 4
         case forgottenBefore = 5
         // The active feature version, and the count of entries that a simulated next release keeps.
-        case rules = 6
+        case featureVersion = 6
         case simulatedCount = 7
         // A range of the object index.
         /// 0: ``ChangeLogTables`` do not exist.

@@ -22,13 +22,14 @@ package class SQLiteStore: CatalogueStore, @unchecked Sendable {
 
     /// Opens the file of any range, or creates it.
     package static func open(
-        _ range: RangeID, at path: String, rules: CatalogueRules = .current,
+        _ range: RangeID, at path: String, supportedVersions: SupportedFeatureVersions = .current,
         space: FileSpace = .kept, opening: StoreOpening = .checked
     ) throws(CatalogueError) -> SQLiteStore {
         try range == .system
-            ? SystemStore.open(path: path, rules: rules, opening: opening)
+            ? SystemStore.open(path: path, supportedVersions: supportedVersions, opening: opening)
             : RangeStore.open(
-                path: path, range: range, rules: rules, space: space, opening: opening)
+                path: path, range: range, supportedVersions: supportedVersions, space: space,
+                opening: opening)
     }
 
     package var path: String { file.path }
@@ -69,7 +70,7 @@ package class SQLiteStore: CatalogueStore, @unchecked Sendable {
 
     package var appliedIndex: UInt64 { file.appliedIndex }
     package var durableIndex: UInt64 { file.durableIndex }
-    package var rules: Int { file.rules }
+    package var featureVersion: Int { file.featureVersion }
     package var changeRevision: UInt64 { file.changeRevision.load(ordering: .acquiring) }
     package var byteCount: Int { file.byteCount }
     package var reusableBytes: Int { get throws(CatalogueError) { try file.reusableBytes } }

@@ -32,7 +32,7 @@ final class StoreFile: Sendable {
     let applied = Atomic<UInt64>(0)
     let durable = Atomic<UInt64>(0)
     let noteBytes = Mutex<[UInt8]>([])
-    let rulesInForce = Atomic<Int>(1)
+    let activeFeatureVersion = Atomic<Int>(1)
     let changeRevision = Atomic<UInt64>(0)
     let digests = RecentDigests()
 
@@ -71,7 +71,7 @@ final class StoreFile: Sendable {
             path: path, machine: machine, identity: identity, space: space, check: check)
         noteBytes.withLock { $0 = note }
         changeRevision.store(writer.changeRevision, ordering: .releasing)
-        rulesInForce.store(writer.rules, ordering: .releasing)
+        activeFeatureVersion.store(writer.featureVersion, ordering: .releasing)
         applied.store(UInt64(bitPattern: writer.registers[.applied]), ordering: .releasing)
         hasChecksums.store(writer.connection.hasChecksums, ordering: .relaxed)
         isOpen.store(true, ordering: .relaxed)
@@ -81,7 +81,7 @@ final class StoreFile: Sendable {
 
     var appliedIndex: UInt64 { applied.load(ordering: .acquiring) }
     var durableIndex: UInt64 { durable.load(ordering: .acquiring) }
-    var rules: Int { rulesInForce.load(ordering: .acquiring) }
+    var featureVersion: Int { activeFeatureVersion.load(ordering: .acquiring) }
     var byteCount: Int { (FileSync.size(path) ?? 0) + (FileSync.size(path + "-wal") ?? 0) }
     var reusableBytes: Int {
         get throws(CatalogueError) {
@@ -127,10 +127,12 @@ final class StoreFile: Sendable {
             }
             guard let results = committed else {
                 writer.isBroken = true
-                throw .unknownRules(path: path, found: writer.rules, known: machine.rules.newest)
+                throw .unsupportedFeatureVersion(
+                    path: path, found: writer.featureVersion,
+                    known: machine.supportedVersions.newest)
             }
             applied.store(next - 1, ordering: .releasing)
-            rulesInForce.store(writer.rules, ordering: .releasing)
+            activeFeatureVersion.store(writer.featureVersion, ordering: .releasing)
             changeRevision.store(writer.changeRevision, ordering: .releasing)
             if let note { noteBytes.withLock { $0 = note } }
             writer.conversion?.record(entries)
@@ -172,7 +174,7 @@ final class StoreFile: Sendable {
             for entry in entries {
                 results.append(
                     entry.payload.isEmpty ? [] : try machine.execute(entry.payload, in: writer))
-                guard writer.rules <= machine.rules.newest else {
+                guard writer.featureVersion <= machine.supportedVersions.newest else {
                     try connection.execute("ROLLBACK")
                     return nil
                 }

@@ -16,7 +16,7 @@ protocol StoreMachine: Sendable {
     var schema: [String] { get }
     /// The feature versions that the binary supports. A store, a snapshot or an entry with a newer
     /// one is refused.
-    var rules: CatalogueRules { get }
+    var supportedVersions: SupportedFeatureVersions { get }
     /// Tables that grow with the content; not read through at open in large files.
     var largeTables: Set<String> { get }
 
@@ -56,6 +56,8 @@ final class StoreWriter: @unchecked Sendable {
     init(connection: SQLiteConnection) throws(SQLiteError) {
         self.connection = connection
         registers = try Registers(from: connection)
-        if Mutation.isOn(.versionNotKept), registers[.rules] != 0 { registers[.rules] = 0 }
+        if Mutation.isOn(.versionNotKept), registers[.featureVersion] != 0 {
+            registers[.featureVersion] = 0
+        }
     }
 }

@@ -65,10 +65,10 @@ enum StoreSchema {
                 try checkIntegrity(
                     of: connection, path: path, machine: machine, isThorough: check == .whole)
             }
-            let rules = Int(try Registers.read(.rules, on: connection))
-            guard rules <= machine.rules.newest else {
-                throw CatalogueError.unknownRules(
-                    path: path, found: rules, known: machine.rules.newest)
+            let featureVersion = Int(try Registers.read(.featureVersion, on: connection))
+            guard featureVersion <= machine.supportedVersions.newest else {
+                throw CatalogueError.unsupportedFeatureVersion(
+                    path: path, found: featureVersion, known: machine.supportedVersions.newest)
             }
         }
     }

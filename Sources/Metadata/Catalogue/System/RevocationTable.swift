@@ -50,7 +50,7 @@ struct RevocationTable {
 extension RevocationTable {
     /// - Returns: `nil` before feature version 5.
     static func open(on connection: SQLiteConnection) throws(SQLiteError) -> RevocationTable? {
-        try Registers.read(.rules, on: connection) >= FeatureVersion.integrity
+        try Registers.read(.featureVersion, on: connection) >= FeatureVersion.integrity
             ? RevocationTable(connection: connection) : nil
     }
 }
@@ -58,6 +58,7 @@ extension RevocationTable {
 extension SystemChange {
     /// `nil` before feature version 5.
     var revocations: RevocationTable? {
-        writer.rules >= FeatureVersion.integrity ? RevocationTable(connection: connection) : nil
+        writer.featureVersion >= FeatureVersion.integrity
+            ? RevocationTable(connection: connection) : nil
     }
 }

@@ -86,7 +86,7 @@ extension SystemChange {
         if key.isEnabled != command.isEnabled {
             key.isEnabled = command.isEnabled
             // Replicas of an earlier release would not count it.
-            if !key.isEnabled, writer.rules >= FeatureVersion.recovery {
+            if !key.isEnabled, writer.featureVersion >= FeatureVersion.recovery {
                 key.sessionGeneration &+= 1
             }
             try write(key)

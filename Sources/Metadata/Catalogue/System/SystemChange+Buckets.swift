@@ -47,7 +47,7 @@ extension SystemChange {
     }
 
     private func refusal(of command: ProtoCreateBucket) throws(SQLiteError) -> [UInt8]? {
-        if let broken = SystemLimits.documents(command.documents, version: writer.rules) {
+        if let broken = SystemLimits.documents(command.documents, version: writer.featureVersion) {
             return result(.invalidCommand, broken)
         }
         if try isDeletedUser(command.owner) { return result(.noSuchUser, command.owner) }

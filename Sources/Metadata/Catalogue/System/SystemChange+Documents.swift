@@ -7,7 +7,7 @@ import SQLite
 /// content is opaque here.
 extension SystemChange {
     /// Whether the tables of users and documents exist.
-    var hasDocuments: Bool { writer.rules >= FeatureVersion.recovery }
+    var hasDocuments: Bool { writer.featureVersion >= FeatureVersion.recovery }
 
     var documentsFull: [UInt8] { result(.tooMany, CatalogueDetail.documentsFull) }
 
@@ -38,7 +38,7 @@ extension SystemChange {
         if kinds.contains(.lifecycle) { bucket.hasLifecycle_p = command.put.hasLifecycle }
         if kinds.contains(.ownershipControls) { bucket.omitsDefaultOwnership = true }
         if kinds.contains(.publicAccessBlock) { bucket.omitsDefaultBlock = true }
-        if command.allowsForeignVersions, writer.rules >= FeatureVersion.interoperability {
+        if command.allowsForeignVersions, writer.featureVersion >= FeatureVersion.interoperability {
             bucket.allowsForeignVersions = true
         }
         try write(bucket, revision: revision)

@@ -45,7 +45,7 @@ extension SystemChange {
             let width: Int = Int(row.integer(0)) / NodeID.byteCount
             guard others < width else { break }
             // Conversion empties a pool that no policy uses.
-            if writer.rules >= FeatureVersion.integrity,
+            if writer.featureVersion >= FeatureVersion.integrity,
                 let profile = ErasureProfile(code: UInt32(clamping: row.integer(1))),
                 try !isInUse(profile)
             {

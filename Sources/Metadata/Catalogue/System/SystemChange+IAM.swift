@@ -4,7 +4,7 @@ import SQLite
 
 /// IAM entities. Gateways check names and references, on the revision that a command names.
 extension SystemChange {
-    var hasIAM: Bool { writer.rules >= FeatureVersion.interoperability }
+    var hasIAM: Bool { writer.featureVersion >= FeatureVersion.interoperability }
 
     private var entities: IAMTable? {
         writer.registers[.iamRevision] == 0 ? nil : IAMTable(connection: connection)

@@ -34,7 +34,7 @@ extension SystemChange {
             // Only SetMembership changes the membership of an existing node.
             node.membership = old.membership
             node.joinedMs = old.joinedMs
-            if writer.rules >= 2 { node.wasDraining = old.wasDraining }
+            if writer.featureVersion >= 2 { node.wasDraining = old.wasDraining }
         } else {
             if node.membership != .draining { node.membership = .member }
             if node.joinedMs == 0 { node.joinedMs = time }
@@ -58,7 +58,7 @@ extension SystemChange {
         {
             return refusal
         }
-        if writer.rules >= 2 {
+        if writer.featureVersion >= 2 {
             node.wasDraining = command.membership == .lost && node.membership == .draining
         }
         node.membership = command.membership

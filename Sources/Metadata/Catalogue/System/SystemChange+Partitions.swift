@@ -26,7 +26,7 @@ extension SystemChange {
             if let place = places[partition] { return place }
             return try stored(partition)
         }
-        if command.retirePool != 0, writer.rules >= FeatureVersion.interoperability {
+        if command.retirePool != 0, writer.featureVersion >= FeatureVersion.interoperability {
             return try retirePool(command)
         }
         if let refusal = try refusal(ofNodesIn: command) { return refusal }
@@ -57,7 +57,7 @@ extension SystemChange {
         }
         if places.isEmpty { return result(.none) }
         let revision = nextRevision()
-        if command.isIncomplete, writer.rules >= FeatureVersion.recovery {
+        if command.isIncomplete, writer.featureVersion >= FeatureVersion.recovery {
             recordCensusRequest(at: revision)
         }
         for partition in places.keys.sorted() {

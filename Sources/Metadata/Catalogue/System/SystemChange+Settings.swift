@@ -40,7 +40,8 @@ extension SystemChange {
         let settings = cluster.settings
         let wanted = max(settings.replicationFactor, settings.targetReplicationFactor)
         if factor == wanted { return result(.none) }
-        guard factor > wanted || mayLower && writer.rules >= FeatureVersion.integrity else {
+        guard factor > wanted || mayLower && writer.featureVersion >= FeatureVersion.integrity
+        else {
             return result(.preconditionFailed, "REPLICATION_FACTOR cannot go below \(wanted)")
         }
         guard try storageMemberCount() >= factor else {

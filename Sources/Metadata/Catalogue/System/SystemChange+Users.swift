@@ -92,7 +92,7 @@ extension SystemChange {
     }
 
     func createAccessKey(_ command: ProtoCreateAccessKey) throws(SQLiteError) -> [UInt8] {
-        if command.hasReplaces, writer.rules >= FeatureVersion.integrity {
+        if command.hasReplaces, writer.featureVersion >= FeatureVersion.integrity {
             return try replaceAccessKey(command)
         }
         var key = command.key

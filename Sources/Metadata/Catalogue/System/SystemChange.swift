@@ -29,7 +29,7 @@ struct SystemChange {
         case .changePartitions(let command): return try changePartitions(command)
         case .putJoinToken(let command): return try putJoinToken(command.token)
         case .revokeJoinToken(let command): return try revokeJoinToken(command.id)
-        case .raiseRules(let command): return try raiseRules(to: command.version)
+        case .raiseFeatureVersion(let command): return try raiseFeatureVersion(to: command.version)
         case .changeRestore(let command): return try changeRestore(command)
         case .setHold(let command): return try setHold(command)
         case .releaseHold(let command): return try releaseHold(command)
@@ -71,11 +71,11 @@ struct SystemChange {
         }
     }
 
-    private func raiseRules(to version: UInt32) throws(SQLiteError) -> [UInt8] {
-        let isNews = version > writer.rules && version >= FeatureVersion.recovery
-        try writer.raiseRules(to: version, adding: SystemSchema.additions)
+    private func raiseFeatureVersion(to version: UInt32) throws(SQLiteError) -> [UInt8] {
+        let needsRevision = version > writer.featureVersion && version >= FeatureVersion.recovery
+        try writer.raiseFeatureVersion(to: version, adding: SystemSchema.additions)
         // A new revision carries the version to every node.
-        if isNews { _ = nextRevision() }
+        if needsRevision { _ = nextRevision() }
         return result(.none)
     }
 

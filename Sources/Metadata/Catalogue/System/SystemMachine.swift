@@ -9,7 +9,7 @@ struct SystemMachine: StoreMachine {
     let applicationID: Int64 = 0x4453_5453  // "DSTS"
     let schemaVersion: Int64 = 2
     let schema = SystemSchema.tables
-    var rules = CatalogueRules.current
+    var supportedVersions = SupportedFeatureVersions.current
     let largeTables: Set<String> = ["commands", "documents", "iam", "revocations"]
 
     /// Version 1 had no join tokens.
@@ -23,10 +23,10 @@ struct SystemMachine: StoreMachine {
         let change = SystemChange(writer: writer, time: 0)
         guard let command = try? ProtoSystemCommand(serializedBytes: payload),
             command.id.count == CommandID.byteCount, let kind = command.kind,
-            CommandVersions.needed(by: kind) <= writer.rules,
+            CommandVersions.needed(by: kind) <= writer.featureVersion,
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return change.result(.invalidCommand, "the command cannot be decoded") }
-        if let broken = SystemLimits.broken(by: kind, version: writer.rules) {
+        if let broken = SystemLimits.broken(by: kind, version: writer.featureVersion) {
             return change.result(.invalidCommand, broken)
         }
         switch try CommandLedger.find(time: command.timeMs, id: command.id, in: writer) {
@@ -83,7 +83,8 @@ enum SystemLimits {
         case .changePartitions(let command): return partitions(command, version: version)
         case .setErasureCoding(let command): return erasureCoding(command)
         case .putJoinToken(let command): return joinToken(command.token)
-        case .revokeJoinToken, .raiseRules, .releaseHold, .endBackupSchedule, .requestCensus,
+        case .revokeJoinToken, .raiseFeatureVersion, .releaseHold, .endBackupSchedule,
+            .requestCensus,
             .setPublicAccessBlocked:
             return nil
         case .setDefaultOwnership(let command): return ownership(command.ownership)

@@ -25,7 +25,8 @@ struct SystemReader {
         case .getJoinToken(let query): return try joinToken(query.id)
         case .listJoinTokens: return try joinTokens()
         case .listBackups:
-            let hasTable = try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
+            let hasTable =
+                try Registers.read(.featureVersion, on: connection) >= FeatureVersion.recovery
             let records = hasTable ? try StoredBackups.read(on: connection) : []
             return bytes { $0.backups.backups = records }
         case .getConversionControl:
@@ -48,7 +49,8 @@ struct SystemReader {
             let targets = try TargetTable(connection: connection, revision: revision).read()
             return bytes { $0.targets.targets = targets }
         case .getDiskMark(let query):
-            let hasTable = try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
+            let hasTable =
+                try Registers.read(.featureVersion, on: connection) >= FeatureVersion.recovery
             let mark = hasTable ? try StoredDiskMarks.read(query.node, on: connection) : 0
             return bytes { $0.diskMark = mark }
         case .listAccessKeyUses:
@@ -149,7 +151,7 @@ struct SystemReader {
     // MARK: Documents
 
     private func hasDocuments() throws(SQLiteError) -> Bool {
-        try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
+        try Registers.read(.featureVersion, on: connection) >= FeatureVersion.recovery
     }
 
     private func documents(_ query: ProtoGetDocuments) throws(SQLiteError) -> [UInt8] {
@@ -209,7 +211,7 @@ struct SystemReader {
         changes.isFull = isFull
         changes.epoch = UInt64(try Registers.read(.epoch, on: connection))
         changes.timeline = UInt64(try Registers.read(.timeline, on: connection))
-        changes.featureVersion = UInt32(max(1, try Registers.read(.rules, on: connection)))
+        changes.featureVersion = UInt32(max(1, try Registers.read(.featureVersion, on: connection)))
         if changes.featureVersion >= FeatureVersion.recovery {
             changes.hold = try StoredHold.read(on: connection)
             changes.censusRequest = UInt64(try Registers.read(.censusRequest, on: connection))

@@ -6,14 +6,15 @@ import Messages
 package final class SystemStore: SQLiteStore, @unchecked Sendable {
     /// Opens the range's file, or creates it.
     ///
-    /// - Parameter rules: The feature versions that the binary supports. Simulations pass those of
+    /// - Parameter supportedVersions: The feature versions that the binary supports. Simulations pass those of
     ///   another release.
     /// - Throws: ``CatalogueError`` of each kind but `gap`.
     package static func open(
-        path: String, rules: CatalogueRules = .current, opening: StoreOpening = .checked
+        path: String, supportedVersions: SupportedFeatureVersions = .current,
+        opening: StoreOpening = .checked
     ) throws(CatalogueError) -> SystemStore {
         let file = try StoreFile(
-            path: path, machine: SystemMachine(rules: rules),
+            path: path, machine: SystemMachine(supportedVersions: supportedVersions),
             identity: Int64(RangeID.system.rawValue), opening: opening)
         return SystemStore(file: file)
     }

@@ -6,7 +6,7 @@ import SQLite
 /// Usage and quotas of buckets. Before feature version 3 nothing is counted or refused.
 extension RangeChange {
     var usageTable: UsageTable? {
-        guard writer.rules >= FeatureVersion.recovery else { return nil }
+        guard writer.featureVersion >= FeatureVersion.recovery else { return nil }
         return UsageTable(
             connection: connection, isCounting: writer.registers[.isCountingUsage] != 0)
     }
@@ -35,10 +35,11 @@ extension RangeChange {
         Invariant.check(refusal == nil)
     }
 
-    func raiseRules(_ command: ProtoRaiseRules) throws(SQLiteError) -> RangeResult {
-        let (hadUsage, former) = (usageTable != nil, writer.rules)
-        try writer.raiseRules(to: command.version, adding: RangeSchema.additions)
-        if former < FeatureVersion.integrity, writer.rules >= FeatureVersion.integrity {
+    func raiseFeatureVersion(_ command: ProtoRaiseFeatureVersion) throws(SQLiteError) -> RangeResult
+    {
+        let (hadUsage, former) = (usageTable != nil, writer.featureVersion)
+        try writer.raiseFeatureVersion(to: command.version, adding: RangeSchema.additions)
+        if former < FeatureVersion.integrity, writer.featureVersion >= FeatureVersion.integrity {
             try queueConversionOfSmallChunks()
         }
         let isFilled = writer.registers[.objectCount] > 0 || writer.registers[.uploadCount] > 0
@@ -81,7 +82,7 @@ extension RangeChange {
 
 extension RangeReader {
     private func usageTable() throws(SQLiteError) -> UsageTable? {
-        guard try Registers.read(.rules, on: connection) >= FeatureVersion.recovery else {
+        guard try Registers.read(.featureVersion, on: connection) >= FeatureVersion.recovery else {
             return nil
         }
         let isCounting = try Registers.read(.isCountingUsage, on: connection) != 0

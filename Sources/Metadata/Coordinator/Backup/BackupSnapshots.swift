@@ -84,7 +84,7 @@ final class BackupSnapshots: Sendable {
                 ProtoSnapshotReply.with {
                     $0.appliedIndex = snapshot.appliedIndex
                     $0.bytes = UInt64(file.size)
-                    $0.featureVersion = UInt32(store.rules)
+                    $0.featureVersion = UInt32(store.featureVersion)
                     if let chunks { $0.chunkCount = UInt64(chunks.count) }
                 })
             while let piece = try await thread.run({ try file.next() }) {

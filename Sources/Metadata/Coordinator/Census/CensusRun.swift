@@ -80,7 +80,7 @@ struct CensusRun {
             guard next != nil, clearances.isEmpty,
                 context.clocks.monotonic.milliseconds >= savedAt.milliseconds
                     + CensusLimits.checkpoint,
-                context.consensus.rules(of: range) >= FeatureVersion.integrity
+                context.consensus.featureVersion(of: range) >= FeatureVersion.integrity
             else { continue }
             updateTotals()
             _ = try await propose(

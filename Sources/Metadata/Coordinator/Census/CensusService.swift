@@ -21,7 +21,7 @@ final class CensusService: Sendable {
 
     private var ranges: [RangeID] {
         context.consensus.ranges.filter {
-            $0 != .system && context.consensus.rules(of: $0) >= FeatureVersion.recovery
+            $0 != .system && context.consensus.featureVersion(of: $0) >= FeatureVersion.recovery
         }
     }
 

@@ -49,7 +49,7 @@ struct ComparisonLeader: Sendable {
 
     private func isRoundDue(_ range: RangeID) -> Bool {
         guard context.consensus.isLeader(range),
-            context.consensus.rules(of: range) >= FeatureVersion.recovery,
+            context.consensus.featureVersion(of: range) >= FeatureVersion.recovery,
             let schedule = schedule(of: range)
         else { return false }
         guard let last = lastRounds[range] else { return true }

@@ -59,7 +59,8 @@ enum CatalogueAccess {
         // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.
         case .setMembership(let change):
             [.draining, .member, .left].contains(change.membership) ? [.gateway] : []
-        case .initialize, .putNode, .changePartitions, .raiseRules, .beginTimeline, .raiseDiskMarks,
+        case .initialize, .putNode, .changePartitions, .raiseFeatureVersion, .beginTimeline,
+            .raiseDiskMarks,
             .digestSpan, .finishReplication, nil:
             []
         }
@@ -75,7 +76,7 @@ enum CatalogueAccess {
             [.gateway]
         case .setConsumers, .putWatch, .setQueueLimit, .ackChanges, .controlConsumer: [.gateway]
         // The system leader raises the data ranges before its own.
-        case .raiseRules: [.coordinator]
+        case .raiseFeatureVersion: [.coordinator]
         case .restoreBucket: [.gateway]
         case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .unpinGarbage,
             .digestSpan, .finishCensus, .saveCensus, .countUsage, .expireVersions, nil:

@@ -23,7 +23,7 @@ package protocol Consensus: Sendable {
     var isBehind: Bool { get }
 
     /// The group's active feature version, according to the local replica.
-    func rules(of range: RangeID) -> Int
+    func featureVersion(of range: RangeID) -> Int
 
     /// The current time on the clock that deadlines refer to.
     var now: NIODeadline { get }

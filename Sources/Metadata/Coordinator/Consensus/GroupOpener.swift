@@ -82,7 +82,7 @@ struct GroupOpener: Sendable {
             if case .success(let store) = opened { store.close() }
             guard let reopen = group.reopen, log.group(range) != nil else { throw error }
             switch error {
-            case CatalogueError.unknownRules: throw error
+            case CatalogueError.unsupportedFeatureVersion: throw error
             case is CatalogueError where isQuarantined:
                 return try suspended(reopen(.none), .quarantined)
             case CatalogueError.damaged, RaftHostError.damaged:

@@ -24,7 +24,7 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
     /// The error for a catalogue failure at run time. A restart may help, unless the binary is too
     /// old for the catalogue's feature version.
     static func whileRunning(_ range: RangeID, _ error: CatalogueError) -> Self {
-        if case .unknownRules = error { return .catalogue(range, error) }
+        if case .unsupportedFeatureVersion = error { return .catalogue(range, error) }
         return .stopped("the catalogue of \(range) failed: \(error)")
     }
 
@@ -37,7 +37,7 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
             "the Raft log can't be opened: its disk has no free space for another segment of "
                 + "up to \(RaftLogLimits.segmentBytes >> 20) MiB: free up space and restart the node"
         case .log(let error): "the Raft log can't be opened: \(error)"
-        case .catalogue(let range, .unknownRules(_, let found, let known)):
+        case .catalogue(let range, .unsupportedFeatureVersion(_, let found, let known)):
             "the catalogue of \(range) uses feature version \(found), and this binary "
                 + "supports only up to \(known): upgrade dstnode on this node"
         case .catalogue(let range, let error): "the catalogue of \(range) can't be opened: \(error)"

@@ -103,7 +103,7 @@ final class HostInbox: Sendable {
         switch error {
         // SQLite found corruption, or the disk failed to read a page.
         case .damaged, .failed: post(.damaged(range, error))
-        case .full, .gap, .foreign, .unknownSchema, .unknownRules: break
+        case .full, .gap, .foreign, .unknownSchema, .unsupportedFeatureVersion: break
         }
     }
 

@@ -11,14 +11,15 @@ extension RaftHost.Configuration {
     ///   - directory: Must exist. The stores go in its subdirectory `catalogue/`.
     ///   - proposal: The founders and settings with which the cluster was formed.
     ///   - seed: Randomizes the election timeouts.
-    ///   - rules: The feature versions that this binary supports. Simulations pass those of other
+    ///   - supportedVersions: The feature versions that this binary supports. Simulations pass those of other
     ///     releases.
     ///   - budget: Size limits to suit the disk; `nil` assumes a large one.
     ///   - isAllInOne: Whether the other roles share the disk and the process.
     /// - Throws: If the subdirectory cannot be created.
     package init(
         me: NodeID, directory: String, proposal: FormationProposal, seed: UInt64,
-        rules: CatalogueRules = .current, budget: CatalogueBudget? = nil, isAllInOne: Bool = false
+        supportedVersions: SupportedFeatureVersions = .current, budget: CatalogueBudget? = nil,
+        isAllInOne: Bool = false
     ) throws {
         let budget = budget ?? CatalogueBudget(diskBytes: nil)
         let space: FileSpace =
@@ -34,7 +35,8 @@ extension RaftHost.Configuration {
         let groups = ([.system] + numbers.map(RangeID.init(rawValue:))).map { range in
             let open: @Sendable (StoreOpening) throws -> SQLiteStore = {
                 try SQLiteStore.open(
-                    range, at: path + "/\(range).sqlite", rules: rules, space: space, opening: $0)
+                    range, at: path + "/\(range).sqlite", supportedVersions: supportedVersions,
+                    space: space, opening: $0)
             }
             var group = Group(range: range, firstMembership: first) { try open(.checked) }
             group.reopen = open

@@ -8,7 +8,9 @@ import Raft
 extension RaftHost: Consensus {
     package var now: NIODeadline { eventLoop.now }
 
-    package func rules(of range: RangeID) -> Int { handles[range]?.store.rules ?? 1 }
+    package func featureVersion(of range: RangeID) -> Int {
+        handles[range]?.store.featureVersion ?? 1
+    }
 
     /// Proposes `command`, and calls `done` once it is applied here or has failed.
     package func propose(
@@ -17,7 +19,9 @@ extension RaftHost: Consensus {
     ) {
         guard let handle = handles[range] else { return done(.noSuchRange) }
         var command = command
-        if range != .system, !command.isEmpty, handle.store.rules >= FeatureVersion.recovery {
+        if range != .system, !command.isEmpty,
+            handle.store.featureVersion >= FeatureVersion.recovery
+        {
             command += Self.leaderTimeField(clocks.wall)
         }
         // This exceeds every limit of the catalogue, so only a faulty proposer reaches it.

@@ -47,7 +47,7 @@ final class ChecksumController: Sendable {
             var hasFailed: Bool = false
             for range in context.consensus.ranges {
                 guard let store = context.consensus.store(of: range) as? SQLiteStore,
-                    !store.hasChecksums, store.rules >= FeatureVersion.integrity,
+                    !store.hasChecksums, store.featureVersion >= FeatureVersion.integrity,
                     let status = records[range]
                 else {
                     waiting[range] = nil

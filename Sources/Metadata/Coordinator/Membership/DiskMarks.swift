@@ -42,7 +42,7 @@ actor DiskMarks {
         marks = marks.filter { known[$0.key] != nil }
         let risen = marks.filter { $0.value.value > $0.value.stored }.mapValues(\.value)
         guard !risen.isEmpty, consensus.isLeader(.system),
-            consensus.rules(of: .system) >= FeatureVersion.recovery
+            consensus.featureVersion(of: .system) >= FeatureVersion.recovery
         else { return }
         let result = await SystemProposal.propose(consensus, context.clocks, context.logger) {
             $0.raiseDiskMarks.marks = risen.sorted { $0.key < $1.key }.map { node, value in

@@ -114,7 +114,9 @@ final class HeartbeatService: Sendable {
     /// Requests a check that every referenced chunk is on its replica nodes. Returns whether the
     /// request was committed.
     private func requestCensus() async -> Bool {
-        guard context.consensus.rules(of: .system) >= FeatureVersion.recovery else { return false }
+        guard context.consensus.featureVersion(of: .system) >= FeatureVersion.recovery else {
+            return false
+        }
         let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)
         {
             $0.requestCensus = ProtoRequestCensus()

@@ -198,7 +198,7 @@ actor NodeKeeper {
     private func register(
         _ node: ClusterState.Node, _ message: ProtoNode, isLeaving: Bool
     ) async -> String? {
-        if let refusal = refusal(ofVersion: node.rules) { return refusal }
+        if let refusal = refusal(ofVersion: node.featureVersionMax) { return refusal }
         let known = mirror.state.nodes[node.id]
         if known?.membership == .left {
             return "node \(node.id) was removed from the cluster; a node with an empty data "
@@ -216,7 +216,9 @@ actor NodeKeeper {
             if let refusal = await put(node, message) { return refusal }
             // Restart the upgrade's waiting period here. The upgrade controller polls, and would
             // miss a short rollback.
-            if let known, node.rules < known.rules { await recordUpgradeReady(since: 0) }
+            if let known, node.featureVersionMax < known.featureVersionMax {
+                await recordUpgradeReady(since: 0)
+            }
         }
         if let known, known.membership == .lost {
             // A replacement may have taken its name in the meantime.
@@ -233,7 +235,7 @@ actor NodeKeeper {
 
     /// Returns why a node that supports only feature versions up to `version` is refused, or `nil`.
     nonisolated func refusal(ofVersion version: Int) -> String? {
-        let active = consensus.rules(of: .system)
+        let active = consensus.featureVersion(of: .system)
         guard version < active else { return nil }
         return "the catalogue uses feature version \(active), and this binary supports "
             + "only up to \(version): upgrade dstnode on this node"
@@ -254,7 +256,7 @@ actor NodeKeeper {
                     $0.address = node.address
                     $0.zone = node.zone
                     $0.version = node.version
-                    $0.rules = UInt32(node.rules)
+                    $0.featureVersionMax = UInt32(node.featureVersionMax)
                     $0.upgradeReadyMs = time
                     $0.machine = node.machine
                     $0.disk = node.disk
@@ -268,7 +270,8 @@ actor NodeKeeper {
     private func isSame(_ known: ClusterState.Node, _ said: ClusterState.Node) -> Bool {
         known.label == said.label && known.zone == said.zone && known.address == said.address
             && known.capacityBytes == said.capacityBytes && known.version == said.version
-            && known.rules == said.rules && known.machine == said.machine && known.disk == said.disk
+            && known.featureVersionMax == said.featureVersionMax && known.machine == said.machine
+            && known.disk == said.disk
     }
 
     private func put(_ node: ClusterState.Node, _ message: ProtoNode) async -> String? {

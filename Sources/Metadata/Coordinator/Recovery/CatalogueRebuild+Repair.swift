@@ -42,7 +42,9 @@ extension CatalogueRebuild {
         try keepOriginals(of: range)
         if survivor.log?.group(range)?.mark.position.index == .zero {
             try SQLiteStore.remove(path: stagedPath(of: range))
-            try SQLiteStore.open(range, at: stagedPath(of: range), rules: rules).close()
+            try SQLiteStore.open(
+                range, at: stagedPath(of: range), supportedVersions: supportedVersions
+            ).close()
             if try completes(range, of: survivor) { return "the Raft log" }
         }
         if try repairExactly(range, of: survivor, from: original(of: range) + ".spare") {
@@ -120,7 +122,7 @@ extension CatalogueRebuild {
         }
         let repair = try RangeRepair(
             of: range, from: damaged, into: path, buckets: buckets,
-            rules: Int(stagedState().featureVersion), now: now
+            featureVersion: Int(stagedState().featureVersion), now: now
         )
         try FileSync.remove(damaged)
         let group = log?.group(range)

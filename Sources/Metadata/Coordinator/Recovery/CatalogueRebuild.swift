@@ -61,7 +61,7 @@ package struct CatalogueRebuild: Sendable {
     private static let segmentBytes = 1 << 20
 
     package var directory: StagedDirectory
-    package var rules = CatalogueRules.current
+    package var supportedVersions = SupportedFeatureVersions.current
     /// A lower bound for the new incarnation, in case this clock is behind an earlier restore's.
     package var incarnationMin: UInt64 = 0
     /// An empty disk for the new Raft log, instead of `raft-log/`; for simulations.
@@ -80,7 +80,8 @@ package struct CatalogueRebuild: Sendable {
 
     var staged: StagedCatalogue {
         StagedCatalogue(
-            directory: directory.stagingPath + "/catalogue", rules: rules, now: now, random: random)
+            directory: directory.stagingPath + "/catalogue", supportedVersions: supportedVersions,
+            now: now, random: random)
     }
 
     /// Completes a run that was interrupted after its commit.
@@ -211,7 +212,7 @@ package struct CatalogueRebuild: Sendable {
             $0.address = me.address
             $0.zone = me.zone
             $0.version = version
-            $0.rules = UInt32(rules.newest)
+            $0.featureVersionMax = UInt32(supportedVersions.newest)
         }
     }
 

@@ -216,7 +216,7 @@ actor RollbackDetector {
     private func beginTimeline(
         after mark: ProtoCatalogueMark, removing removed: Set<NodeID>, isForced: Bool
     ) async -> String? {
-        if consensus.rules(of: .system) < FeatureVersion.recovery {
+        if consensus.featureVersion(of: .system) < FeatureVersion.recovery {
             // If the lost history had finalized the upgrade, this catalogue's versions are stale.
             let wasFinal = mark.featureVersion >= FeatureVersion.recovery
             if let refusal = await upgrade.finalize(isForced: isForced || wasFinal) {

@@ -12,7 +12,7 @@ import SwiftProtobuf
 /// methods block.
 struct StagedCatalogue {
     let directory: String
-    let rules: CatalogueRules
+    let supportedVersions: SupportedFeatureVersions
     let now: WallTime
     let random: Randomness
 
@@ -24,7 +24,8 @@ struct StagedCatalogue {
     /// The whole content of the system range.
     func systemState() throws -> ProtoChanges {
         try checkExists(.system)
-        let store = try SystemStore.open(path: path(of: .system), rules: rules)
+        let store = try SystemStore.open(
+            path: path(of: .system), supportedVersions: supportedVersions)
         defer { store.close() }
         return try store.changes(since: 0)
     }
@@ -107,9 +108,11 @@ struct StagedCatalogue {
             }
             let version = UInt32(FeatureVersion.recovery)
             if range == .system {
-                try apply(ProtoSystemCommand.with { $0.raiseRules.version = version }, to: store)
+                try apply(
+                    ProtoSystemCommand.with { $0.raiseFeatureVersion.version = version }, to: store)
             } else {
-                try apply(ProtoRangeCommand.with { $0.raiseRules.version = version }, to: store)
+                try apply(
+                    ProtoRangeCommand.with { $0.raiseFeatureVersion.version = version }, to: store)
             }
             if let timeline {
                 try apply(ProtoSystemCommand.with { $0.beginTimeline = timeline }, to: store)
@@ -144,7 +147,8 @@ struct StagedCatalogue {
         _ range: RangeID, _ body: (SQLiteStore) throws -> Value
     ) throws -> Value {
         try checkExists(range)
-        let store = try SQLiteStore.open(range, at: path(of: range), rules: rules)
+        let store = try SQLiteStore.open(
+            range, at: path(of: range), supportedVersions: supportedVersions)
         defer { store.close() }
         let value = try body(store)
         _ = try store.checkpoint()

@@ -28,7 +28,7 @@ struct UpgradeController: Sendable {
     /// Runs until cancelled.
     func run() async throws {
         while !Task.isCancelled {
-            let active = consensus.rules(of: .system)
+            let active = consensus.featureVersion(of: .system)
             let isNew = active == 1 && consensus.isLeader(.system)
             try await clocks.tick(every: isNew ? Self.newClusterPause : Self.pause)
             if active < newest { await step() }
@@ -68,7 +68,7 @@ struct UpgradeController: Sendable {
         guard version > plan.active else { return await nodes.recordUpgradeReady(since: 0) }
         // Once a data range has been raised there is no way back, so raise the rest without
         // waiting.
-        let hasBegun = consensus.ranges.contains { consensus.rules(of: $0) >= version }
+        let hasBegun = consensus.ranges.contains { consensus.featureVersion(of: $0) >= version }
         let isDue = plan.finalizationTime(after: waitMilliseconds).map { $0 <= now } ?? false
         guard plan.isNewCluster || hasBegun || isDue else {
             return await nodes.recordUpgradeReady(since: plan.readySince ?? now)
@@ -90,18 +90,18 @@ struct UpgradeController: Sendable {
             members.formUnion(group.voters + group.learners.keys)
         }
         return UpgradePlan(
-            active: consensus.rules(of: .system), nodes: Array(mirror.state.nodes.values),
+            active: consensus.featureVersion(of: .system), nodes: Array(mirror.state.nodes.values),
             members: members, stopped: Set(liveness.filter { $0.value.state == .stopped }.keys))
     }
 
     /// - Returns: Why the change failed or is unconfirmed, or `nil` on success.
     private func raise(to version: Int) async -> String? {
         for range in consensus.ranges where range != .system {
-            guard consensus.rules(of: range) < version else { continue }
+            guard consensus.featureVersion(of: range) < version else { continue }
             if let problem = await raise(range, to: version) { return problem }
         }
         let result = await SystemProposal.propose(consensus, clocks, logger) {
-            $0.raiseRules.version = UInt32(version)
+            $0.raiseFeatureVersion.version = UInt32(version)
         }
         guard let result, result.failure == .none else {
             return "the system range did not confirm the new feature version: try again"
@@ -118,7 +118,7 @@ struct UpgradeController: Sendable {
         let command = ProtoRangeCommand.with {
             $0.id = CommandID.random(using: &random).data
             $0.timeMs = clocks.wall.milliseconds
-            $0.raiseRules.version = UInt32(version)
+            $0.raiseFeatureVersion.version = UInt32(version)
         }
         do {
             let result: ProtoRangeResult = try await client.propose(

@@ -24,7 +24,7 @@ struct UpgradePlan {
             return node.membership == .member || node.membership == .draining
         }
         var versions = Dictionary(uniqueKeysWithValues: members.map { ($0, 1) })
-        for node in counted { versions[node.id] = node.rules }
+        for node in counted { versions[node.id] = node.featureVersionMax }
         self.versions = versions
         readySince = counted.map(\.upgradeReadyMilliseconds).filter { $0 > 0 }.min()
     }

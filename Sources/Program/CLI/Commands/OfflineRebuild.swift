@@ -166,7 +166,8 @@ struct OfflineRebuild {
             throw failure(after: error)
         }
         let outdated = state.nodes.filter {
-            $0.role != .coordinator && $0.membership != .left && $0.rules < FeatureVersion.recovery
+            $0.role != .coordinator && $0.membership != .left
+                && $0.featureVersionMax < FeatureVersion.recovery
         }
         let report = Report(
             cluster: outcome.cluster.hex, node: outcome.node.hex, incarnation: outcome.incarnation,
@@ -244,7 +245,7 @@ struct OfflineRebuild {
         switch error {
         case DataDirectoryError.full(let path), CatalogueError.full(let path):
             "the disk of \(path) is full"
-        case CatalogueError.unknownRules, CatalogueError.unknownSchema:
+        case CatalogueError.unsupportedFeatureVersion, CatalogueError.unknownSchema:
             "the catalogue was written by a newer version (\(error)): upgrade dstnode"
         case let error as CatalogueError: "\(RebuildError.catalogueUnusable("\(error)"))"
         default: "\(error)"

@@ -99,7 +99,7 @@ enum GatewayAssembly {
             ($0.machine, $0.disk) = (base.configuration.machine, base.configuration.disk)
             $0.membership = .member
             $0.version = BuildInfo.version
-            $0.rules = UInt32(FeatureVersion.current)
+            $0.featureVersionMax = UInt32(FeatureVersion.current)
         }
     }
 }

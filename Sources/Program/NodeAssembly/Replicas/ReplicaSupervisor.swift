@@ -102,7 +102,7 @@ actor ReplicaSupervisor: Service {
     private static func failure(_ error: any Error) -> ReplicaMachine.Failure {
         let kind: ReplicaMachine.Failure.Kind =
             switch error {
-            case is DuplicateNode, RaftHostError.catalogue(_, .unknownRules),
+            case is DuplicateNode, RaftHostError.catalogue(_, .unsupportedFeatureVersion),
                 RaftHostError.aheadOfLeader, is OpenedLineages.Divergence:
                 .fatal
             case let refusal as HeartbeatRefused where refusal.isFinal: .removed

@@ -94,7 +94,7 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
 
     private static func reason(_ error: RaftHostError) -> (Kind, String) {
         switch error {
-        case .catalogue(_, .unknownRules), .aheadOfLeader: (.setUp, "\(error)")
+        case .catalogue(_, .unsupportedFeatureVersion), .aheadOfLeader: (.setUp, "\(error)")
         case .logLost, .damaged, .forgotten, .log(.corrupt), .log(.unsupportedVersion),
             .catalogue(_, .damaged), .catalogue(_, .gap), .catalogue(_, .foreign),
             .catalogue(_, .unknownSchema):

@@ -902,7 +902,7 @@ package nonisolated struct ProtoSetObjectAccess: @unchecked Sendable {
 
 /// Activates this feature version from the next command on, unless a newer one is active; see
 /// Catalogue.docc. Also a command of the system range.
-package nonisolated struct ProtoRaiseRules: Sendable {
+package nonisolated struct ProtoRaiseFeatureVersion: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -1163,12 +1163,12 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .replaceHead(newValue)}
   }
 
-  package var raiseRules: ProtoRaiseRules {
+  package var raiseFeatureVersion: ProtoRaiseFeatureVersion {
     get {
-      if case .raiseRules(let v)? = _storage._kind {return v}
-      return ProtoRaiseRules()
+      if case .raiseFeatureVersion(let v)? = _storage._kind {return v}
+      return ProtoRaiseFeatureVersion()
     }
-    set {_uniqueStorage()._kind = .raiseRules(newValue)}
+    set {_uniqueStorage()._kind = .raiseFeatureVersion(newValue)}
   }
 
   package var pinGarbage: ProtoPinGarbage {
@@ -1411,7 +1411,7 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case repairDone(ProtoRepairDone)
     case raiseSweepFence(ProtoRaiseSweepFence)
     case replaceHead(ProtoReplaceHead)
-    case raiseRules(ProtoRaiseRules)
+    case raiseFeatureVersion(ProtoRaiseFeatureVersion)
     case pinGarbage(ProtoPinGarbage)
     case unpinGarbage(ProtoUnpinGarbage)
     case digestSpan(ProtoDigestSpan)
@@ -4038,8 +4038,8 @@ nonisolated extension ProtoSetObjectAccess: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoRaiseRules: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".RaiseRules"
+nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RaiseFeatureVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
@@ -4061,7 +4061,7 @@ nonisolated extension ProtoRaiseRules: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaiseRules, rhs: ProtoRaiseRules) -> Bool {
+  package static func ==(lhs: ProtoRaiseFeatureVersion, rhs: ProtoRaiseFeatureVersion) -> Bool {
     if lhs.version != rhs.version {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -4238,7 +4238,7 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0\u{4}\u{6}adopt_versions\0\u{3}save_census\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_feature_version\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0\u{4}\u{6}adopt_versions\0\u{3}save_census\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4453,16 +4453,16 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
           }
         }()
         case 16: try {
-          var v: ProtoRaiseRules?
+          var v: ProtoRaiseFeatureVersion?
           var hadOneofValue = false
           if let current = _storage._kind {
             hadOneofValue = true
-            if case .raiseRules(let m) = current {v = m}
+            if case .raiseFeatureVersion(let m) = current {v = m}
           }
           try decoder.decodeSingularMessageField(value: &v)
           if let v = v {
             if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseRules(v)
+            _storage._kind = .raiseFeatureVersion(v)
           }
         }()
         case 17: try {
@@ -4903,8 +4903,8 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         guard case .replaceHead(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
       }()
-      case .raiseRules?: try {
-        guard case .raiseRules(let v)? = _storage._kind else { preconditionFailure() }
+      case .raiseFeatureVersion?: try {
+        guard case .raiseFeatureVersion(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
       }()
       case .pinGarbage?: try {

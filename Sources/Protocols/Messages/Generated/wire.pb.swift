@@ -50,7 +50,7 @@ package nonisolated struct ProtoHello: Sendable {
   package var lane: UInt32 = 0
 
   /// version of the binary, for display
-  package var program: String = String()
+  package var binaryVersion: String = String()
 
   /// bytes that may be sent on a new stream before credit comes
   package var streamWindow: UInt32 = 0
@@ -96,7 +96,7 @@ fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Hello"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_min\0\u{3}version_max\0\u{1}cluster\0\u{1}node\0\u{1}role\0\u{1}lane\0\u{1}program\0\u{3}stream_window\0\u{3}connection_window\0\u{3}message_bytes_max\0\u{1}incarnation\0\u{2}\u{4}refusal\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_min\0\u{3}version_max\0\u{1}cluster\0\u{1}node\0\u{1}role\0\u{1}lane\0\u{3}binary_version\0\u{3}stream_window\0\u{3}connection_window\0\u{3}message_bytes_max\0\u{1}incarnation\0\u{2}\u{4}refusal\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -110,7 +110,7 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       case 4: try { try decoder.decodeSingularBytesField(value: &self.node) }()
       case 5: try { try decoder.decodeSingularEnumField(value: &self.role) }()
       case 6: try { try decoder.decodeSingularUInt32Field(value: &self.lane) }()
-      case 7: try { try decoder.decodeSingularStringField(value: &self.program) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.binaryVersion) }()
       case 8: try { try decoder.decodeSingularUInt32Field(value: &self.streamWindow) }()
       case 9: try { try decoder.decodeSingularUInt32Field(value: &self.connectionWindow) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.messageBytesMax) }()
@@ -140,8 +140,8 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if self.lane != 0 {
       try visitor.visitSingularUInt32Field(value: self.lane, fieldNumber: 6)
     }
-    if !self.program.isEmpty {
-      try visitor.visitSingularStringField(value: self.program, fieldNumber: 7)
+    if !self.binaryVersion.isEmpty {
+      try visitor.visitSingularStringField(value: self.binaryVersion, fieldNumber: 7)
     }
     if self.streamWindow != 0 {
       try visitor.visitSingularUInt32Field(value: self.streamWindow, fieldNumber: 8)
@@ -168,7 +168,7 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if lhs.node != rhs.node {return false}
     if lhs.role != rhs.role {return false}
     if lhs.lane != rhs.lane {return false}
-    if lhs.program != rhs.program {return false}
+    if lhs.binaryVersion != rhs.binaryVersion {return false}
     if lhs.streamWindow != rhs.streamWindow {return false}
     if lhs.connectionWindow != rhs.connectionWindow {return false}
     if lhs.messageBytesMax != rhs.messageBytesMax {return false}

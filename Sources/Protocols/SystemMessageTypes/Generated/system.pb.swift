@@ -418,7 +418,7 @@ package nonisolated struct ProtoNode: Sendable {
 
   /// The newest feature version that the binary supports. 0: a coordinator that has not reported
   /// yet (1), or another role of release 0.1.0 (2).
-  package var rules: UInt32 = 0
+  package var featureVersionMax: UInt32 = 0
 
   /// A lost node that was draining, and resumes the drain when it rejoins. Since feature version 2.
   package var wasDraining: Bool = false
@@ -2151,12 +2151,12 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     set {kind = .revokeJoinToken(newValue)}
   }
 
-  package var raiseRules: ProtoRaiseRules {
+  package var raiseFeatureVersion: ProtoRaiseFeatureVersion {
     get {
-      if case .raiseRules(let v)? = kind {return v}
-      return ProtoRaiseRules()
+      if case .raiseFeatureVersion(let v)? = kind {return v}
+      return ProtoRaiseFeatureVersion()
     }
-    set {kind = .raiseRules(newValue)}
+    set {kind = .raiseFeatureVersion(newValue)}
   }
 
   package var setHold: ProtoSetHold {
@@ -2464,7 +2464,7 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     case changePartitions(ProtoChangePartitions)
     case putJoinToken(ProtoPutJoinToken)
     case revokeJoinToken(ProtoRevokeJoinToken)
-    case raiseRules(ProtoRaiseRules)
+    case raiseFeatureVersion(ProtoRaiseFeatureVersion)
     case setHold(ProtoSetHold)
     case releaseHold(ProtoReleaseHold)
     case beginTimeline(ProtoBeginTimeline)
@@ -3326,7 +3326,7 @@ nonisolated extension ProtoPinState: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Node"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}label\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{1}rules\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0\u{1}machine\0\u{1}disk\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}label\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{3}feature_version_max\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0\u{1}machine\0\u{1}disk\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3343,7 +3343,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       case 7: try { try decoder.decodeSingularEnumField(value: &self.membership) }()
       case 8: try { try decoder.decodeSingularInt64Field(value: &self.joinedMs) }()
       case 9: try { try decoder.decodeSingularStringField(value: &self.version) }()
-      case 10: try { try decoder.decodeSingularUInt32Field(value: &self.rules) }()
+      case 10: try { try decoder.decodeSingularUInt32Field(value: &self.featureVersionMax) }()
       case 11: try { try decoder.decodeSingularBoolField(value: &self.wasDraining) }()
       case 12: try { try decoder.decodeSingularInt64Field(value: &self.upgradeReadyMs) }()
       case 13: try { try decoder.decodeSingularStringField(value: &self.machine) }()
@@ -3381,8 +3381,8 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if !self.version.isEmpty {
       try visitor.visitSingularStringField(value: self.version, fieldNumber: 9)
     }
-    if self.rules != 0 {
-      try visitor.visitSingularUInt32Field(value: self.rules, fieldNumber: 10)
+    if self.featureVersionMax != 0 {
+      try visitor.visitSingularUInt32Field(value: self.featureVersionMax, fieldNumber: 10)
     }
     if self.wasDraining != false {
       try visitor.visitSingularBoolField(value: self.wasDraining, fieldNumber: 11)
@@ -3409,7 +3409,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if lhs.membership != rhs.membership {return false}
     if lhs.joinedMs != rhs.joinedMs {return false}
     if lhs.version != rhs.version {return false}
-    if lhs.rules != rhs.rules {return false}
+    if lhs.featureVersionMax != rhs.featureVersionMax {return false}
     if lhs.wasDraining != rhs.wasDraining {return false}
     if lhs.upgradeReadyMs != rhs.upgradeReadyMs {return false}
     if lhs.machine != rhs.machine {return false}
@@ -6403,7 +6403,7 @@ nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_feature_version\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{c}\u{17}\u{1}")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6557,16 +6557,16 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
         }
       }()
       case 14: try {
-        var v: ProtoRaiseRules?
+        var v: ProtoRaiseFeatureVersion?
         var hadOneofValue = false
         if let current = self.kind {
           hadOneofValue = true
-          if case .raiseRules(let m) = current {v = m}
+          if case .raiseFeatureVersion(let m) = current {v = m}
         }
         try decoder.decodeSingularMessageField(value: &v)
         if let v = v {
           if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseRules(v)
+          self.kind = .raiseFeatureVersion(v)
         }
       }()
       case 15: try {
@@ -7085,8 +7085,8 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
       guard case .revokeJoinToken(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
     }()
-    case .raiseRules?: try {
-      guard case .raiseRules(let v)? = self.kind else { preconditionFailure() }
+    case .raiseFeatureVersion?: try {
+      guard case .raiseFeatureVersion(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
     }()
     case .setHold?: try {

@@ -86,7 +86,7 @@ struct AdminScrub: AdminHandlers {
         } catch {
             report.error = "\(error)"
             if case WireError.remote(let failure) = error as any Error,
-                failure.code == .unknownMethod, node.rules < FeatureVersion.recovery
+                failure.code == .unknownMethod, node.featureVersionMax < FeatureVersion.recovery
             {
                 report.state = .unsupported
                 report.error = "it runs an older release, which scrubs weekly: upgrade it"

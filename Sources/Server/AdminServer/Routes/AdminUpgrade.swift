@@ -59,10 +59,10 @@ extension UpgradeReport {
         if !leader.hasUpgrade {
             // Release 0.1.0 reports no version. A later leader omits only this, while it changes.
             guard leader.state.featureVersion == 0 else { return nil }
-            let target = max(FeatureVersion.current, counted.map(\.rules).max() ?? 0)
+            let target = max(FeatureVersion.current, counted.map(\.featureVersionMax).max() ?? 0)
             status.activeVersion = UInt32(FeatureVersion.firstRelease)
             status.targetVersion = UInt32(target)
-            status.blockers = counted.filter { $0.rules < target }.map(\.id.data)
+            status.blockers = counted.filter { $0.featureVersionMax < target }.map(\.id.data)
         }
         self.init(
             active: Int(status.activeVersion), target: Int(status.targetVersion),
@@ -73,9 +73,9 @@ extension UpgradeReport {
     }
 
     private static func binaries(of nodes: [ClusterState.Node]) -> [Binary] {
-        Dictionary(grouping: nodes) { "\($0.rules) \($0.version)" }.values.map {
+        Dictionary(grouping: nodes) { "\($0.featureVersionMax) \($0.version)" }.values.map {
             Binary(
-                version: $0[0].version, featureVersion: $0[0].rules,
+                version: $0[0].version, featureVersion: $0[0].featureVersionMax,
                 nodes: $0.map(\.label).sorted())
         }.sorted { ($0.featureVersion, $0.version) < ($1.featureVersion, $1.version) }
     }

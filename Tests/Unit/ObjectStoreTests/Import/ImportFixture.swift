@@ -116,7 +116,8 @@ struct ImportFixture: Sendable {
     }
 
     func ids(_ key: String) async throws -> [VersionID] {
-        try await ImportService(objects).storedVersions(of: Array(key.utf8), in: target.bucket.id).versions
+        try await ImportService(objects).storedVersions(of: Array(key.utf8), in: target.bucket.id)
+            .versions
             .map { try VersionID(stored: $0.version) }
     }
 
@@ -150,7 +151,9 @@ struct ImportFixture: Sendable {
     /// Compares the order, times, ETags and tags of all versions with the source's.
     func expectEqual(sourceLocation: SourceLocation = #_sourceLocation) async throws {
         for (key, versions) in source.state.withLock({ $0.keys }) {
-            let stored = try await ImportService(objects).storedVersions(of: key, in: target.bucket.id).versions
+            let stored = try await ImportService(objects).storedVersions(
+                of: key, in: target.bucket.id
+            ).versions
             #expect(
                 stored.map(\.version) == versions.map(\.id.data), sourceLocation: sourceLocation)
             for (ours, theirs) in zip(stored, versions) {
@@ -179,7 +182,7 @@ private final class ImportRange: CatalogueDoor {
         store = Mutex(try RangeStore.open(path: directory + "/range", range: RangeID(rawValue: 1)))
         let raise = ProtoRangeCommand.with {
             ($0.id, $0.timeMs) = (Data(count: 16), clocks.wall.milliseconds)
-            $0.raiseRules.version = UInt32(FeatureVersion.interoperability)
+            $0.raiseFeatureVersion.version = UInt32(FeatureVersion.interoperability)
         }
         #expect(try apply(raise).failure == .none)
     }

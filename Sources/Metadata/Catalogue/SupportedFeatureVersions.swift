@@ -10,12 +10,12 @@ import SQLite
 ///
 /// - 2: a node that is marked lost while draining resumes the drain when it rejoins.
 /// - 3: the hold, timelines, backup records, garbage pins, users, documents, versions, locks, tags.
-package struct CatalogueRules: Equatable, Sendable {
+package struct SupportedFeatureVersions: Equatable, Sendable {
     /// The versions that this binary supports.
-    package static let current = CatalogueRules(newest: FeatureVersion.current)
+    package static let current = SupportedFeatureVersions(newest: FeatureVersion.current)
     /// A stand-in for the next release, for simulations of mixed versions. It behaves the same, and
     /// also counts the entries applied since its version became active.
-    package static let simulatedNext = CatalogueRules(newest: current.newest + 1)
+    package static let simulatedNext = SupportedFeatureVersions(newest: current.newest + 1)
 
     /// The newest version that the binary supports. It also supports all earlier ones.
     package let newest: Int
@@ -23,22 +23,26 @@ package struct CatalogueRules: Equatable, Sendable {
 
 extension StoreWriter {
     /// The active feature version. Commands whose behaviour depends on the version branch on it.
-    var rules: Int { max(1, Int(registers[.rules])) }
+    var featureVersion: Int { max(1, Int(registers[.featureVersion])) }
 
     /// Raises the version and runs the schema changes of each version that it passes.
     ///
     /// - Parameter additions: Statements by the version that introduces them. They take constant
     ///   time: `user_version` stays, so that older binaries still read snapshots until now.
-    func raiseRules(to version: UInt32, adding additions: [Int: [String]]) throws(SQLiteError) {
-        guard version > rules else { return }
-        for step in additions.keys.sorted() where step > rules && step <= version {
+    func raiseFeatureVersion(to version: UInt32, adding additions: [Int: [String]])
+        throws(SQLiteError)
+    {
+        guard version > featureVersion else { return }
+        for step in additions.keys.sorted() where step > featureVersion && step <= version {
             for statement in additions[step] ?? [] { try connection.execute(statement) }
         }
-        registers[.rules] = Int64(version)
+        registers[.featureVersion] = Int64(version)
     }
 
     /// Called after each entry. Only a simulation can activate a version above the binary's own.
     func countIfSimulated() {
-        if rules > CatalogueRules.current.newest { registers[.simulatedCount] += 1 }
+        if featureVersion > SupportedFeatureVersions.current.newest {
+            registers[.simulatedCount] += 1
+        }
     }
 }

@@ -7,30 +7,34 @@ import Testing
 @testable import Catalogue
 
 /// Programs that know different versions of the rules, and the same log.
-struct CatalogueRulesTests {
-    private static let known = CatalogueRules.current.newest
-    private static let next = CatalogueRules.simulatedNext.newest
+struct SupportedFeatureVersionsTests {
+    private static let known = SupportedFeatureVersions.current.newest
+    private static let next = SupportedFeatureVersions.simulatedNext.newest
 
     private let scratch: ScratchDirectory
 
     init() throws { scratch = try ScratchDirectory() }
 
     private func open(
-        _ name: String, _ rules: CatalogueRules = .simulatedNext
+        _ name: String, _ supportedVersions: SupportedFeatureVersions = .simulatedNext
     ) throws -> RangeStore {
-        try RangeStore.open(path: scratch.file(name), range: RangeID(rawValue: 3), rules: rules)
+        try RangeStore.open(
+            path: scratch.file(name), range: RangeID(rawValue: 3),
+            supportedVersions: supportedVersions)
     }
 
     private func refusal(of name: String) -> CatalogueError {
-        .unknownRules(path: scratch.file(name), found: Self.next, known: Self.known)
+        .unsupportedFeatureVersion(path: scratch.file(name), found: Self.next, known: Self.known)
     }
 
     /// Puts, with a raise in their middle, and an attempt to go back.
     private func entries() throws -> [CatalogueEntry] {
         var make = CommandMaker()
         let commands = [
-            make.putInline("a", "1"), make.putInline("b", "2"), make.raiseRules(to: Self.next),
-            make.putInline("c", "3"), make.raiseRules(to: Self.known), make.putInline("d", "4"),
+            make.putInline("a", "1"), make.putInline("b", "2"),
+            make.raiseFeatureVersion(to: Self.next),
+            make.putInline("c", "3"), make.raiseFeatureVersion(to: Self.known),
+            make.putInline("d", "4"),
         ]
         return try commands.enumerated().map {
             CatalogueEntry(index: UInt64($0.offset + 1), payload: try $0.element.serializedBytes())
@@ -40,18 +44,18 @@ struct CatalogueRulesTests {
     @Test func `the active feature version persists and never decreases`() throws {
         var make = CommandMaker()
         let store = try open("a")
-        #expect(store.rules == 1)
+        #expect(store.featureVersion == 1)
         for version in [Self.next, 1, Self.next] {
-            let result = try store.apply(make.raiseRules(to: version))
+            let result = try store.apply(make.raiseFeatureVersion(to: version))
             #expect(result.failure == .none)
-            #expect(store.rules == Self.next)
+            #expect(store.featureVersion == Self.next)
         }
         _ = try store.writeSnapshot(to: scratch.file("snapshot"))
         let other = try open("b")
         _ = try other.install(snapshot: scratch.file("snapshot"))
-        #expect(other.rules == Self.next)
+        #expect(other.featureVersion == Self.next)
         store.close()
-        #expect(try open("a").rules == Self.next)
+        #expect(try open("a").featureVersion == Self.next)
     }
 
     @Test func `all replicas switch feature version at the same log entry`() throws {
@@ -103,7 +107,8 @@ struct CatalogueRulesTests {
 
     @Test func `the system range enforces the same feature version check`() throws {
         var make = CommandMaker()
-        let store = try SystemStore.open(path: scratch.file("system"), rules: .simulatedNext)
+        let store = try SystemStore.open(
+            path: scratch.file("system"), supportedVersions: .simulatedNext)
         let initialize = make.system {
             $0.initialize.cluster = Data(repeating: 7, count: 16)
             $0.initialize.settings.partitionCount = UInt32(PartitionID.count)
@@ -111,9 +116,9 @@ struct CatalogueRulesTests {
             $0.initialize.ranges = [.with { $0.range = 1 }]
         }
         #expect(try store.apply(initialize).failure == .none)
-        let raise = make.system { $0.raiseRules.version = UInt32(Self.next) }
+        let raise = make.system { $0.raiseFeatureVersion.version = UInt32(Self.next) }
         #expect(try store.apply(raise).failure == .none)
-        #expect(store.rules == Self.next)
+        #expect(store.featureVersion == Self.next)
         store.close()
         #expect(throws: refusal(of: "system")) {
             try SystemStore.open(path: scratch.file("system"))
