@@ -28,7 +28,7 @@ package struct BlockCipher: ~Copyable, Sendable {
     /// - Parameters:
     ///   - nonce: 12 bytes, never used twice with one key.
     ///   - output: `plain.count` + 16 bytes.
-    package mutating func seal(
+    package mutating func encrypt(
         _ plain: UnsafeRawBufferPointer, nonce: [UInt8], authenticating data: [UInt8] = [],
         into output: UnsafeMutableRawBufferPointer
     ) {
@@ -37,19 +37,19 @@ package struct BlockCipher: ~Copyable, Sendable {
         precondition(isDone, "encryption cannot fail on memory it is given")
     }
 
-    /// Decrypts `sealed` (ciphertext, then the tag) into `output`, which may be the same memory.
+    /// Decrypts `encrypted` (ciphertext, then the tag) into `output`, which may be the same memory.
     ///
-    /// - Parameter output: `sealed.count` - 16 bytes.
+    /// - Parameter output: `encrypted.count` - 16 bytes.
     /// - Returns: `false` if authentication of the ciphertext, the nonce or the data fails. The
     ///   caller must then discard `output`.
-    package mutating func open(
-        _ sealed: UnsafeRawBufferPointer, nonce: [UInt8], authenticating data: [UInt8] = [],
+    package mutating func decrypt(
+        _ encrypted: UnsafeRawBufferPointer, nonce: [UInt8], authenticating data: [UInt8] = [],
         into output: UnsafeMutableRawBufferPointer
     ) -> Bool {
-        guard sealed.count >= Self.tagBytes else { return false }
-        let count = sealed.count - Self.tagBytes
+        guard encrypted.count >= Self.tagBytes else { return false }
+        let count = encrypted.count - Self.tagBytes
         precondition(output.count == count)
-        return run(dst_gcm_decrypt, nonce, data, from: sealed, to: output, count: count)
+        return run(dst_gcm_decrypt, nonce, data, from: encrypted, to: output, count: count)
     }
 
     /// Begins a message that arrives in pieces.
@@ -97,29 +97,29 @@ package struct BlockCipher: ~Copyable, Sendable {
         }
     }
 
-    package mutating func seal(
+    package mutating func encrypt(
         _ plain: [UInt8], nonce: [UInt8], authenticating data: [UInt8] = []
     ) -> [UInt8] {
         var output = [UInt8](repeating: 0, count: plain.count + Self.tagBytes)
         plain.withUnsafeBytes { plain in
             output.withUnsafeMutableBytes {
-                seal(plain, nonce: nonce, authenticating: data, into: $0)
+                encrypt(plain, nonce: nonce, authenticating: data, into: $0)
             }
         }
         return output
     }
 
     /// - Returns: `nil` if authentication of the ciphertext, the nonce or the data fails.
-    package mutating func open(
-        _ sealed: [UInt8], nonce: [UInt8], authenticating data: [UInt8] = []
+    package mutating func decrypt(
+        _ encrypted: [UInt8], nonce: [UInt8], authenticating data: [UInt8] = []
     ) -> [UInt8]? {
-        guard sealed.count >= Self.tagBytes else { return nil }
-        var output = [UInt8](repeating: 0, count: sealed.count - Self.tagBytes)
-        let isGenuine = sealed.withUnsafeBytes { sealed in
+        guard encrypted.count >= Self.tagBytes else { return nil }
+        var output = [UInt8](repeating: 0, count: encrypted.count - Self.tagBytes)
+        let isAuthentic = encrypted.withUnsafeBytes { encrypted in
             output.withUnsafeMutableBytes {
-                open(sealed, nonce: nonce, authenticating: data, into: $0)
+                decrypt(encrypted, nonce: nonce, authenticating: data, into: $0)
             }
         }
-        return isGenuine ? output : nil
+        return isAuthentic ? output : nil
     }
 }

@@ -4,14 +4,14 @@ package enum Limits {
     /// Plaintext bytes that are encrypted as one AES-GCM block.
     package static let blockBytes = 64 << 10
     /// Bytes that encryption adds to a block: the GCM tag.
-    package static let sealTagBytes = 16
+    package static let gcmTagBytes = 16
     /// An encrypted block. It is also the unit of the chunk store's checksums, so that a range of
     /// blocks is read, verified and decrypted without its neighbours.
-    package static let sealedBlockBytes = blockBytes + sealTagBytes
+    package static let encryptedBlockBytes = blockBytes + gcmTagBytes
     /// Plaintext bytes in one chunk, at most.
     package static let chunkBytesMax = 8 << 20
     /// Encrypted bytes in one chunk, at most.
-    package static let sealedChunkBytesMax = chunkBytesMax / blockBytes * sealedBlockBytes
+    package static let encryptedChunkBytesMax = chunkBytesMax / blockBytes * encryptedBlockBytes
     /// Bytes of the encrypted owner record that is stored with a chunk, at most.
     package static let ownerRecordBytesMax = 2048
     /// Owner records that a gateway asks a storage node for at once.
@@ -36,7 +36,7 @@ package enum Limits {
     /// Relations between limits. Run once at start-up and once in a test.
     package static func check() {
         precondition(chunkBytesMax % blockBytes == 0, "a full chunk is whole blocks")
-        precondition(inlineBytesMax <= sealedBlockBytes, "an inline object is one block")
+        precondition(inlineBytesMax <= encryptedBlockBytes, "an inline object is one block")
         precondition(partBytesMin <= partBytesMax, "parts have a size")
         precondition(partBytesMax <= objectBytesMax, "a part fits an object")
     }
@@ -44,8 +44,8 @@ package enum Limits {
     /// The encrypted size of `plainBytes` bytes of plaintext. A partial block also carries a tag.
     ///
     /// - Parameter plainBytes: 0 or more.
-    package static func sealedBytes(ofPlain plainBytes: Int) -> Int {
+    package static func encryptedBytes(ofPlain plainBytes: Int) -> Int {
         precondition(plainBytes >= 0)
-        return plainBytes + (plainBytes + blockBytes - 1) / blockBytes * sealTagBytes
+        return plainBytes + (plainBytes + blockBytes - 1) / blockBytes * gcmTagBytes
     }
 }

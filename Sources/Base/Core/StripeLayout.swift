@@ -41,25 +41,25 @@ package struct StripeLayout: Hashable, Sendable {
 
     /// - Parameter chunkBytes: Encrypted.
     package static func isSmall(chunkBytes: Int) -> Bool {
-        chunkBytes >= Limits.sealedBytes(ofPlain: smallChunkBytes.lowerBound)
-            && chunkBytes < Limits.sealedBytes(ofPlain: smallChunkBytes.upperBound)
+        chunkBytes >= Limits.encryptedBytes(ofPlain: smallChunkBytes.lowerBound)
+            && chunkBytes < Limits.encryptedBytes(ofPlain: smallChunkBytes.upperBound)
     }
 
     /// - Returns: `nil` if the chunk is too large, or so small that a fragment would be empty.
     package init?(_ profile: ErasureProfile, chunkBytes: Int) {
         let isSmall = Self.isSmall(chunkBytes: chunkBytes)
-        guard isSmall || chunkBytes > (profile.dataCount - 1) * Limits.sealedBlockBytes,
-            chunkBytes <= Limits.sealedChunkBytesMax
+        guard isSmall || chunkBytes > (profile.dataCount - 1) * Limits.encryptedBlockBytes,
+            chunkBytes <= Limits.encryptedChunkBytesMax
         else { return nil }
         self.profile = profile
         self.chunkBytes = chunkBytes
         let (whole, rest) = chunkBytes.quotientAndRemainder(
-            dividingBy: profile.dataCount * Limits.sealedBlockBytes)
+            dividingBy: profile.dataCount * Limits.encryptedBlockBytes)
         splitStripe = isSmall && rest > 0 ? whole : nil
     }
 
     /// Encrypted bytes of the chunk in a complete stripe.
-    package var stripeBytes: Int { profile.dataCount * Limits.sealedBlockBytes }
+    package var stripeBytes: Int { profile.dataCount * Limits.encryptedBlockBytes }
 
     package var slots: Range<Int> { 0..<profile.width }
 
@@ -83,7 +83,7 @@ package struct StripeLayout: Hashable, Sendable {
     /// - Returns: 0 where the chunk has ended.
     package func blockBytes(slot: Int, stripe: Int) -> Int {
         let (count, rest) = (profile.dataCount, chunkBytes - stripe * stripeBytes)
-        let length = stripe == splitStripe ? (rest + count - 1) / count : Limits.sealedBlockBytes
+        let length = stripe == splitStripe ? (rest + count - 1) / count : Limits.encryptedBlockBytes
         return max(0, min(length, rest - (slot < count ? slot : 0) * length))
     }
 

@@ -208,7 +208,7 @@ package struct CertificateKeeper: Sendable {
         let credential = Credential(
             key: key.bytes, certificate: Array(reply.certificate),
             authorities: reply.authorities.map { Array($0) }, cluster: cluster,
-            sealKeys: reply.sealKeys.map { Array($0) })
+            sealKeys: reply.secretEncryptionKeys.map { Array($0) })
         try certificates.check(credential)
         if try certificates.isBetter(than: credential) {
             throw TrustError.badCredential(

@@ -17,12 +17,13 @@ extension AccessKeys {
 
     /// - Returns: `nil` if it is empty, or if no cluster secret of this gateway decrypts it.
     package func decrypt(_ encrypted: Data, context: String) -> String? {
-        Self.secret(of: .with { ($0.id, $0.sealedSecret) = (context, encrypted) }, by: sealKeys())
+        Self.secret(
+            of: .with { ($0.id, $0.encryptedSecret) = (context, encrypted) }, by: sealKeys())
     }
 
     /// Whether the current cluster secret decrypts it.
     package func isCurrent(_ encrypted: Data, context: String) -> Bool {
-        let key = ProtoAccessKey.with { ($0.id, $0.sealedSecret) = (context, encrypted) }
+        let key = ProtoAccessKey.with { ($0.id, $0.encryptedSecret) = (context, encrypted) }
         return Self.secret(of: key, by: sealKeys().prefix(1)) != nil
     }
 }

@@ -51,7 +51,7 @@ package final class AccessKeys: Sendable {
 
     /// - Parameters:
     ///   - root: The root key, if there is one.
-    ///   - sealKeys: The keys that encrypt secrets, the current one first (`AccessKeySeal`). A node
+    ///   - sealKeys: The keys that encrypt secrets, the current one first (`AccessKeyEncryption`). A node
     ///     that joins by a token gets them with its certificate, and changed ones with the next.
     package init(
         root: (id: String, secret: String)?, sealKeys: @escaping @Sendable () -> [[UInt8]]
@@ -136,9 +136,9 @@ package final class AccessKeys: Sendable {
     package func seal(secret: String, id: String, nonce: [UInt8]) -> Data? {
         guard let key = sealKeys().first else { return nil }
         var cipher = BlockCipher(key: key)
-        let sealed = cipher.seal(
+        let encrypted = cipher.encrypt(
             Array(secret.utf8), nonce: nonce, authenticating: Array(id.utf8))
-        return Data(nonce + sealed)
+        return Data(nonce + encrypted)
     }
 
     /// Re-encrypts under the current cluster secret the keys that only an older one decrypts.
@@ -152,9 +152,9 @@ package final class AccessKeys: Sendable {
             if Self.secret(of: key, by: known.prefix(1)) != nil { continue }
             let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
             if let secret = Self.secret(of: key, by: known.dropFirst()),
-                let sealed = seal(secret: secret, id: key.id, nonce: nonce)
+                let encrypted = seal(secret: secret, id: key.id, nonce: nonce)
             {
-                key.sealedSecret = sealed
+                key.encryptedSecret = encrypted
                 resealed.append(key)
             } else {
                 unreadable.append(key.id)
@@ -166,11 +166,11 @@ package final class AccessKeys: Sendable {
     static func secret(
         of key: ProtoAccessKey, by sealKeys: some Sequence<[UInt8]>
     ) -> String? {
-        let bytes = Array(key.sealedSecret)
+        let bytes = Array(key.encryptedSecret)
         guard bytes.count > BlockCipher.nonceBytes + BlockCipher.tagBytes else { return nil }
-        for sealKey in sealKeys {
-            var cipher = BlockCipher(key: sealKey)
-            let plain = cipher.open(
+        for secretEncryptionKey in sealKeys {
+            var cipher = BlockCipher(key: secretEncryptionKey)
+            let plain = cipher.decrypt(
                 Array(bytes[BlockCipher.nonceBytes...]),
                 nonce: Array(bytes[..<BlockCipher.nonceBytes]), authenticating: Array(key.id.utf8))
             if let plain { return String(decoding: plain, as: UTF8.self) }

@@ -100,7 +100,7 @@ final class SessionCache: Sendable {
     }
 
     private static func open(_ token: SessionToken, parentSecret: String) throws(S3Error) -> Entry {
-        guard let content = token.open(parentSecret: parentSecret) else {
+        guard let content = token.decrypt(parentSecret: parentSecret) else {
             throw S3Error(.invalidToken)
         }
         return Entry(

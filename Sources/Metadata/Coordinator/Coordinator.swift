@@ -24,7 +24,7 @@ package final class Coordinator: Service {
         package var erasureCoding: ErasureSetting?
         /// The keys that encrypt the secrets of access keys. Gateways that join with a token
         /// receive them.
-        package var sealKeys: [[UInt8]] = []
+        package var secretEncryptionKeys: [[UInt8]] = []
         /// The feature versions that this binary supports. The ranges' stores must be opened with
         /// the same value.
         package var supportedVersions = SupportedFeatureVersions.current
@@ -289,7 +289,8 @@ package final class Coordinator: Service {
             clocks: base.clocks)
         let issuer = CertificateIssuer(
             consensus: consensus, mirror: mirror, certificates: base.certificates,
-            sealKeys: configuration.sealKeys, cluster: proposal.cluster, clocks: base.clocks,
+            secretEncryptionKeys: configuration.secretEncryptionKeys, cluster: proposal.cluster,
+            clocks: base.clocks,
             logger: base.logger)
         base.enrolment.serve { await issuer.answer($0) }
         follower.observe { [server = base.server] in server.setExpelled($0.expelled) }

@@ -326,7 +326,7 @@ package final class BodyReader {
         guard plainBytes > 0 else { return ByteBuffer() }
         var cipher = BlockCipher(key: try unwrap(inline.key))
         guard
-            let plain = cipher.open(Array(inline.sealed), nonce: blockNonce(0)),
+            let plain = cipher.decrypt(Array(inline.ciphertext), nonce: blockNonce(0)),
             plain.count == plainBytes
         else { throw .damaged("an inline body cannot be decrypted") }
         return ByteBuffer(bytes: plain[taken])

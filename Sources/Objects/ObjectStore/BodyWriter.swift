@@ -99,7 +99,7 @@ package struct BodyWriter: Sendable {
             source, length: length, claims: claims, lanes: isLarge ? md5Lanes : nil)
         let first = try await pieces.available()
         // An empty body has no encrypted bytes, so it is inline at any limit.
-        if Limits.sealedBytes(ofPlain: first) <= load?.inlineBytesMax ?? Limits.inlineBytesMax {
+        if Limits.encryptedBytes(ofPlain: first) <= load?.inlineBytesMax ?? Limits.inlineBytesMax {
             return try await storeInline(pieces, length: first, owner.encryption, claims: claims)
         }
         let (dataKey, wrapped) = owner.encryption.newDataKey(keys, random: writing.random)
@@ -145,7 +145,7 @@ package struct BodyWriter: Sendable {
             var buffer = ByteBuffer()
             buffer.reserveCapacity(length + BlockCipher.tagBytes)
             try await pieces.encrypt(length, block: 0, with: &cipher, to: &buffer)
-            inline.sealed = Data(buffer.readableBytesView)
+            inline.ciphertext = Data(buffer.readableBytesView)
         }
         let digests = try await pieces.finish(claims)
         var stored = StoredBody(size: length, digests, encryption)
@@ -169,7 +169,7 @@ package struct BodyWriter: Sendable {
             repeat {
                 let pieceBytes = min(
                     remaining ?? left, ObjectStoreLimits.sendBlocksMax * Limits.blockBytes)
-                var buffer = buffers.next(capacity: Limits.sealedBytes(ofPlain: pieceBytes))
+                var buffer = buffers.next(capacity: Limits.encryptedBytes(ofPlain: pieceBytes))
                 let began = writing.clocks.monotonic
                 for start in stride(from: 0, to: pieceBytes, by: Limits.blockBytes) {
                     let count = min(pieceBytes - start, Limits.blockBytes)

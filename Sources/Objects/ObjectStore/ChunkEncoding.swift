@@ -10,16 +10,17 @@ enum ChunkLayout: Hashable, Sendable {
     case exactly(ErasureProfile?)
 
     /// - Returns: `nil` for copies, which is also how the smallest chunks are stored.
-    func stripes(sealedBytes: Int, in snapshot: ClusterSnapshot) -> StripeLayout? {
+    func stripes(encryptedBytes: Int, in snapshot: ClusterSnapshot) -> StripeLayout? {
         switch self {
         case .preferring(let profile), .exactly(let profile):
-            let blocks = (sealedBytes + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
+            let blocks =
+                (encryptedBytes + Limits.encryptedBlockBytes - 1) / Limits.encryptedBlockBytes
             guard let profile,
                 profile.applies(
-                    toPlainBytes: sealedBytes - blocks * Limits.sealTagBytes,
+                    toPlainBytes: encryptedBytes - blocks * Limits.gcmTagBytes,
                     codesSmallChunks: snapshot.codesSmallChunks)
             else { return nil }
-            return StripeLayout(profile, chunkBytes: sealedBytes)
+            return StripeLayout(profile, chunkBytes: encryptedBytes)
         }
     }
 }
@@ -67,7 +68,7 @@ struct ChunkEncoding {
 
     private static func append(_ checksum: UInt32, to pieces: inout [ByteBuffer]) {
         // Copying a small piece is cheaper than sending the checksum in a separate frame.
-        let isJoined = pieces.last?.readableBytes ?? .max <= Limits.sealedBlockBytes
+        let isJoined = pieces.last?.readableBytes ?? .max <= Limits.encryptedBlockBytes
         let joined = isJoined ? pieces.removeLast() : ByteBuffer()
         var last = ByteBufferAllocator().buffer(capacity: joined.readableBytes + 4)
         last.writeImmutableBuffer(joined)

@@ -29,8 +29,8 @@ struct ChunkSeries {
         owner.chunkBytes = plainBytes
         owner.bodyBytes = bodyBytes
         let upload = try ChunkUpload(
-            writing, sealedBytes: Limits.sealedBytes(ofPlain: plainBytes),
-            owner: owner.sealed(by: keys, random: writing.random),
+            writing, encryptedBytes: Limits.encryptedBytes(ofPlain: plainBytes),
+            owner: owner.encrypted(by: keys, random: writing.random),
             layout: .preferring(writing.cluster.snapshot.erasureProfile(of: owner.bucket)))
         current = (upload, plainBytes)
     }

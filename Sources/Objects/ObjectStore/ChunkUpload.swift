@@ -53,7 +53,7 @@ struct ChunkUpload {
     }
 
     private let writing: ChunkWriting
-    private let sealedBytes: Int
+    private let encryptedBytes: Int
     private let owner: [UInt8]
     private let layout: ChunkLayout
     private var attempt: Attempt
@@ -69,19 +69,19 @@ struct ChunkUpload {
     private var fanOut: ChunkFanOut { attempt.fanOut }
 
     init(
-        _ writing: ChunkWriting, sealedBytes: Int, owner: [UInt8], layout: ChunkLayout
+        _ writing: ChunkWriting, encryptedBytes: Int, owner: [UInt8], layout: ChunkLayout
     ) throws(ObjectStoreError) {
-        precondition(sealedBytes > 0 && sealedBytes <= Limits.sealedChunkBytesMax)
+        precondition(encryptedBytes > 0 && encryptedBytes <= Limits.encryptedChunkBytesMax)
         self.writing = writing
-        self.sealedBytes = sealedBytes
+        self.encryptedBytes = encryptedBytes
         self.owner = owner
         self.layout = layout
-        attempt = try Self.begin(writing, sealedBytes: sealedBytes, owner: owner, layout)
+        attempt = try Self.begin(writing, encryptedBytes: encryptedBytes, owner: owner, layout)
         chunk = attempt.fanOut.chunk
     }
 
     private static func begin(
-        _ writing: ChunkWriting, sealedBytes: Int, owner: [UInt8], _ layout: ChunkLayout
+        _ writing: ChunkWriting, encryptedBytes: Int, owner: [UInt8], _ layout: ChunkLayout
     ) throws(ObjectStoreError) -> Attempt {
         let now = writing.clocks.monotonic
         var snapshot: ClusterSnapshot = writing.cluster.snapshot
@@ -93,7 +93,7 @@ struct ChunkUpload {
         var random = writing.random
         let slowNodes = writing.stragglers.slowNodes
         let (choice, stripes) = try choose(
-            layout, sealedBytes: sealedBytes, snapshot,
+            layout, encryptedBytes: encryptedBytes, snapshot,
             avoiding: writing.avoided.current(now: now).union(slowNodes.stalled(now: now)),
             slow: slowNodes.slow(now: now), random: &random)
         let chunk = ChunkID(
@@ -108,7 +108,7 @@ struct ChunkUpload {
             milliseconds: now.milliseconds + ObjectStoreLimits.chunkWrite)
         fanOut.start(door: writing.chunks) { slot in
             ChunkWriteRequest(
-                chunk: chunk, sealedBytes: stripes?.fragmentBytes(of: slot) ?? sealedBytes,
+                chunk: chunk, encryptedBytes: stripes?.fragmentBytes(of: slot) ?? encryptedBytes,
                 owner: owner, epoch: snapshot.epoch, deadline: deadline,
                 isChecksummed: snapshot.acceptsChecksums,
                 fragment: stripes.map { FragmentInfo(slot: slot, chunkBytes: $0.chunkBytes) })
@@ -117,15 +117,15 @@ struct ChunkUpload {
             fanOut: fanOut, nodes: choice.replicas,
             encoding: ChunkEncoding(stripes, isChecksummed: snapshot.acceptsChecksums),
             isFallback: stripes == nil
-                && layout.stripes(sealedBytes: sealedBytes, in: snapshot) != nil)
+                && layout.stripes(encryptedBytes: encryptedBytes, in: snapshot) != nil)
     }
 
     /// - Parameter slow: Avoided only where that changes neither the layout nor the redundancy.
     private static func choose(
-        _ layout: ChunkLayout, sealedBytes: Int, _ snapshot: ClusterSnapshot,
+        _ layout: ChunkLayout, encryptedBytes: Int, _ snapshot: ClusterSnapshot,
         avoiding: Set<NodeID>, slow: Set<NodeID>, random: inout Randomness
     ) throws(ObjectStoreError) -> (PartitionChoice, StripeLayout?) {
-        let stripes = layout.stripes(sealedBytes: sealedBytes, in: snapshot)
+        let stripes = layout.stripes(encryptedBytes: encryptedBytes, in: snapshot)
         if !slow.isSubset(of: avoiding) {
             let all = avoiding.union(slow)
             let choice =
@@ -210,7 +210,7 @@ struct ChunkUpload {
                 layout = .preferring(nil)
             }
             let wasCoded = attempt.isFallback || fanOut.chunk.profile != nil
-            attempt = try Self.begin(writing, sealedBytes: sealedBytes, owner: owner, layout)
+            attempt = try Self.begin(writing, encryptedBytes: encryptedBytes, owner: owner, layout)
             if wasCoded { attempt.isFallback = fanOut.chunk.profile == nil }
             chunk = fanOut.chunk
             for (index, bytes) in kept.enumerated() {

@@ -157,7 +157,7 @@ extension ChunkDoor {
 
 package struct ChunkWriteRequest: Sendable {
     package let chunk: ChunkID
-    package let sealedBytes: Int
+    package let encryptedBytes: Int
     /// The chunk's encrypted ``OwnerRecord``.
     package let owner: [UInt8]
     package let epoch: Epoch
@@ -169,13 +169,13 @@ package struct ChunkWriteRequest: Sendable {
     package let fragment: FragmentInfo?
 
     package init(
-        chunk: ChunkID, sealedBytes: Int, owner: [UInt8], epoch: Epoch, deadline: MonotonicTime,
+        chunk: ChunkID, encryptedBytes: Int, owner: [UInt8], epoch: Epoch, deadline: MonotonicTime,
         isChecksummed: Bool = false, fragment: FragmentInfo? = nil
     ) {
         self.fragment = fragment
         self.isChecksummed = isChecksummed
         self.chunk = chunk
-        self.sealedBytes = sealedBytes
+        self.encryptedBytes = encryptedBytes
         self.owner = owner
         self.epoch = epoch
         self.deadline = deadline

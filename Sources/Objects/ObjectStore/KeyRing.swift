@@ -83,7 +83,7 @@ package final class KeyRing: Sendable {
         var wrapped = ProtoWrappedKey()
         wrapped.kek = current
         wrapped.nonce = Data(nonce)
-        wrapped.sealed = Data(cipher.seal(dataKey, nonce: nonce))
+        wrapped.ciphertext = Data(cipher.encrypt(dataKey, nonce: nonce))
         return wrapped
     }
 
@@ -100,7 +100,7 @@ package final class KeyRing: Sendable {
         }
         var cipher = BlockCipher(key: entry.key)
         guard
-            let key = cipher.open(Array(wrapped.sealed), nonce: Array(wrapped.nonce)),
+            let key = cipher.decrypt(Array(wrapped.ciphertext), nonce: Array(wrapped.nonce)),
             key.count == BlockCipher.keyBytes
         else { throw .damaged("a wrapped data key cannot be decrypted") }
         return key

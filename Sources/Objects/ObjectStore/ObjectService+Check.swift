@@ -101,12 +101,13 @@ private final class CopyReader: Sendable {
             return CopyCheck(entry, witness: witness, isIntact: false)
         }
         if chunks.isEmpty, wrapped.hasCustomerKey {
-            let isWhole = entry.body.inline.sealed.count == Int(entry.size) + BlockCipher.tagBytes
+            let isWhole =
+                entry.body.inline.ciphertext.count == Int(entry.size) + BlockCipher.tagBytes
             return CopyCheck(entry, witness: witness, isIntact: isWhole)
         }
         if chunks.isEmpty {
             var cipher = BlockCipher(key: key)
-            let plain = cipher.open(Array(entry.body.inline.sealed), nonce: blockNonce(0))
+            let plain = cipher.decrypt(Array(entry.body.inline.ciphertext), nonce: blockNonce(0))
             return CopyCheck(entry, witness: witness, isIntact: plain?.count == Int(entry.size))
         }
         let snapshot = reading.cluster.snapshot

@@ -9,7 +9,7 @@ package enum ObjectStoreLimits {
     /// The blocks that are encrypted and sent as one piece.
     package static var sendBlocksMax: Int { ProcessDoors.limit(4, tight: 1) }
     /// How much of an erasure-coded chunk is encoded before its fragments are sent.
-    static var stripeBatchBytes: Int { 3 * sendBlocksMax * Limits.sealedBlockBytes }
+    static var stripeBatchBytes: Int { 3 * sendBlocksMax * Limits.encryptedBlockBytes }
     /// The send buffers that one upload keeps for reuse.
     package static var sendBuffersMax: Int { ProcessDoors.limit(4, tight: 1) }
     /// The encrypted bytes of a chunk that are buffered for a retry in another partition. This
@@ -153,7 +153,7 @@ package enum ObjectStoreLimits {
             Limits.chunkBytesMax % (sendBlocksMax * Limits.blockBytes) == 0,
             "pieces divide a chunk")
         precondition(
-            sendBlocksMax * Limits.sealedBlockBytes <= keptBytesMax,
+            sendBlocksMax * Limits.encryptedBlockBytes <= keptBytesMax,
             "the first piece of a chunk can be sent again")
         precondition(
             chunkBytesMin >= sendBlocksMax * Limits.blockBytes

@@ -76,7 +76,7 @@ package struct OwnerRecord: Hashable, Sendable {
             && check.kms.ciphertext.utf8.count <= KMSDataKey.ciphertextBytesMax
     }
 
-    package func sealed(by ring: KeyRing, random: Randomness) -> [UInt8] {
+    package func encrypted(by ring: KeyRing, random: Randomness) -> [UInt8] {
         guard let ownerKey = ring.ownerKey(wrappedKey.kek) else {
             preconditionFailure("the data key was wrapped by this ring")
         }
@@ -85,7 +85,7 @@ package struct OwnerRecord: Hashable, Sendable {
         if wrappedKey.customerKey.hasKms { version = Self.kmsVersion }
         let header = [version] + wrappedKey.kek.bigEndianBytes + nonce
         var cipher = BlockCipher(key: ownerKey)
-        let record = header + cipher.seal(plain, nonce: nonce, authenticating: header)
+        let record = header + cipher.encrypt(plain, nonce: nonce, authenticating: header)
         precondition(record.count <= Limits.ownerRecordBytesMax)
         return record
     }
@@ -102,7 +102,7 @@ package struct OwnerRecord: Hashable, Sendable {
         plain += UInt64(bodyBytes).bigEndianBytes
         plain += written.milliseconds.bigEndianBytes
         plain += wrappedKey.nonce
-        plain += wrappedKey.sealed
+        plain += wrappedKey.ciphertext
         precondition(plain.count == Self.fixedBytes)
         for text in [bucketName.utf8, contentType.utf8] {
             let fits = text.count <= Self.textBytesMax
@@ -122,7 +122,7 @@ package struct OwnerRecord: Hashable, Sendable {
     ///
     /// - Throws: ``ObjectStoreError/damaged(_:)`` for an unknown version or key, or if the record
     ///   fails authentication.
-    package init(opening record: [UInt8], by ring: KeyRing) throws(ObjectStoreError) {
+    package init(decrypting record: [UInt8], by ring: KeyRing) throws(ObjectStoreError) {
         guard record.count >= Self.headerBytes + BlockCipher.tagBytes else {
             throw .damaged("an owner record of \(record.count) bytes")
         }
@@ -135,7 +135,7 @@ package struct OwnerRecord: Hashable, Sendable {
             throw .damaged("an owner record of an unknown key-encryption key")
         }
         var cipher = BlockCipher(key: ownerKey)
-        let plain = cipher.open(
+        let plain = cipher.decrypt(
             Array(record[Self.headerBytes...]), nonce: Array(header[9...]), authenticating: header)
         guard let plain, plain.count > Self.fixedBytes,
             let write = CommandID(bytes: plain[8..<24]),
@@ -154,7 +154,7 @@ package struct OwnerRecord: Hashable, Sendable {
         self.wrappedKey = ProtoWrappedKey()
         self.wrappedKey.kek = kek
         self.wrappedKey.nonce = Data(plain[68..<80])
-        self.wrappedKey.sealed = Data(plain[80..<128])
+        self.wrappedKey.ciphertext = Data(plain[80..<128])
         var rest = plain[Self.fixedBytes...]
         if record[0] >= 2 {
             self.bucketName = try Self.takeText(from: &rest)

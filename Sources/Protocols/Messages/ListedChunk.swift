@@ -25,7 +25,7 @@ package struct ListedChunk: Sendable {
         guard let id = ChunkID(bytes: chunk.id) else { return nil }
         var locator = UInt32(position).bigEndianBytes + key.kek.bigEndianBytes
         locator += key.nonce
-        locator += key.sealed
+        locator += key.ciphertext
         locator.append(key.hasCustomerKey ? 1 : 0)
         self.init(id: id, plainBytes: Int(chunk.bytes), locator: locator)
     }
@@ -42,7 +42,7 @@ package struct ListedChunk: Sendable {
     package var key: ProtoWrappedKey {
         var key = ProtoWrappedKey()
         key.kek = Self.number(locator[4..<12])
-        (key.nonce, key.sealed) = (Data(locator[12..<24]), Data(locator[24..<72]))
+        (key.nonce, key.ciphertext) = (Data(locator[12..<24]), Data(locator[24..<72]))
         if locator[72] != 0 { key.customerKey = ProtoCustomerKeyCheck() }
         return key
     }

@@ -13,14 +13,14 @@ package enum WireLimits {
     /// The largest DATA payload that is sent; a receiver accepts any size within its windows. It is
     /// a whole number of encrypted blocks, so that a chunk's pieces leave no remainder that needs a
     /// frame of its own.
-    static let dataFrameBytesMax = 4 * Limits.sealedBlockBytes
+    static let dataFrameBytesMax = 4 * Limits.encryptedBlockBytes
     /// The largest frame payload accepted before the handshake is complete.
     static let helloBytesMax = 4 << 10
     /// The text in a FAILURE frame is truncated to this length.
     static let failureTextBytesMax = 1024
     /// The flow-control window of a stream, which holds one whole fetch by a gateway. Each receiver
     /// announces its own in HELLO; release 0.1.0 grants 512 KiB.
-    static let streamWindowBytes = 16 * Limits.sealedBlockBytes
+    static let streamWindowBytes = 16 * Limits.encryptedBlockBytes
     /// The flow-control window of a connection. It has space for 63 stalled streams.
     static let connectionWindowBytes = 64 << 20
     /// Concurrent calls on one connection.

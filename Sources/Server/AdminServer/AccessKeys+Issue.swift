@@ -19,13 +19,13 @@ extension AccessKeys {
             created.expiresMilliseconds = try Self.expiry(inSeconds: seconds, from: now)
         }
         let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
-        guard let sealed = seal(secret: created.secret, id: created.id, nonce: nonce) else {
+        guard let encrypted = seal(secret: created.secret, id: created.id, nonce: nonce) else {
             throw S3Error(
                 .notImplemented, "This gateway has no cluster secret, so it cannot create keys.")
         }
         let stored = ProtoAccessKey.with {
             $0.id = created.id
-            $0.sealedSecret = sealed
+            $0.encryptedSecret = encrypted
             $0.isEnabled = true
             $0.label = wish.label
             $0.expiresMs = created.expiresMilliseconds ?? 0

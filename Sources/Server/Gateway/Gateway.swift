@@ -36,7 +36,7 @@ package final class Gateway: Service {
         package var settings: NodeSettings
         package var rootKey: (id: String, secret: String)?
         /// The keys that encrypt the secrets of access keys, the current one first; see
-        /// `AccessKeySeal`.
+        /// `AccessKeyEncryption`.
         package var sealKeys: @Sendable () -> [[UInt8]] = { [] }
         /// `ENCRYPTION_KEY`, 32 bytes each, the current one first. May be empty with a transit key.
         package var encryptionKeys: [[UInt8]]
@@ -197,7 +197,7 @@ package final class Gateway: Service {
                 return report
             },
             heard: { _ in refusals.heartbeatWasAccepted() },
-            answered: { [keyRing] in keyRing.note($0, $1) })
+            answered: { [keyRing] in keyRing.recordHeartbeat($0, $1) })
         limiter = AccountLimiter(configuration, base, follower: follower, objects: objects)
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,

@@ -62,7 +62,7 @@ final class GatewayStatus: Sendable {
             let reason = follower.problem.map { ": \($0)" } ?? ""
             return .problem("the gateway has no contact with the coordinators\(reason)")
         }
-        if let problem = keyCheck.problem ?? keyCheck.obstacle { return .problem(problem) }
+        if let problem = keyCheck.problem ?? keyCheck.pendingReason { return .problem(problem) }
         let cluster = follower.state
         guard cluster.replicationFactor > 0, cluster.partitions.allSatisfy({ !$0.nodes.isEmpty })
         else { return .problem("too few storage nodes have joined to create the cluster map") }

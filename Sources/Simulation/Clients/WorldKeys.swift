@@ -56,7 +56,7 @@ final class WorldKeys: @unchecked Sendable {
         case .deleted:
             return await record(key, .enabled) {
                 $0.putAccessKey.key.id = key
-                $0.putAccessKey.key.sealedSecret = Data(repeating: 1, count: 60)
+                $0.putAccessKey.key.encryptedSecret = Data(repeating: 1, count: 60)
                 $0.putAccessKey.key.isEnabled = true
             }
         case .enabled:

@@ -5,13 +5,13 @@ import Core
 struct BlockChecksums {
     /// The factor that advances a CRC over one block, used to combine the blocks' CRCs.
     private static let blockShift: UInt64 = PolynomialField.crc32c.power(
-        bytes: Limits.sealedBlockBytes)
+        bytes: Limits.encryptedBlockBytes)
 
     private(set) var byteCount: Int = 0
     private var complete: [UInt32] = []
     private var partial: CRC32C = CRC32C()
 
-    private var partialBytes: Int { byteCount % Limits.sealedBlockBytes }
+    private var partialBytes: Int { byteCount % Limits.encryptedBlockBytes }
 
     var blocks: [UInt32] { partialBytes == 0 ? complete : complete + [partial.value] }
 
@@ -27,7 +27,7 @@ struct BlockChecksums {
     mutating func update(_ bytes: UnsafeRawBufferPointer) {
         var rest = bytes
         while !rest.isEmpty {
-            let count = min(rest.count, Limits.sealedBlockBytes - partialBytes)
+            let count = min(rest.count, Limits.encryptedBlockBytes - partialBytes)
             partial.update(rest.part(0..<count))
             rest = rest.part(count..<rest.count)
             byteCount += count

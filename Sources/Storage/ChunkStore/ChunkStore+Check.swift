@@ -208,7 +208,7 @@ extension ChunkFile {
         guard bytes.count == last.count else { return true }
         guard bytes.allSatisfy({ $0 == 0 }) else { return false }
         guard let checksums = try header(at: location)?.checksums else { return true }
-        let block = try read(start + (checksums.count - 1) * Limits.sealedBlockBytes..<end)
+        let block = try read(start + (checksums.count - 1) * Limits.encryptedBlockBytes..<end)
         return CRC32C.of(block) != checksums.last
     }
 

@@ -22,7 +22,7 @@ package struct ChunkReader: Sendable {
     /// The payload bytes that a range of blocks covers; the last block may be short.
     package func byteRange(of blocks: Range<Int>) -> Range<Int> {
         precondition(blocks.lowerBound >= 0 && blocks.upperBound <= blockCount)
-        let size = Limits.sealedBlockBytes
+        let size = Limits.encryptedBlockBytes
         return min(blocks.lowerBound * size, bytes)..<min(blocks.upperBound * size, bytes)
     }
 
@@ -110,7 +110,7 @@ package struct ChunkReader: Sendable {
         if Mutation.isOn(.readUnverified) || Mutation.isOn(.serveUnchecked) { return true }
         var offset = 0
         for block in blocks {
-            let count = min(Limits.sealedBlockBytes, bytes.count - offset)
+            let count = min(Limits.encryptedBlockBytes, bytes.count - offset)
             guard CRC32C.of(bytes.part(offset..<offset + count)) == header.checksums[block] else {
                 return false
             }

@@ -211,8 +211,8 @@ extension ChunkStore {
     private func check(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil
     ) throws(ChunkStoreError) -> Int {
-        guard bytes > 0, bytes <= Limits.sealedChunkBytesMax else {
-            throw .invalid(chunk, "a chunk has 1 to \(Limits.sealedChunkBytesMax) bytes")
+        guard bytes > 0, bytes <= Limits.encryptedChunkBytesMax else {
+            throw .invalid(chunk, "a chunk has 1 to \(Limits.encryptedChunkBytesMax) bytes")
         }
         guard owner.count <= Limits.ownerRecordBytesMax else {
             throw .invalid(chunk, "the owner record is too long")

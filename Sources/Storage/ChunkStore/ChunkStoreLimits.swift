@@ -12,16 +12,18 @@ package enum ChunkStoreLimits {
     package static let segmentBytesMax = 1 << 30
     /// The most blocks in one chunk.
     package static let blockCountMax =
-        (Limits.sealedChunkBytesMax + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
+        (Limits.encryptedChunkBytesMax + Limits.encryptedBlockBytes - 1)
+        / Limits.encryptedBlockBytes
     /// The largest extent header: fixed part, checksum table, owner record and fragment fields.
     package static let extentHeaderBytesMax =
         ExtentHeader.fixedBytes + 4 * blockCountMax + Limits.ownerRecordBytesMax
         + ExtentHeader.fragmentInfoBytes
     package static let extentBytesMax =
-        (extentHeaderBytesMax + Limits.sealedChunkBytesMax + alignment - 1) / alignment * alignment
+        (extentHeaderBytesMax + Limits.encryptedChunkBytesMax + alignment - 1) / alignment
+        * alignment
     /// Chunks up to this size are written as one in-memory image of header and payload. They have
     /// their own segments, so that a small commit never waits for the sync of a large chunk.
-    package static let smallBytesMax = 4 * Limits.sealedBlockBytes
+    package static let smallBytesMax = 4 * Limits.encryptedBlockBytes
     /// How many zeros are written ahead of small chunks, to make later syncs cheaper.
     static let prefillBytes = 512 << 10
     /// Commit groups larger than this write no zeros ahead.

@@ -66,7 +66,7 @@ struct ExtentHeader: Equatable, Sendable {
     }
 
     static func blockCount(payloadBytes: Int) -> Int {
-        (payloadBytes + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
+        (payloadBytes + Limits.encryptedBlockBytes - 1) / Limits.encryptedBlockBytes
     }
 
     static func headerBytes(payloadBytes: Int, ownerBytes: Int, isFragment: Bool = false) -> Int {
@@ -121,7 +121,7 @@ struct ExtentHeader: Equatable, Sendable {
         let payloadBytes = Int(raw.value(UInt32.self, at: 56))
         let blockCount = Int(raw.value(UInt32.self, at: 60))
         let ownerEnd = fixedBytes + 4 * blockCount + ownerBytes
-        guard payloadBytes > 0, payloadBytes <= Limits.sealedChunkBytesMax,
+        guard payloadBytes > 0, payloadBytes <= Limits.encryptedChunkBytesMax,
             blockCount == self.blockCount(payloadBytes: payloadBytes),
             headerBytes == ownerEnd + (isFragment ? fragmentInfoBytes : 0)
         else { throw .damaged }

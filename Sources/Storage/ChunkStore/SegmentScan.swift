@@ -92,8 +92,8 @@ struct SegmentScan {
         let start = header.offset + header.headerBytes
         guard start + header.payloadBytes <= size else { return false }
         for (block, checksum) in header.checksums.enumerated() {
-            let first = block * Limits.sealedBlockBytes
-            let count = min(Limits.sealedBlockBytes, header.payloadBytes - first)
+            let first = block * Limits.encryptedBlockBytes
+            let count = min(Limits.encryptedBlockBytes, header.payloadBytes - first)
             let bytes = try unreadable.read(
                 start + first..<start + first + count, of: file, named: name)
             guard bytes.count == count, CRC32C.of(bytes) == checksum else { return false }

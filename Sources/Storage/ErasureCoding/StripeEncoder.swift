@@ -28,7 +28,7 @@ package struct StripeEncoder: Sendable {
                 split(bytes, stripe: stripe, into: &fragments)
                 break
             }
-            let length = min(Limits.sealedBlockBytes, layout.chunkBytes - consumedBytes)
+            let length = min(Limits.encryptedBlockBytes, layout.chunkBytes - consumedBytes)
             guard length > 0, let block = bytes.readSlice(length: length) else {
                 preconditionFailure("the input is whole blocks of the chunk")
             }

@@ -113,7 +113,7 @@ struct ChunkScrub: Sendable {
     ///
     /// - Returns: The number of bytes to charge to the pace.
     private func examine(_ chunk: ChunkID, in round: ProtoScrubRound) async throws -> Int {
-        var bytes = Limits.sealedBlockBytes
+        var bytes = Limits.encryptedBlockBytes
         var replacement: CorruptChunks.Outcome?
         do {
             let reader = try await whenFree { store throws(ChunkStoreError) in

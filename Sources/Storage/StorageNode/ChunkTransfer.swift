@@ -40,7 +40,7 @@ struct ChunkTransfer: Sendable {
             case .notFound, .corrupt, .invalid: return .failed
             default: return .unreachable(source)
             }
-            guard (1...Limits.sealedChunkBytesMax).contains(Int(head.chunkBytes)) else {
+            guard (1...Limits.encryptedChunkBytesMax).contains(Int(head.chunkBytes)) else {
                 stream.cancel()
                 return .failed
             }

@@ -100,7 +100,7 @@ package enum StorageNodeLimits {
     package static func check() {
         precondition(blocksOnLoopMax <= blocksPerPiece, "a small read is one piece")
         precondition(
-            freeBytesMin >= 2 * Limits.sealedChunkBytesMax, "what has room takes a whole chunk")
+            freeBytesMin >= 2 * Limits.encryptedChunkBytesMax, "what has room takes a whole chunk")
         precondition(
             sweepBatch <= min(ChunkStoreLimits.deleteCountMax, ChunkStoreLimits.listCountMax),
             "a batch of a sweep is listed and deleted at once")

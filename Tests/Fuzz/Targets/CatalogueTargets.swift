@@ -138,7 +138,7 @@ private enum CatalogueSeeds {
         $0.putObject.key = key
         $0.putObject.head.size = 3
         $0.putObject.head.etag = "e"
-        $0.putObject.body.inline.sealed = Data(repeating: 1, count: 3 + 16)
+        $0.putObject.body.inline.ciphertext = Data(repeating: 1, count: 3 + 16)
     }
 
     private static let putChunked = command {
@@ -386,7 +386,7 @@ private enum CatalogueSeeds {
         }
         let key = change {
             $0.putAccessKey.key.id = "AK"
-            $0.putAccessKey.key.sealedSecret = Data(repeating: 3, count: 40)
+            $0.putAccessKey.key.encryptedSecret = Data(repeating: 3, count: 40)
         }
         let token = change {
             $0.putJoinToken.token.id = Data(repeating: 4, count: 8)

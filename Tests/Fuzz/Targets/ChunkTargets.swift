@@ -15,7 +15,7 @@ private func feedHeaders(_ input: [UInt8]) {
     var script = Script(input)
     let kind = script.byte()
     var bytes = script.all()
-    func seal(_ end: Int) {
+    func encrypt(_ end: Int) {
         guard kind < 0x80, end >= 4, end <= bytes.count else { return }
         withUnsafeBytes(of: CRC32C.of(bytes[4..<end]).littleEndian) {
             bytes.replaceSubrange(0..<4, with: $0)
@@ -23,19 +23,19 @@ private func feedHeaders(_ input: [UInt8]) {
     }
     switch kind % 3 {
     case 0:
-        if bytes.count >= ExtentHeader.fixedBytes { seal(Int(bytes[12]) | Int(bytes[13]) << 8) }
+        if bytes.count >= ExtentHeader.fixedBytes { encrypt(Int(bytes[12]) | Int(bytes[13]) << 8) }
         let header = bytes.withUnsafeBytes { try? ExtentHeader.decode($0) }
         guard let header else { return }
-        check(header.payloadBytes <= Limits.sealedChunkBytesMax, "a chunk beyond the limit")
+        check(header.payloadBytes <= Limits.encryptedChunkBytesMax, "a chunk beyond the limit")
         let again = header.encoded().withUnsafeBytes { try? ExtentHeader.decode($0) }
         check(again == header, "\(header) became another")
     case 1:
-        seal(SegmentHeader.byteCount)
+        encrypt(SegmentHeader.byteCount)
         guard let header = try? SegmentHeader.decode(bytes, versions: 1...2) else { return }
         let again = try? SegmentHeader.decode(header.encoded(), versions: 1...2)
         check(again == header, "\(header) became another")
     default:
-        seal(TombstoneRecord.byteCount)
+        encrypt(TombstoneRecord.byteCount)
         guard bytes.count >= TombstoneRecord.byteCountOfVersion1 else { return }
         let found = bytes.withUnsafeBytes { try? TombstoneRecord.decode($0) }
         guard let found else { return }
@@ -175,7 +175,8 @@ private enum ChunkImage {
         if shape & 2 != 0 { header.checksums[0] ^= 1 }
         if shape & 4 != 0 {
             // The header alone, of a chunk of any size.
-            header.payloadBytes = 1 + Int(script.number(UInt32.self)) % Limits.sealedChunkBytesMax
+            header.payloadBytes =
+                1 + Int(script.number(UInt32.self)) % Limits.encryptedChunkBytesMax
             header.checksums = Array(
                 repeating: 0, count: ExtentHeader.blockCount(payloadBytes: header.payloadBytes))
             return header.encoded()
@@ -240,7 +241,7 @@ private enum ChunkImage {
         ).append(to: &writer)
         var fragment = extent
         fragment.chunk = ChunkID(high: 1 << 48, low: 1)
-        fragment.fragment = FragmentInfo(slot: 1, chunkBytes: Limits.sealedBlockBytes + 100)
+        fragment.fragment = FragmentInfo(slot: 1, chunkBytes: Limits.encryptedBlockBytes + 100)
         return [
             [0] + extent.encoded(), [0] + fragment.encoded(), [1] + segment.encoded(),
             [2] + writer.bytes,

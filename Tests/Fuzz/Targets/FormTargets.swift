@@ -124,9 +124,9 @@ private func token(policy: [UInt8]) -> (SessionContent, SessionToken) {
 private func feedSTS(_ input: [UInt8]) {
     if let request = try? STSRequest(query: S3Query(""), body: input) {
         let (content, issued) = token(policy: request.policy)
-        check(SessionToken(issued.text)?.open(parentSecret: "s") == content, "no round trip")
+        check(SessionToken(issued.text)?.decrypt(parentSecret: "s") == content, "no round trip")
     }
-    if let read = SessionToken(Base64.encode(input)), read.open(parentSecret: "s") != nil {
+    if let read = SessionToken(Base64.encode(input)), read.decrypt(parentSecret: "s") != nil {
         check(read.text == token(policy: []).1.text, "an altered token decrypts")
     }
 }

@@ -102,8 +102,9 @@ private func feedMetadata(_ input: [UInt8]) {
     let sizeOffsetAndTable: [UInt8] = [48, 30, 7, 96, 108, 48, 4, 0, 0, 30]
     let header: [UInt8] = [0x20, 0, 0, 0, 0x80] + zeroKey.prefix(11)
     var cipher = BlockCipher(key: zeroKey)
-    let sealed = cipher.seal([7], nonce: Array(header[4...]), authenticating: Array(header[..<4]))
-    return [block, sizeOffsetAndTable + frame + frame, header + sealed]
+    let encrypted = cipher.encrypt(
+        [7], nonce: Array(header[4...]), authenticating: Array(header[..<4]))
+    return [block, sizeOffsetAndTable + frame + frame, header + encrypted]
 }
 
 private func feedData(_ input: [UInt8]) {

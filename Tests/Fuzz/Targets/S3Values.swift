@@ -143,10 +143,10 @@ private func checkOwner(_ plain: [UInt8]) {
     let version = plain.count % 2 == 0 ? OwnerRecord.version : OwnerRecord.customerKeyVersion
     let header = [version] + ring.current.bigEndianBytes + nonce
     var cipher = BlockCipher(key: key)
-    let record = header + cipher.seal(plain, nonce: nonce, authenticating: header)
-    check((try? OwnerRecord(opening: plain, by: ring)) == nil, "opened without a key")
-    guard let owner = try? OwnerRecord(opening: record, by: ring) else { return }
+    let record = header + cipher.encrypt(plain, nonce: nonce, authenticating: header)
+    check((try? OwnerRecord(decrypting: plain, by: ring)) == nil, "opened without a key")
+    guard let owner = try? OwnerRecord(decrypting: record, by: ring) else { return }
     let again = try? OwnerRecord(
-        opening: owner.sealed(by: ring, random: .system), by: ring)
+        decrypting: owner.encrypted(by: ring, random: .system), by: ring)
     check(again == owner, "an owner record became another")
 }

@@ -159,7 +159,7 @@ struct DataTests {
             #expect(try await chunks.read(id) == DataSource.content(id))
         }
         #expect(try await chunks.read(DataSource.chunk(5)) == nil)
-        #expect(try reader.sealKeys() == [[7]])
+        #expect(try reader.secretEncryptionKeys() == [[7]])
     }
 
     @Test(arguments: [false, true])

@@ -75,7 +75,7 @@ struct CommandMaker {
     }
 
     static func inline(_ text: String) -> ProtoBody {
-        .with { $0.inline.sealed = Data(text.utf8) }
+        .with { $0.inline.ciphertext = Data(text.utf8) }
     }
 
     static func head(_ size: Int, etag: String) -> ProtoObjectHead {

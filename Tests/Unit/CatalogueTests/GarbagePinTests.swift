@@ -53,7 +53,7 @@ struct GarbagePinTests {
         for key in ["c", "a", "b"] {
             var command = make.put(key, size: 400 * Limits.chunkBytesMax)
             var body = command.putObject.body.chunked
-            (body.key.nonce, body.key.sealed) = (Data(count: 12), Data(count: 48))
+            (body.key.nonce, body.key.ciphertext) = (Data(count: 12), Data(count: 48))
             command.putObject.body.chunked = body
             #expect(try store.apply(command).failure == .none)
             expected += zip(0..., body.chunks).compactMap {

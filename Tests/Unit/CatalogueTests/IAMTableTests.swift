@@ -129,12 +129,12 @@ final class IAMTableTests {
         for batch in 0..<5 { try change("b", delete: (0..<900).map { "\(batch)-\($0)" }) }
         for number in 0...CatalogueLimits.deletionsMax {
             try run {
-                $0.createAccessKey.key = .with { ($0.id, $0.sealedSecret) = ("k", Data([1])) }
+                $0.createAccessKey.key = .with { ($0.id, $0.encryptedSecret) = ("k", Data([1])) }
             }
             try run { $0.deleteAccessKey.id = "k" }
             guard number == 0 else { continue }
             try run {
-                $0.putAccessKey.key = .with { ($0.id, $0.sealedSecret) = ("old", Data([1])) }
+                $0.putAccessKey.key = .with { ($0.id, $0.encryptedSecret) = ("old", Data([1])) }
             }
             #expect(try run { $0.deleteAccessKey.id = "old" } == .none)
         }

@@ -84,7 +84,7 @@ struct RangeObjectTests {
             let text = String(repeating: "x", count: size)
             #expect(try store.apply(make.putInline("k\(size)", text)).failure == .none)
             let found = try store.get("k\(size)").object
-            #expect(found.body.inline.sealed == Data(text.utf8))
+            #expect(found.body.inline.ciphertext == Data(text.utf8))
             #expect(found.hasBody)
         }
         #expect(try store.garbage().isEmpty)
@@ -96,7 +96,7 @@ struct RangeObjectTests {
         #expect(composed == decomposed)
         _ = try store.apply(make.putInline(composed, "1"))
         _ = try store.apply(make.putInline(decomposed, "2"))
-        #expect(try store.get(composed).object.body.inline.sealed == Data("1".utf8))
+        #expect(try store.get(composed).object.body.inline.ciphertext == Data("1".utf8))
         #expect(try store.usage().objectCount == 2)
     }
 

@@ -362,7 +362,7 @@ struct SystemStoreTests {
             _ = try store.apply(
                 make.system {
                     $0.putAccessKey.key.id = id
-                    $0.putAccessKey.key.sealedSecret = Data([1])
+                    $0.putAccessKey.key.encryptedSecret = Data([1])
                     $0.putAccessKey.key.isEnabled = true
                 })
         }
@@ -388,18 +388,18 @@ struct SystemStoreTests {
         try initialize()
         let new = ProtoAccessKey.with {
             $0.id = "k"
-            $0.sealedSecret = Data([1])
+            $0.encryptedSecret = Data([1])
             $0.isEnabled = true
         }
         #expect(try put(new) == .none)
         var read = try #require(try store.changes(since: 0).accessKeys.first)
         // Others disable the key, then delete it, while somebody seals it anew.
-        read.sealedSecret = Data([2])
+        read.encryptedSecret = Data([2])
         _ = try store.apply(make.system { $0.setAccessKeyEnabled.id = "k" })
         #expect(try put(read) == .none)
-        let sealed = try store.changes(since: 0).accessKeys
-        #expect(sealed.map(\.sealedSecret) == [Data([2])])
-        #expect(sealed.map(\.isEnabled) == [false])
+        let encrypted = try store.changes(since: 0).accessKeys
+        #expect(encrypted.map(\.encryptedSecret) == [Data([2])])
+        #expect(encrypted.map(\.isEnabled) == [false])
         _ = try store.apply(make.system { $0.deleteAccessKey.id = "k" })
         #expect(try put(read) == .noSuchAccessKey)
         #expect(try store.changes(since: 0).accessKeys.isEmpty)

@@ -139,9 +139,9 @@ final class UserAndDocumentTests {
         try createKey("A", user: "", policy: "{}")
         var key = try store.changes(since: 0).accessKeys[0]
         try run {
-            ($0.putAccessKey.key.id, $0.putAccessKey.key.sealedSecret) = ("A", Data([1]))
+            ($0.putAccessKey.key.id, $0.putAccessKey.key.encryptedSecret) = ("A", Data([1]))
         }
-        key.sealedSecret = Data([1])
+        key.encryptedSecret = Data([1])
         #expect(try store.changes(since: 0).accessKeys == [key])
         key.id = "gone"
         #expect(try run { $0.putAccessKey.key = key }.failure == .noSuchAccessKey)

@@ -11,7 +11,7 @@ import Testing
         for start in stride(from: 0, to: length, by: 70_001) {
             bytes[start...].prefix(70_001).withUnsafeBytes { checksums.update($0) }
         }
-        let size = Limits.sealedBlockBytes
+        let size = Limits.encryptedBlockBytes
         let blocks = stride(from: 0, to: length, by: size).map { bytes[$0...].prefix(size) }
         #expect(checksums.blocks == blocks.map { CRC32C.of($0) })
         #expect(checksums.whole == CRC32C.of(bytes))

@@ -23,8 +23,8 @@ import Testing
         let store = test.store
         var random = SeededRandom(seed: 1)
         let sizes = [
-            1, 4_000, Limits.sealedBlockBytes, Limits.sealedBlockBytes + 1,
-            ChunkStoreLimits.smallBytesMax, Limits.sealedChunkBytesMax,
+            1, 4_000, Limits.encryptedBlockBytes, Limits.encryptedBlockBytes + 1,
+            ChunkStoreLimits.smallBytesMax, Limits.encryptedChunkBytesMax,
         ]
         for (number, size) in sizes.enumerated() {
             let id = chunk(UInt64(number))
@@ -65,7 +65,7 @@ import Testing
             }
         }
         expectInvalid(0)
-        expectInvalid(Limits.sealedChunkBytesMax + 1)
+        expectInvalid(Limits.encryptedChunkBytesMax + 1)
         expectInvalid(1, owner: [UInt8](repeating: 0, count: Limits.ownerRecordBytesMax + 1))
         // Fewer and more bytes than announced.
         let short = try #require(try store.beginWrite(chunk(1), bytes: 10, owner: []))
@@ -257,7 +257,7 @@ import Testing
     @Test func `a corrupt block is detected, reported and never returned`() async throws {
         var test = try TestStore(segmentBytes: 4 << 20)
         let id = chunk(1)
-        let bytes = payload(id, bytes: 3 * Limits.sealedBlockBytes)
+        let bytes = payload(id, bytes: 3 * Limits.encryptedBlockBytes)
         let outcome = try await test.store.write(id, owner: [], payload: bytes)
         #expect(outcome == .written)
         let name = try #require(test.disk.segmentNames.first)
@@ -267,7 +267,7 @@ import Testing
         let reader = try test.store.open(id)
         #expect(throws: ChunkStoreError.corrupt(id)) { try reader.read(0..<3) }
         #expect(throws: ChunkStoreError.corrupt(id)) { try reader.read(1..<2) }
-        #expect(try reader.read(0..<1).elementsEqual(bytes[..<Limits.sealedBlockBytes]))
+        #expect(try reader.read(0..<1).elementsEqual(bytes[..<Limits.encryptedBlockBytes]))
         #expect(test.store.problems.contains { $0.contains(id.hex) })
         // After a crash it is still corrupt, not discarded as a torn write: it was acknowledged.
         test.store.flush()

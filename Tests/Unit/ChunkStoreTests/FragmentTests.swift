@@ -8,10 +8,10 @@ import Testing
     /// 2+1, in the partition with the number of `chunk(_:)`'s.
     private let coded = chunk(1, partition: 0x1007)
     /// Slot 1 has 100 bytes, and the others one block.
-    private let chunkBytes = Limits.sealedBlockBytes + 100
+    private let chunkBytes = Limits.encryptedBlockBytes + 100
 
     private func content(_ slot: Int) -> [UInt8] {
-        [UInt8](repeating: UInt8(slot + 1), count: slot == 1 ? 100 : Limits.sealedBlockBytes)
+        [UInt8](repeating: UInt8(slot + 1), count: slot == 1 ? 100 : Limits.encryptedBlockBytes)
     }
 
     private func begin(

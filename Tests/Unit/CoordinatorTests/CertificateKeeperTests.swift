@@ -97,7 +97,8 @@ import Wire
             asked()
             do {
                 return try issuer.reply(
-                    to: try EnrolmentClaim(request), cluster: Self.cluster, sealKeys: [])
+                    to: try EnrolmentClaim(request), cluster: Self.cluster, secretEncryptionKeys: []
+                )
             } catch {
                 return .with { $0.refusal = "\(error)" }
             }
@@ -118,7 +119,7 @@ import Wire
             $0.signingRequest = Data(key.signingRequest)
         }
         let reply = try issuer.reply(
-            to: try EnrolmentClaim(request), cluster: Self.cluster, sealKeys: [])
+            to: try EnrolmentClaim(request), cluster: Self.cluster, secretEncryptionKeys: [])
         return Credential(
             key: key.bytes, certificate: Array(reply.certificate),
             authorities: reply.authorities.map { Array($0) }, cluster: Self.cluster, sealKeys: [])

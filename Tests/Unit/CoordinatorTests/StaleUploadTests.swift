@@ -71,7 +71,7 @@ private final class LoneRange: Consensus {
             $0.putPart.upload = upload
             $0.putPart.part.number = number
             $0.putPart.part.size = 1
-            $0.putPart.part.body.inline.sealed = Data([1])
+            $0.putPart.part.body.inline.ciphertext = Data([1])
         }
     }
 

@@ -74,7 +74,7 @@ struct WholeStateTests {
         return (0..<CatalogueLimits.accessKeysMax).map { _ in
             .with {
                 $0.id = String(repeating: "K", count: 20)
-                $0.sealedSecret = secret
+                $0.encryptedSecret = secret
                 $0.isEnabled = true
                 $0.label = String(repeating: "l", count: 128)
                 $0.user = user

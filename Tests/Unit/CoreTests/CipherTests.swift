@@ -15,21 +15,21 @@ import Testing
                     + "1c3c0c95956809532fcf0e2449a6b525b16aedf5aa0de657ba637b39"))
         let data = try #require(Hex.decode("feedfacedeadbeeffeedfacedeadbeefabaddad2"))
         var cipher = BlockCipher(key: key)
-        let sealed = cipher.seal(plain, nonce: nonce, authenticating: data)
+        let encrypted = cipher.encrypt(plain, nonce: nonce, authenticating: data)
         #expect(
-            Hex.encode(sealed)
+            Hex.encode(encrypted)
                 == "522dc1f099567d07f47f37a32a84427d643a8cdcbfe5c0c97598a2bd2555d1aa"
                 + "8cb08e48590dbb3da7b08b1056828838c5f61e6393ba7a0abcc9f662"
                 + "76fc6ece0f4e1768cddf8853bb2d551b")
-        let opened = cipher.open(sealed, nonce: nonce, authenticating: data)
-        #expect(opened == plain)
+        let decrypted = cipher.decrypt(encrypted, nonce: nonce, authenticating: data)
+        #expect(decrypted == plain)
     }
 
     /// The specification's cases are too short for the vectorized code.
     @Test func `a long message encrypts as with OpenSSL`() {
         let plain = (0..<65536 + 77).map { UInt8($0 % 251) }
         var cipher = BlockCipher(key: key)
-        let encrypted = cipher.seal(plain, nonce: nonce, authenticating: [1, 2, 3])
+        let encrypted = cipher.encrypt(plain, nonce: nonce, authenticating: [1, 2, 3])
         #expect(
             Hex.encode(Digest.of(encrypted, .sha256))
                 == "0b06db8b618f728a942b0b7bce1e6121afb94d0323757bcc8786f0b7c1c052dc")
@@ -39,30 +39,30 @@ import Testing
     func `only unmodified ciphertext with the same nonce and data decrypts`(count: Int) {
         let plain = [UInt8](repeating: 3, count: count)
         var cipher = BlockCipher(key: key)
-        var sealed = cipher.seal(plain, nonce: nonce)
-        let opened = cipher.open(sealed, nonce: nonce)
-        #expect(opened == plain)
-        let otherNonce = cipher.open(sealed, nonce: [UInt8](repeating: 8, count: 12))
+        var encrypted = cipher.encrypt(plain, nonce: nonce)
+        let decrypted = cipher.decrypt(encrypted, nonce: nonce)
+        #expect(decrypted == plain)
+        let otherNonce = cipher.decrypt(encrypted, nonce: [UInt8](repeating: 8, count: 12))
         #expect(otherNonce == nil)
-        let otherData = cipher.open(sealed, nonce: nonce, authenticating: [1])
+        let otherData = cipher.decrypt(encrypted, nonce: nonce, authenticating: [1])
         #expect(otherData == nil)
-        sealed[count / 2] ^= 1
-        let changed = cipher.open(sealed, nonce: nonce)
+        encrypted[count / 2] ^= 1
+        let changed = cipher.decrypt(encrypted, nonce: nonce)
         #expect(changed == nil)
-        let short = cipher.open([1, 2, 3], nonce: nonce)
+        let short = cipher.decrypt([1, 2, 3], nonce: nonce)
         #expect(short == nil)
     }
 
     @Test func `encryption and decryption work in place`() {
         var cipher = BlockCipher(key: key)
         var bytes = Array("in place".utf8) + [UInt8](repeating: 0, count: 16)
-        let expected = cipher.seal(Array("in place".utf8), nonce: nonce)
+        let expected = cipher.encrypt(Array("in place".utf8), nonce: nonce)
         bytes.withUnsafeMutableBytes {
-            cipher.seal(UnsafeRawBufferPointer(rebasing: $0[..<8]), nonce: nonce, into: $0)
+            cipher.encrypt(UnsafeRawBufferPointer(rebasing: $0[..<8]), nonce: nonce, into: $0)
         }
         #expect(bytes == expected)
         let isGenuine = bytes.withUnsafeMutableBytes {
-            cipher.open(
+            cipher.decrypt(
                 UnsafeRawBufferPointer($0), nonce: nonce,
                 into: UnsafeMutableRawBufferPointer(rebasing: $0[..<8]))
         }

@@ -4,11 +4,11 @@ import Testing
 @Suite struct CoreTests {
     @Test func `the limits are consistent with each other`() {
         Limits.check()
-        #expect(Limits.sealedBytes(ofPlain: 0) == 0)
-        #expect(Limits.sealedBytes(ofPlain: 1) == 17)
-        #expect(Limits.sealedBytes(ofPlain: 65536) == 65552)
-        #expect(Limits.sealedBytes(ofPlain: 65537) == 65569)
-        #expect(Limits.sealedBytes(ofPlain: 8 << 20) == Limits.sealedChunkBytesMax)
+        #expect(Limits.encryptedBytes(ofPlain: 0) == 0)
+        #expect(Limits.encryptedBytes(ofPlain: 1) == 17)
+        #expect(Limits.encryptedBytes(ofPlain: 65536) == 65552)
+        #expect(Limits.encryptedBytes(ofPlain: 65537) == 65569)
+        #expect(Limits.encryptedBytes(ofPlain: 8 << 20) == Limits.encryptedChunkBytesMax)
     }
 
     @Test func `identifiers keep their bytes and their order`() throws {

@@ -61,7 +61,7 @@ import Testing
 
     @Test(arguments: [(17, 17), (18, 0), (18, 17), (16, 999), (17, 0), (3, 0)])
     func `fragments are columns of blocks`(blocks: Int, rest: Int) throws {
-        let (profile, size) = (try #require(ErasureProfile("3+2")), Limits.sealedBlockBytes)
+        let (profile, size) = (try #require(ErasureProfile("3+2")), Limits.encryptedBlockBytes)
         let chunk = random(blocks * size + rest, seed: blocks)
         let layout = try #require(StripeLayout(profile, chunkBytes: chunk.readableBytes))
         let fragments = StripeEncoder.fragments(of: chunk, layout)
@@ -89,8 +89,8 @@ import Testing
     func `the last stripe of a small chunk is split evenly`(
         name: String, plainBytes: Int, lengths: [Int]
     ) throws {
-        let (profile, size) = (try #require(ErasureProfile(name)), Limits.sealedBlockBytes)
-        let chunk = random(Limits.sealedBytes(ofPlain: plainBytes), seed: 1)
+        let (profile, size) = (try #require(ErasureProfile(name)), Limits.encryptedBlockBytes)
+        let chunk = random(Limits.encryptedBytes(ofPlain: plainBytes), seed: 1)
         let layout = try #require(StripeLayout(profile, chunkBytes: chunk.readableBytes))
         let fragments = StripeEncoder.fragments(of: chunk, layout)
         #expect(fragments.map(\.readableBytes) == layout.slots.map(layout.fragmentBytes))

@@ -14,12 +14,12 @@ import Testing
 @Suite struct AdminTests {
     @Test func `an access key's secret is encrypted for the cluster and decrypted again`() throws {
         let secrets = [[UInt8](repeating: 1, count: 32), [UInt8](repeating: 2, count: 32)]
-        let old = AccessKeys(root: nil, sealKeys: { AccessKeySeal.keys(of: [secrets[1]]) })
-        let new = AccessKeys(root: nil, sealKeys: { AccessKeySeal.keys(of: secrets) })
+        let old = AccessKeys(root: nil, sealKeys: { AccessKeyEncryption.keys(of: [secrets[1]]) })
+        let new = AccessKeys(root: nil, sealKeys: { AccessKeyEncryption.keys(of: secrets) })
         var key = ProtoAccessKey()
         key.id = "A"
         key.isEnabled = true
-        key.sealedSecret = try #require(
+        key.encryptedSecret = try #require(
             old.seal(secret: "word", id: "A", nonce: [UInt8](repeating: 3, count: 12)))
         new.update(["A": key])
         #expect(new.entry("A")?.secret == "word")
@@ -35,16 +35,16 @@ import Testing
     {
         let (old, new) = ([UInt8](repeating: 1, count: 32), [UInt8](repeating: 2, count: 32))
         func keys(_ secrets: [UInt8]...) -> AccessKeys {
-            AccessKeys(root: nil, sealKeys: { AccessKeySeal.keys(of: secrets) })
+            AccessKeys(root: nil, sealKeys: { AccessKeyEncryption.keys(of: secrets) })
         }
         let nonce = [UInt8](repeating: 3, count: 12)
         var key = ProtoAccessKey()
         key.id = "A"
         key.label = "backup"
-        key.sealedSecret = try #require(keys(old).seal(secret: "word", id: "A", nonce: nonce))
+        key.encryptedSecret = try #require(keys(old).seal(secret: "word", id: "A", nonce: nonce))
         var recent = key
         recent.id = "B"
-        recent.sealedSecret = try #require(keys(new).seal(secret: "ward", id: "B", nonce: nonce))
+        recent.encryptedSecret = try #require(keys(new).seal(secret: "ward", id: "B", nonce: nonce))
         let both = keys(new, old)
         both.update(["A": key, "B": recent])
         let (resealed, unreadable) = both.resealed()
@@ -59,20 +59,20 @@ import Testing
     }
 
     @Test func `an access key is usable as soon as its decryption key is available`() throws {
-        let seals = AccessKeySeal.keys(of: [[UInt8](repeating: 1, count: 32)])
+        let encrypts = AccessKeyEncryption.keys(of: [[UInt8](repeating: 1, count: 32)])
         let known = Mutex<[[UInt8]]>([])
         let keys = AccessKeys(root: nil, sealKeys: { known.withLock { $0 } })
         var key = ProtoAccessKey()
         key.id = "A"
-        key.sealedSecret = try #require(
-            AccessKeys(root: nil, sealKeys: { seals }).seal(
+        key.encryptedSecret = try #require(
+            AccessKeys(root: nil, sealKeys: { encrypts }).seal(
                 secret: "word", id: "A", nonce: [UInt8](repeating: 3, count: 12)))
         keys.update(["A": key])
         #expect(keys.entry("A") == nil)
         key.isEnabled = true
         keys.update(["A": key])
         #expect(keys.problem?.contains("another CLUSTER_SECRET, such as A") == true)
-        known.withLock { $0 = seals }
+        known.withLock { $0 = encrypts }
         #expect(keys.problem == nil)
         #expect(keys.entry("A")?.secret == "word")
     }
@@ -82,7 +82,7 @@ import Testing
             var key = ProtoAccessKey()
             key.id = "USERKEY"
             key.isEnabled = true
-            key.sealedSecret = try #require(
+            key.encryptedSecret = try #require(
                 world.keys.seal(
                     secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
             world.keys.update([key.id: key])

@@ -28,7 +28,7 @@ import Wire
             let deadline = MonotonicTime(
                 milliseconds: SystemClocks().monotonic.milliseconds + seconds * 1000)
             let request = ChunkWriteRequest(
-                chunk: chunk, sealedBytes: bytes, owner: [1, 2, 3], epoch: Epoch(rawValue: 1),
+                chunk: chunk, encryptedBytes: bytes, owner: [1, 2, 3], epoch: Epoch(rawValue: 1),
                 deadline: deadline)
             return (chunk, request, deadline)
         }
@@ -91,9 +91,9 @@ import Wire
         for stub in stubs { await stub.stop() }
     }
 
-    private func sealed(_ blocks: Int, last: Int) -> [UInt8] {
+    private func encrypted(_ blocks: Int, last: Int) -> [UInt8] {
         var random = SeededRandom(seed: 5)
-        return (0..<(blocks * Limits.sealedBlockBytes + last)).map { _ in
+        return (0..<(blocks * Limits.encryptedBlockBytes + last)).map { _ in
             UInt8(truncatingIfNeeded: random.next())
         }
     }
@@ -112,7 +112,7 @@ import Wire
     }
 
     @Test func `a receiver gets the bytes instead of the reply`() async throws {
-        let bytes = sealed(15, last: 1000)
+        let bytes = encrypted(15, last: 1000)
         try await withSide { side in
             let node = side.stubs[0].id
             let (chunk, _) = await side.write(bytes, to: node)
@@ -131,7 +131,7 @@ import Wire
     }
 
     @Test func `a chunk is written and read back, block by block`() async throws {
-        let bytes = sealed(20, last: 1000)
+        let bytes = encrypted(20, last: 1000)
         try await withSide { side in
             let node = side.stubs[0].id
             let (chunk, reply) = await side.write(bytes, to: node)
@@ -139,17 +139,17 @@ import Wire
             #expect(side.stubs[0].chunks.withLock { $0[chunk] } == bytes)
             let first = await side.fetch(chunk, 0..<16, from: node)
             #expect(first.failure == nil)
-            #expect(first.bytes == Array(bytes[..<(16 * Limits.sealedBlockBytes)]))
+            #expect(first.bytes == Array(bytes[..<(16 * Limits.encryptedBlockBytes)]))
             let rest = await side.fetch(chunk, 16..<21, from: node)
             #expect(rest.failure == nil)
-            #expect(rest.bytes == Array(bytes[(16 * Limits.sealedBlockBytes)...]))
+            #expect(rest.bytes == Array(bytes[(16 * Limits.encryptedBlockBytes)...]))
         }
     }
 
     @Test func `a storage node's error status reaches the caller`() async throws {
         try await withSide { side in
             let stub = side.stubs[0]
-            let bytes = sealed(1, last: 0)
+            let bytes = encrypted(1, last: 0)
             for status in [ProtoChunkStatus.full, .staleEpoch, .stopping] {
                 stub.mood.withLock { $0 = .answers(status) }
                 let (_, reply) = await side.write(bytes, to: stub.id)
@@ -171,9 +171,9 @@ import Wire
     @Test func `an interrupted call returns the bytes received so far`() async throws {
         try await withSide { side in
             let stub = side.stubs[0]
-            let bytes = sealed(8, last: 0)
+            let bytes = encrypted(8, last: 0)
             let (chunk, _) = await side.write(bytes, to: stub.id)
-            stub.mood.withLock { $0 = .breaksOff(afterBytes: 3 * Limits.sealedBlockBytes) }
+            stub.mood.withLock { $0 = .breaksOff(afterBytes: 3 * Limits.encryptedBlockBytes) }
             let got = await side.fetch(chunk, 0..<8, from: stub.id)
             guard case .unreachable = got.failure else {
                 Issue.record("answered \(String(describing: got.failure))")
@@ -194,7 +194,7 @@ import Wire
         try await withSide { side in
             let stub = side.stubs[0]
             stub.mood.withLock { $0 = .silent }
-            let (_, reply) = await side.write(sealed(1, last: 0), to: stub.id, seconds: 1)
+            let (_, reply) = await side.write(encrypted(1, last: 0), to: stub.id, seconds: 1)
             guard case .lost = reply else {
                 Issue.record("answered \(reply)")
                 return
@@ -203,7 +203,7 @@ import Wire
             let got = await side.fetch(chunk, 0..<1, from: stub.id, seconds: 1)
             #expect(got.failure != nil && got.bytes.isEmpty)
             let nobody = NodeID(high: 9, low: 9)
-            let (_, absent) = await side.write(sealed(1, last: 0), to: nobody)
+            let (_, absent) = await side.write(encrypted(1, last: 0), to: nobody)
             guard case .lost = absent else {
                 Issue.record("answered \(absent)")
                 return

@@ -64,7 +64,7 @@ final class GatewayWorld: Sendable {
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32)), clocks: clocks)
         keys = AccessKeys(
             root: Self.rootKey,
-            sealKeys: { AccessKeySeal.keys(of: [[UInt8](repeating: 9, count: 32)]) })
+            sealKeys: { AccessKeyEncryption.keys(of: [[UInt8](repeating: 9, count: 32)]) })
         access = AccessStore(
             catalogue: catalogue, clocks: clocks, logger: logger, waitUntil: { _ in false },
             barrier: { _ in })

@@ -30,7 +30,7 @@ final class MemoryChunks: ChunkDoor {
     ) -> any ChunkWriteStream {
         MemoryWrite { [self] bytes in
             chunks.withLock { $0[Place(chunk: request.chunk, node: node)] = bytes }
-            let isWhole = bytes.count == request.sealedBytes
+            let isWhole = bytes.count == request.encryptedBytes
             let acknowledge = { @Sendable in onReply(isWhole ? .acked : .refused(.invalid)) }
             let isHeld = held.withLock { held in
                 held?.append(acknowledge)
@@ -44,15 +44,15 @@ final class MemoryChunks: ChunkDoor {
         _ request: ChunkFetchRequest, from node: NodeID,
         onDone: @escaping @Sendable (ChunkFetchReply) -> Void
     ) -> any ChunkFetch {
-        let sealed = chunks.withLock { $0[Place(chunk: request.chunk, node: node)] }
+        let encrypted = chunks.withLock { $0[Place(chunk: request.chunk, node: node)] }
         Task {
-            guard let sealed else {
+            guard let encrypted else {
                 return onDone(ChunkFetchReply(pieces: [], failure: .notFound))
             }
-            let block = Limits.sealedBlockBytes
-            let from = min(request.blocks.lowerBound * block, sealed.count)
-            let to = min(request.blocks.upperBound * block, sealed.count)
-            let pieces = [ByteBuffer(bytes: sealed[from..<to])]
+            let block = Limits.encryptedBlockBytes
+            let from = min(request.blocks.lowerBound * block, encrypted.count)
+            let to = min(request.blocks.upperBound * block, encrypted.count)
+            let pieces = [ByteBuffer(bytes: encrypted[from..<to])]
             onDone(ChunkFetchReply(pieces: pieces, failure: nil))
         }
         return MemoryFetch()

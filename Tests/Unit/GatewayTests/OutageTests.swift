@@ -117,7 +117,7 @@ import Testing
             var key = ProtoAccessKey()
             key.id = "USERKEY"
             key.isEnabled = true
-            key.sealedSecret = try #require(
+            key.encryptedSecret = try #require(
                 world.keys.seal(
                     secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
             world.keys.update([key.id: key])

@@ -94,16 +94,16 @@ final class StorageStub: Sendable {
         case .breaksOff(let bytes): count = bytes
         case .good: break
         }
-        guard let id = ChunkID(bytes: request.chunk), let sealed = chunks.withLock({ $0[id] })
+        guard let id = ChunkID(bytes: request.chunk), let encrypted = chunks.withLock({ $0[id] })
         else { return call.reply(ProtoReadChunkReply.with { $0.status = .notFound }) }
         call.startReply(ProtoReadChunkReply.with { $0.status = .done })
-        let start = Int(request.firstBlock) * Limits.sealedBlockBytes
-        let end = min(sealed.count, start + Int(request.blockCount) * Limits.sealedBlockBytes)
-        for offset in stride(from: start, to: end, by: Limits.sealedBlockBytes) {
+        let start = Int(request.firstBlock) * Limits.encryptedBlockBytes
+        let end = min(encrypted.count, start + Int(request.blockCount) * Limits.encryptedBlockBytes)
+        for offset in stride(from: start, to: end, by: Limits.encryptedBlockBytes) {
             guard offset - start < count else {
                 return call.fail(WireFailure(.internalError, "broken off"))
             }
-            let block = sealed[offset..<min(end, offset + Limits.sealedBlockBytes)]
+            let block = encrypted[offset..<min(end, offset + Limits.encryptedBlockBytes)]
             try await call.send(ByteBuffer(bytes: block))
         }
         call.finish()

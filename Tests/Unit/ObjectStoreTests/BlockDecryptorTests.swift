@@ -9,7 +9,7 @@ import Testing
     private let key = [UInt8](repeating: 9, count: BlockCipher.keyBytes)
     private let plain = pattern(2 * Limits.blockBytes + 100)
     private let span: BlockSpan
-    private var sealed: [UInt8] = []
+    private var encrypted: [UInt8] = []
 
     init() throws {
         span = BlockSpan(
@@ -19,7 +19,7 @@ import Testing
         var cipher = BlockCipher(key: key)
         for block in span.blocks {
             let bytes = plain.dropFirst(block * Limits.blockBytes).prefix(Limits.blockBytes)
-            sealed += cipher.seal(Array(bytes), nonce: blockNonce(128 + block))
+            encrypted += cipher.encrypt(Array(bytes), nonce: blockNonce(128 + block))
         }
     }
 
@@ -32,20 +32,20 @@ import Testing
     @Test(arguments: [1000, 65_551, 65_552, 65_553, 1 << 20], [true, false])
     func `the output is the same wherever the input is cut`(count: Int, hasKey: Bool) {
         let decryptor = BlockDecryptor(span.blocks, of: span, key: hasKey ? key : nil)
-        feed(sealed + [1, 2, 3], by: count, to: decryptor)
+        feed(encrypted + [1, 2, 3], by: count, to: decryptor)
         #expect(decryptor.endInput() == (3, false))
-        #expect(decryptor.output == ByteBuffer(bytes: hasKey ? plain : sealed))
+        #expect(decryptor.output == ByteBuffer(bytes: hasKey ? plain : encrypted))
     }
 
     @Test(arguments: [1000, 1 << 20], [true, false])
     func `another copy continues after a corrupt or truncated block`(count: Int, isCorrupt: Bool) {
         let decryptor = BlockDecryptor(span.blocks, of: span, key: key)
-        var bad = sealed
-        if isCorrupt { bad[Limits.sealedBlockBytes + 5] ^= 1 } else { bad.removeLast(2000) }
+        var bad = encrypted
+        if isCorrupt { bad[Limits.encryptedBlockBytes + 5] ^= 1 } else { bad.removeLast(2000) }
         feed(bad, by: count, to: decryptor)
         #expect(decryptor.endInput() == (1, isCorrupt))
         #expect(decryptor.output == ByteBuffer(bytes: plain[..<Limits.blockBytes]))
-        feed(Array(sealed[Limits.sealedBlockBytes...]), by: count, to: decryptor)
+        feed(Array(encrypted[Limits.encryptedBlockBytes...]), by: count, to: decryptor)
         #expect(decryptor.endInput() == (3, false))
         #expect(decryptor.output == ByteBuffer(bytes: plain))
     }

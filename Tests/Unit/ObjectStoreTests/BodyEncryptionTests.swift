@@ -41,7 +41,7 @@ struct BodyEncryptionTests {
         #expect(found.info.head.etag != Hex.encode(Digest.of(bytes, .md5)))
         #expect(Array(found.info.head.checksum.value) != checksum(bytes, .sha256))
         var cipher = BlockCipher(key: try world.keys.unwrap(found.body.inline.key))
-        let plain = cipher.open(Array(found.body.inline.sealed), nonce: blockNonce(0))
+        let plain = cipher.decrypt(Array(found.body.inline.ciphertext), nonce: blockNonce(0))
         #expect(plain == nil)
         #expect(try await world.get("k") { $0.customerKey = key } == bytes)
     }

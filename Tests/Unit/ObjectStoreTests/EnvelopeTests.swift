@@ -14,7 +14,7 @@ import Testing
     @Test func `data encrypted with an older key is decrypted after a rotation`() throws {
         let dataKey = pattern(32)
         let wrapped = KeyRing(current: first).wrap(dataKey, random: World.seeded(1))
-        #expect(wrapped.sealed.count == 48)
+        #expect(wrapped.ciphertext.count == 48)
         let opened = try KeyRing(current: second, older: [first]).unwrap(wrapped)
         #expect(opened == dataKey)
     }
@@ -22,7 +22,7 @@ import Testing
     @Test func `an unknown key and a modified record are detected`() {
         var wrapped = KeyRing(current: first).wrap(pattern(32), random: World.seeded(1))
         #expect(throws: ObjectStoreError.self) { try KeyRing(current: second).unwrap(wrapped) }
-        wrapped.sealed[3] ^= 1
+        wrapped.ciphertext[3] ^= 1
         #expect(throws: ObjectStoreError.damaged("a wrapped data key cannot be decrypted")) {
             try KeyRing(current: first).unwrap(wrapped)
         }
@@ -67,10 +67,11 @@ import Testing
     @Test func `an owner record round-trips`() throws {
         let ring = KeyRing(current: first)
         let record = try record(ring)
-        let sealed = record.sealed(by: ring, random: World.seeded(3))
-        #expect(sealed.count == 21 + 128 + 4 + 4 + 4 + 16)
-        #expect(sealed[0] == 2)
-        let opened = try OwnerRecord(opening: sealed, by: KeyRing(current: second, older: [first]))
+        let encrypted = record.encrypted(by: ring, random: World.seeded(3))
+        #expect(encrypted.count == 21 + 128 + 4 + 4 + 4 + 16)
+        #expect(encrypted[0] == 2)
+        let opened = try OwnerRecord(
+            decrypting: encrypted, by: KeyRing(current: second, older: [first]))
         #expect(opened == record)
     }
 
@@ -82,7 +83,8 @@ import Testing
             var cipher = BlockCipher(key: try #require(ring.ownerKey(ring.current)))
             let plain = [UInt8](repeating: 0, count: 128) + Array("key".utf8)
             return try OwnerRecord(
-                opening: header + cipher.seal(plain, nonce: nonce, authenticating: header), by: ring
+                decrypting: header + cipher.encrypt(plain, nonce: nonce, authenticating: header),
+                by: ring
             )
         }
         let record = try open(1)
@@ -100,10 +102,10 @@ import Testing
         record.key = try ObjectKey(String(repeating: "k", count: 1_024))
         record.bucketName = String(repeating: "b", count: 63)
         record.contentType = String(repeating: "t", count: typeBytes)
-        let sealed = record.sealed(by: ring, random: World.seeded(3))
-        #expect(sealed.count <= OwnerRecord.bytesMax && OwnerRecord.bytesMax <= 2_048)
+        let encrypted = record.encrypted(by: ring, random: World.seeded(3))
+        #expect(encrypted.count <= OwnerRecord.bytesMax && OwnerRecord.bytesMax <= 2_048)
         if typeBytes > 255 { record.contentType = "" }
-        #expect(try OwnerRecord(opening: sealed, by: ring) == record)
+        #expect(try OwnerRecord(decrypting: encrypted, by: ring) == record)
     }
 
     @Test func `an owner record with a negative size is damaged`() throws {
@@ -113,37 +115,37 @@ import Testing
         var cipher = BlockCipher(key: try #require(ring.ownerKey(ring.current)))
         var plain = [UInt8](repeating: 0, count: OwnerRecord.fixedBytes) + Array("key".utf8)
         plain[52] = 0x80
-        let record = header + cipher.seal(plain, nonce: nonce, authenticating: header)
+        let record = header + cipher.encrypt(plain, nonce: nonce, authenticating: header)
         #expect(throws: ObjectStoreError.damaged("an owner record cannot be decrypted")) {
-            try OwnerRecord(opening: record, by: ring)
+            try OwnerRecord(decrypting: record, by: ring)
         }
     }
 
     @Test func `an owner record that was changed, or of another version, is refused`() throws {
         let ring = KeyRing(current: first)
-        let sealed = try record(ring).sealed(by: ring, random: World.seeded(3))
-        for index in sealed.indices {
-            var changed = sealed
+        let encrypted = try record(ring).encrypted(by: ring, random: World.seeded(3))
+        for index in encrypted.indices {
+            var changed = encrypted
             changed[index] ^= 1
             #expect(throws: ObjectStoreError.self, "byte \(index)") {
-                try OwnerRecord(opening: changed, by: ring)
+                try OwnerRecord(decrypting: changed, by: ring)
             }
         }
         #expect(throws: ObjectStoreError.damaged("an owner record of 5 bytes")) {
-            try OwnerRecord(opening: Array(sealed.prefix(5)), by: ring)
+            try OwnerRecord(decrypting: Array(encrypted.prefix(5)), by: ring)
         }
     }
 
     /// The layout in the page, byte for byte.
     @Test func `an owner record matches its golden bytes`() throws {
         let ring = KeyRing(current: first)
-        let sealed = try record(ring).sealed(by: ring, random: World.seeded(3))
-        let digest = Digest.of(sealed, .sha256)
+        let encrypted = try record(ring).encrypted(by: ring, random: World.seeded(3))
+        let digest = Digest.of(encrypted, .sha256)
         let ownerKey = HMACSHA256.derive(from: first, info: "dstorage owner record v1")
         var cipher = BlockCipher(key: ownerKey)
-        let plain = cipher.open(
-            Array(sealed[21...]), nonce: Array(sealed[9..<21]),
-            authenticating: Array(sealed[..<21]))
+        let plain = cipher.decrypt(
+            Array(encrypted[21...]), nonce: Array(encrypted[9..<21]),
+            authenticating: Array(encrypted[..<21]))
         let text = Hex.encode(try #require(plain))
         let expected =
             "0000000000000102" + "00000000000000030000000000000004"

@@ -44,7 +44,7 @@ import Testing
             $0.range = .closed(range.lowerBound, range.upperBound)
         }
         #expect(part == Array(Self.bytes[range]))
-        #expect(world.chunks.state.withLock { $0.fetchedBytes } == 2 * Limits.sealedBlockBytes)
+        #expect(world.chunks.state.withLock { $0.fetchedBytes } == 2 * Limits.encryptedBlockBytes)
         #expect(try await reads(world))
         #expect(world.service.erasureCounters.values == .init(codedChunks: 1))
     }

@@ -53,7 +53,7 @@ import Testing
             clocks: clocks, avoided: avoided, slowNodes: slowNodes, roundTrips: [:])
         fanOut.start(door: door) { _ in
             ChunkWriteRequest(
-                chunk: ChunkID(high: 0, low: 1), sealedBytes: 1, owner: [],
+                chunk: ChunkID(high: 0, low: 1), encryptedBytes: 1, owner: [],
                 epoch: Epoch(rawValue: 1), deadline: clocks.monotonic)
         }
         return fanOut

@@ -37,7 +37,7 @@ struct KMSEncryptionTests {
         ).body.inline
         for half in [try world.keys.unwrap(inline.key), right.key.plaintext.bytes] {
             var cipher = BlockCipher(key: half)
-            let plain = cipher.open(Array(inline.sealed), nonce: blockNonce(0))
+            let plain = cipher.decrypt(Array(inline.ciphertext), nonce: blockNonce(0))
             #expect(plain == nil)
         }
         do {
@@ -61,8 +61,8 @@ struct KMSEncryptionTests {
             wrappedKey: encryption.newDataKey(world.keys, random: random).wrapped)
         record.bucketName = String(repeating: "b", count: OwnerRecord.textBytesMax)
         record.contentType = record.bucketName
-        let stored = record.sealed(by: world.keys, random: random)
+        let stored = record.encrypted(by: world.keys, random: random)
         #expect(stored.count == OwnerRecord.bytesMax && stored[0] == 4)
-        #expect(try OwnerRecord(opening: stored, by: world.keys) == record)
+        #expect(try OwnerRecord(decrypting: stored, by: world.keys) == record)
     }
 }

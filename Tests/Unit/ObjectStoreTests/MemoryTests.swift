@@ -43,7 +43,7 @@ import Testing
             })
         // A chunk that ends and the one that begins: the slowest replica's queue and a piece each;
         // and the piece being filled.
-        let piece = ObjectStoreLimits.sendBlocksMax * Limits.sealedBlockBytes
+        let piece = ObjectStoreLimits.sendBlocksMax * Limits.encryptedBlockBytes
         let bound = 2 * (ModelChunks.windowBytes + piece) + piece
         #expect(ahead.withLock { $0 } <= bound)
         #expect(world.chunks.state.withLock { $0.heldBytesPeak } <= 3 * bound)
@@ -68,7 +68,7 @@ import Testing
             ahead = max(ahead, world.chunks.state.withLock { $0.fetchedBytes } - taken)
         }
         #expect(taken == length)
-        let step = ObjectStoreLimits.fetchBlocksMax * Limits.sealedBlockBytes
+        let step = ObjectStoreLimits.fetchBlocksMax * Limits.encryptedBlockBytes
         #expect(ahead <= 2 * step)
     }
 
@@ -80,7 +80,7 @@ import Testing
         try await world.put("k", bytes)
         let body = try await world.service.get(GetRequest(world.address("k"))).body
         #expect(world.chunks.state.withLock { $0.fetchesBegun } == 2)
-        let step = ObjectStoreLimits.fetchBlocksMax * Limits.sealedBlockBytes
+        let step = ObjectStoreLimits.fetchBlocksMax * Limits.encryptedBlockBytes
         while world.chunks.state.withLock({ $0.fetchedBytes }) < 2 * step {
             try await Task.sleep(for: .milliseconds(1))
         }

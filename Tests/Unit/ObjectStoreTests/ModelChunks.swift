@@ -108,23 +108,23 @@ final class ModelChunks: ChunkDoor {
             case .forgetful: return ChunkFetchReply(pieces: [], failure: .notFound)
             case .none, .full, .stale, .dies, .corrupt: break
             }
-            guard let sealed = entry.chunks[request.chunk] else {
+            guard let encrypted = entry.chunks[request.chunk] else {
                 let isDeleted = state.tombstones.contains(request.chunk)
                 return ChunkFetchReply(pieces: [], failure: isDeleted ? .deleted : .notFound)
             }
             if let slot = entry.slots[request.chunk], request.slot ?? slot != slot {
                 return ChunkFetchReply(pieces: [], failure: .otherSlot(slot))
             }
-            let start = request.blocks.lowerBound * Limits.sealedBlockBytes
-            let end = min(sealed.count, request.blocks.upperBound * Limits.sealedBlockBytes)
-            var bytes = Array(sealed[start..<end])
+            let start = request.blocks.lowerBound * Limits.encryptedBlockBytes
+            let end = min(encrypted.count, request.blocks.upperBound * Limits.encryptedBlockBytes)
+            var bytes = Array(encrypted[start..<end])
             var failure: ChunkFetchFailure?
             if case .dies(let count) = entry.fault, bytes.count > count {
                 bytes = Array(bytes.prefix(count))
                 failure = .unreachable("died")
             }
             if entry.fault == .corrupt {
-                bytes[min(bytes.count - 1, Limits.sealedBlockBytes + 5)] ^= 1
+                bytes[min(bytes.count - 1, Limits.encryptedBlockBytes + 5)] ^= 1
             }
             state.fetchedBytes += bytes.count
             // Pieces that do not fall together with blocks.
@@ -263,7 +263,7 @@ final class ModelStream: ChunkWriteStream {
         }
         guard isEnded else { return }
         precondition(
-            received.count == request.sealedBytes, "\(received.count) bytes, not as announced")
+            received.count == request.encryptedBytes, "\(received.count) bytes, not as announced")
         let isStored = model.state.withLock { model in
             guard !model.tombstones.contains(request.chunk) else { return false }
             model.nodes[node]?.chunks[request.chunk] = received

@@ -13,7 +13,8 @@ struct ModelChunksTests {
         let model = ModelChunks(nodes: [node], clocks: clocks)
         model.set(fault, on: node)
         let request = ChunkWriteRequest(
-            chunk: ChunkID(high: 0, low: 1), sealedBytes: 1, owner: [], epoch: Epoch(rawValue: 1),
+            chunk: ChunkID(high: 0, low: 1), encryptedBytes: 1, owner: [],
+            epoch: Epoch(rawValue: 1),
             deadline: clocks.monotonic)
         let reply: ChunkWriteReply = await withCheckedContinuation { continuation in
             // Without `begin`, as if its task had not been scheduled yet.

@@ -28,7 +28,7 @@ import Testing
             #expect(got == Array(bytes[first...last]))
             let fetched = world.chunks.state.withLock { $0.fetchedBytes } - before
             let blocks = last / Limits.blockBytes - first / Limits.blockBytes + 1
-            #expect(fetched <= blocks * Limits.sealedBlockBytes)
+            #expect(fetched <= blocks * Limits.encryptedBlockBytes)
         }
         let tail = try await world.get("k") { $0.range = .suffix(10) }
         #expect(tail == Array(bytes.suffix(10)))

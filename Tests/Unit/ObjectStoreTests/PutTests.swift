@@ -98,10 +98,10 @@ import Testing
         try await world.makeBucket()
         try await world.put("dir/k", pattern(9 << 20))
         let chunk = try #require(world.catalogue.named.last)
-        let sealed = world.chunks.state.withLock { state in
+        let encrypted = world.chunks.state.withLock { state in
             state.nodes.values.compactMap { $0.owners[chunk] }.first
         }
-        let owner = try OwnerRecord(opening: try #require(sealed), by: world.keys)
+        let owner = try OwnerRecord(decrypting: try #require(encrypted), by: world.keys)
         #expect(owner.key == (try ObjectKey("dir/k")))
         #expect(owner.chunk == 1 && owner.chunkBytes == 1 << 20 && owner.bodyBytes == 9 << 20)
         #expect(owner.bucket == world.catalogue.bucket(named: "b")?.id)

@@ -115,7 +115,7 @@ import Testing
         let nodes = world.chunks.state.withLock { $0.nodes }
         let chunk = try #require(
             try nodes.values.flatMap(\.owners).first {
-                matches(try OwnerRecord(opening: $0.value, by: world.keys))
+                matches(try OwnerRecord(decrypting: $0.value, by: world.keys))
             }?.key)
         func set(_ isThere: Bool) {
             world.chunks.state.withLock { state in

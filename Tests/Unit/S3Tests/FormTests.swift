@@ -199,8 +199,8 @@ private func form(_ fields: [(String, String)], filename: String = "") throws ->
     @Test func `a token can be decrypted only with its parent's secret`() throws {
         let read = try #require(SessionToken(token(content).text))
         #expect(read.parentKey == "parent/key")
-        #expect(read.open(parentSecret: "secret") == content)
-        #expect(read.open(parentSecret: "other") == nil)
+        #expect(read.decrypt(parentSecret: "secret") == content)
+        #expect(read.decrypt(parentSecret: "other") == nil)
         let other = token(content, salt: 1)
         #expect(read.accessKey != other.accessKey)
         #expect(read.secret(parentSecret: "secret") != other.secret(parentSecret: "secret"))
@@ -212,9 +212,9 @@ private func form(_ fields: [(String, String)], filename: String = "") throws ->
         for index in bytes.indices {
             var changed = bytes
             changed[index] ^= 1
-            #expect(SessionToken(Base64.encode(changed))?.open(parentSecret: "secret") == nil)
+            #expect(SessionToken(Base64.encode(changed))?.decrypt(parentSecret: "secret") == nil)
             let start = Base64.encode(Array(bytes[..<index]))
-            #expect(SessionToken(start)?.open(parentSecret: "secret") == nil)
+            #expect(SessionToken(start)?.decrypt(parentSecret: "secret") == nil)
         }
     }
 }

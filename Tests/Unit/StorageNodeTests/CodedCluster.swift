@@ -143,7 +143,7 @@ final class CodedCluster {
         for block in 1...blocks {
             content.writeInteger(random.next() as UInt64)
             content.writeRepeatingByte(
-                UInt8(block), count: block == blocks ? 100 : Limits.sealedBlockBytes - 8)
+                UInt8(block), count: block == blocks ? 100 : Limits.encryptedBlockBytes - 8)
         }
         let layout = try #require(
             partition.profile.flatMap { StripeLayout($0, chunkBytes: content.readableBytes) })

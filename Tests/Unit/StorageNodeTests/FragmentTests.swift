@@ -28,7 +28,7 @@ import Wire
                 }
                 let stream = gateway.open(
                     .chunkWrite, to: node, request, deadline: gateway.now + .seconds(60))
-                while let block = bytes.readSlice(length: Limits.sealedBlockBytes) {
+                while let block = bytes.readSlice(length: Limits.encryptedBlockBytes) {
                     stream.enqueue(block, end: bytes.readableBytes == 0)
                 }
                 return try await stream.reply(as: ProtoWriteChunkReply.self).status
@@ -52,7 +52,7 @@ import Wire
                     #expect(FragmentInfo(head.fragment) == .init(slot: 3, chunkBytes: chunk.bytes))
                     var count = 0
                     while let bytes = try await stream.next() { count += bytes.readableBytes }
-                    #expect(count == (slot == 0 ? 0 : Limits.sealedBlockBytes))
+                    #expect(count == (slot == 0 ? 0 : Limits.encryptedBlockBytes))
                 }
             }
             let found = await FragmentPeers(pool: cluster.nodes[0].pool)

@@ -43,7 +43,8 @@ import Testing
         if case .certificate(let old) = request.proof {
             try certificates.mayRenew(claim, by: old)
         }
-        return try certificates.reply(to: claim, cluster: LoopbackNode.cluster, sealKeys: [[1]])
+        return try certificates.reply(
+            to: claim, cluster: LoopbackNode.cluster, secretEncryptionKeys: [[1]])
     }
 
     private static func request(
@@ -62,7 +63,7 @@ import Testing
         Credential(
             key: key.bytes, certificate: Array(reply.certificate),
             authorities: reply.authorities.map { Array($0) }, cluster: LoopbackNode.cluster,
-            sealKeys: reply.sealKeys.map { Array($0) })
+            sealKeys: reply.secretEncryptionKeys.map { Array($0) })
     }
 
     private func ask(

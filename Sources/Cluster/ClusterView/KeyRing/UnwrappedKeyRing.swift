@@ -109,7 +109,7 @@ struct UnwrappedKeyRing: Sendable {
     ) -> Data {
         var cipher = BlockCipher(key: key)
         let nonce = random.bytes(BlockCipher.nonceBytes)
-        return Data(nonce + cipher.seal(plain, nonce: nonce, authenticating: data))
+        return Data(nonce + cipher.encrypt(plain, nonce: nonce, authenticating: data))
     }
 
     private static func decrypt(
@@ -117,7 +117,7 @@ struct UnwrappedKeyRing: Sendable {
     ) -> [UInt8]? {
         guard bytes.count > BlockCipher.nonceBytes + BlockCipher.tagBytes else { return nil }
         var cipher = BlockCipher(key: key)
-        return cipher.open(
+        return cipher.decrypt(
             Array(bytes.dropFirst(BlockCipher.nonceBytes)),
             nonce: Array(bytes.prefix(BlockCipher.nonceBytes)), authenticating: data)
     }

@@ -60,7 +60,7 @@ struct EncryptedFile: Sendable {
                 let block = start..<min(start + step, piece.count)
                 let end = count + block.count - BlockCipher.tagBytes
                 let isAuthentic = piece.withUnsafeBytes { [count] in
-                    cipher.open(
+                    cipher.decrypt(
                         UnsafeRawBufferPointer(rebasing: $0[block]),
                         nonce: BackupKey.nonce(ofBlock: number),
                         into: UnsafeMutableRawBufferPointer(rebasing: output[count..<end]))

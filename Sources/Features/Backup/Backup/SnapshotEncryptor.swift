@@ -68,7 +68,7 @@ package struct SnapshotEncryptor: ~Copyable {
         blockCount += 1
         full.withUnsafeMutableReadableBytes { bytes in
             let plain = UnsafeRawBufferPointer(rebasing: bytes.dropLast(BlockCipher.tagBytes))
-            cipher.seal(plain, nonce: nonce, into: bytes)
+            cipher.encrypt(plain, nonce: nonce, into: bytes)
             checksum.update(UnsafeRawBufferPointer(bytes))
         }
         return full

@@ -43,7 +43,7 @@ package struct BackupProducer: BackupSource {
     let key: BackupKey
     /// Of this binary.
     let version: String
-    let sealKeys: [[UInt8]]
+    let secretEncryptionKeys: [[UInt8]]
     /// Only where this process writes the backup.
     var incremental: IncrementalPlan.Policy?
 
@@ -132,7 +132,8 @@ package struct BackupProducer: BackupSource {
             manifest.featureVersion = max(manifest.featureVersion, copied.featureVersion)
         }
         if record.hasData {
-            let secrets = BackupSecrets(sealKeys: sealKeys, ringKeys: context.ring.allKeys)
+            let secrets = BackupSecrets(
+                sealKeys: secretEncryptionKeys, ringKeys: context.ring.allKeys)
             manifest.data = try BackupData(
                 lists: lists, secrets: secrets, key: key, random: .system)
         }

@@ -8,8 +8,8 @@ extension ProtoRestoredRecord {
     /// - Parameter replace: Also gets the context that the encryption is bound to.
     package mutating func replaceSecret(_ replace: (Data, String) throws -> Data) rethrows {
         switch kind {
-        case .accessKey(let old) where !old.key.sealedSecret.isEmpty:
-            accessKey.key.sealedSecret = try replace(old.key.sealedSecret, old.key.id)
+        case .accessKey(let old) where !old.key.encryptedSecret.isEmpty:
+            accessKey.key.encryptedSecret = try replace(old.key.encryptedSecret, old.key.id)
         case .entity(let old) where !old.provider.console.encryptedClientSecret.isEmpty:
             entity.provider.console.encryptedClientSecret = try replace(
                 old.provider.console.encryptedClientSecret, old.id)

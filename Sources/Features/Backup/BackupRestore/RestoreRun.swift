@@ -89,8 +89,8 @@ package struct RestoreRun {
     }
 
     private mutating func send(_ records: [ProtoRestoredRecord], from start: Int) async throws {
-        let sealKeys = try source.reader.sealKeys()
-        let keys = AccessKeys(root: nil) { sealKeys }
+        let secretEncryptionKeys = try source.reader.secretEncryptionKeys()
+        let keys = AccessKeys(root: nil) { secretEncryptionKeys }
         var batch = ProtoRestoredRecords.with { $0.first = UInt64(start) }
         var (bytes, progress) = (0, source.output.init())
         for (index, var record) in records.enumerated() {

@@ -59,7 +59,7 @@ package struct RestoreSource: Sendable {
     func decrypt(_ wrapped: ProtoWrappedKey) -> ProtoWrappedKey? {
         guard let secret = try? ring.unwrap(wrapped) else { return nil }
         var key = wrapped
-        (key.kek, key.nonce, key.sealed) = (0, Data(), Data(secret))
+        (key.kek, key.nonce, key.ciphertext) = (0, Data(), Data(secret))
         return key
     }
 }

@@ -313,7 +313,7 @@ struct RangeWalk {
             entry.firstChunk = UInt32(first)
             if query.withBodies { entry.body.chunked.chunks = Array(chunked.chunks[first..<end]) }
         } else if query.withBodies {
-            answerBytesLeft -= body.inline.sealed.count
+            answerBytesLeft -= body.inline.ciphertext.count
         }
         if let damage = try damaged?.find(entry.address) { entry.damage = damage }
         answerBytesLeft -= entry.address.key.count * (entry.hasDamage ? 2 : 1)

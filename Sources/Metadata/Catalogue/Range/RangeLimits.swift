@@ -185,7 +185,7 @@ enum RangeLimits {
     static func body(_ body: ProtoBody, size: UInt64) -> String? {
         switch body.kind {
         case .inline(let inline):
-            return inline.sealed.count <= Limits.inlineBytesMax + Limits.sealTagBytes
+            return inline.ciphertext.count <= Limits.inlineBytesMax + Limits.gcmTagBytes
                 && size <= UInt64(Limits.inlineBytesMax) ? nil : "the inline body is too large"
         case .chunked(let chunked):
             if !(1...CatalogueLimits.chunksPerBodyMax).contains(chunked.chunks.count) {

@@ -26,8 +26,8 @@ extension SystemChange {
     /// key read it earlier, and the key may have been disabled or deleted since. Neither is undone.
     func putAccessKey(_ new: ProtoAccessKey) throws(SQLiteError) -> [UInt8] {
         if var key = try accessKey(new.id) {
-            if key.sealedSecret != new.sealedSecret {
-                key.sealedSecret = new.sealedSecret
+            if key.encryptedSecret != new.encryptedSecret {
+                key.encryptedSecret = new.encryptedSecret
                 try write(key)
             }
             return result(.none)

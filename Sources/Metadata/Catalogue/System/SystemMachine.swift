@@ -124,7 +124,7 @@ enum SystemLimits {
     }
 
     private static func accessKey(_ key: ProtoAccessKey) -> String? {
-        !key.id.isEmpty && key.sealedSecret.count <= CatalogueLimits.textBytesMax
+        !key.id.isEmpty && key.encryptedSecret.count <= CatalogueLimits.textBytesMax
             ? text(key.id, key.label) : "a key has an id and a secret"
     }
 

@@ -13,7 +13,7 @@ struct CertificateIssuer: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let certificates: NodeCertificates
-    let sealKeys: [[UInt8]]
+    let secretEncryptionKeys: [[UInt8]]
     let cluster: ClusterID
     let clocks: any Clocks
     let logger: Logger
@@ -70,7 +70,8 @@ struct CertificateIssuer: Sendable {
                     + "data directory may join instead")
         }
         return try certificates.reply(
-            to: claim, cluster: cluster, sealKeys: claim.identity.role == .gateway ? sealKeys : [])
+            to: claim, cluster: cluster,
+            secretEncryptionKeys: claim.identity.role == .gateway ? secretEncryptionKeys : [])
     }
 
     /// - Returns: `nil` if this node is no longer the leader.

@@ -47,7 +47,7 @@ package final class ChunksOverWire: ChunkDoor {
     ) -> any ChunkWriteStream {
         var message = ProtoWriteChunkRequest()
         message.chunk = Data(request.chunk.bytes)
-        message.bytes = UInt32(request.sealedBytes)
+        message.bytes = UInt32(request.encryptedBytes)
         message.owner = Data(request.owner)
         message.epoch = request.epoch.rawValue
         message.isChecksummed = request.isChecksummed
@@ -94,7 +94,7 @@ package final class ChunksOverWire: ChunkDoor {
         let stream = pool.read(
             .chunkRead, to: node, ByteBuffer(message: message),
             deadline: nioDeadline(request.deadline),
-            bodyBytesMax: request.blocks.count * Limits.sealedBlockBytes,
+            bodyBytesMax: request.blocks.count * Limits.encryptedBlockBytes,
             lendsBytes: request.receiver != nil
         ) { fetch.take($0) }
         fetch.attach(stream)

@@ -12,13 +12,13 @@ import Vault
 /// Until the cluster has a ring, as after an upgrade from release 0.1.0, the gateway compares its
 /// values with the keys of a few stored objects, and encrypts with its first value.
 package final class EncryptionKeyCheck: Sendable {
-    private enum Verdict: Equatable {
+    private enum CheckResult: Equatable {
         case pending, accepted
         case lacks([UInt64])
     }
 
     private struct State {
-        var verdict = Verdict.pending
+        var result = CheckResult.pending
         var access: KeyRingAccess
         var view: KeyRingView
         /// Of the system range, when it had that ring.
@@ -26,7 +26,7 @@ package final class EncryptionKeyCheck: Sendable {
         /// 0 until it is known.
         var featureVersion = 0
         /// `nil` until objects have been sampled.
-        var sample: Verdict?
+        var sample: CheckResult?
         var transitFailure: VaultError?
 
         var supportsRing: Bool { featureVersion >= FeatureVersion.recovery }
@@ -58,21 +58,21 @@ package final class EncryptionKeyCheck: Sendable {
     /// Why this gateway must not serve; `nil` if it may.
     package var refusal: String? {
         state.withLock { state in
-            guard state.verdict != .accepted else { return nil }
-            return Self.problem(in: state) ?? Self.obstacle(in: state)
+            guard state.result != .accepted else { return nil }
+            return Self.problem(in: state) ?? Self.pendingReason(in: state)
                 ?? (state.access.ringKey == nil
                     ? "the gateway has not checked its ENCRYPTION_KEY yet"
                     : "the gateway has not decrypted the key ring with Vault yet")
         }
     }
 
-    package var isPending: Bool { state.withLock { $0.verdict } == .pending }
+    package var isPending: Bool { state.withLock { $0.result } == .pending }
 
     /// For the status: the key is known to be wrong.
     package var problem: String? { state.withLock { Self.problem(in: $0) } }
 
     /// Why the check is pending, if that has to do with Vault.
-    package var obstacle: String? { state.withLock { Self.obstacle(in: $0) } }
+    package var pendingReason: String? { state.withLock { Self.pendingReason(in: $0) } }
 
     /// For heartbeats. Empty while the first value is unknown, which keeps all slots in the ring.
     package var reportedValueIDs: [UInt64] {
@@ -139,7 +139,7 @@ package final class EncryptionKeyCheck: Sendable {
         let (before, keyBefore) = (problem, ring.current)
         state.withLock { state in
             change(&state)
-            state.verdict = Self.verdict(of: state)
+            state.result = Self.result(of: state)
         }
         if let problem, problem != before {
             logger.error("wrong ENCRYPTION_KEY", metadata: ["reason": "\(problem)"])
@@ -151,7 +151,7 @@ package final class EncryptionKeyCheck: Sendable {
     }
 
     private static func problem(in state: State) -> String? {
-        guard case .lacks(let ids) = state.verdict else { return nil }
+        guard case .lacks(let ids) = state.result else { return nil }
         let current = state.view.ring.current
         guard state.access.ringKey != nil || !current.transitCiphertexts.isEmpty else {
             return "this gateway's ENCRYPTION_KEY (id \(KeyID.names(state.view.valueIDs))) is not "
@@ -166,8 +166,8 @@ package final class EncryptionKeyCheck: Sendable {
             + "with \(needed)"
     }
 
-    private static func obstacle(in state: State) -> String? {
-        guard state.verdict == .pending else { return nil }
+    private static func pendingReason(in state: State) -> String? {
+        guard state.result == .pending else { return nil }
         if let failure = state.transitFailure {
             return "the gateway waits for the key ring's transit key: \(failure)"
         }
@@ -178,7 +178,7 @@ package final class EncryptionKeyCheck: Sendable {
             + "\(state.featureVersion) is active: remove it until the upgrade is finalized"
     }
 
-    private static func verdict(of state: State) -> Verdict {
+    private static func result(of state: State) -> CheckResult {
         let view = state.view
         guard view.exists else {
             // With a transit key, nothing is ever encrypted with ENCRYPTION_KEY itself.
@@ -187,7 +187,7 @@ package final class EncryptionKeyCheck: Sendable {
             }
             // Waiting for the ring keeps two new gateways with different values from both serving.
             guard let sample = state.sample, sample != .accepted || !state.supportsRing else {
-                return state.verdict
+                return state.result
             }
             return sample
         }
@@ -195,7 +195,7 @@ package final class EncryptionKeyCheck: Sendable {
             return state.access.undecrypted(in: view.ring).isEmpty
                 ? .lacks(view.ring.current.valueIDs.reversed()) : .pending
         }
-        if state.verdict == .accepted { return .accepted }
+        if state.result == .accepted { return .accepted }
         guard view.firstID != nil else { return .pending }
         // Once a gateway is ready, it can be restarted with only its first value.
         return view.activeKey != nil && view.extended(random: .system) == nil ? .accepted : .pending

@@ -47,7 +47,7 @@ package final class KeyRingController: Sendable {
     /// What is wrong with Vault, the token or the ring's transit key.
     package var vaultProblem: String? { (vault?.problem ?? check.transitFailure)?.description }
 
-    package func note(_ request: ProtoHeartbeatRequest, _ reply: ProtoHeartbeatReply) {
+    package func recordHeartbeat(_ request: ProtoHeartbeatRequest, _ reply: ProtoHeartbeatReply) {
         agreement.withLock { $0 = (reply.agreedKeyRing, request.encryptionKeys.first) }
     }
 

@@ -9,7 +9,7 @@ import Vault
 /// works, and gets a new value when the transit key has a new version.
 actor TransitSlots {
     /// The inputs of a check. If they change, the next check runs at once.
-    private struct Situation: Equatable {
+    private struct CheckInputs: Equatable {
         var slots: [[TransitCiphertext]] = []
         var mayAddSlot = false
     }
@@ -18,7 +18,7 @@ actor TransitSlots {
     private let check: EncryptionKeyCheck
     private let clocks: any Clocks
     private let logger: Logger
-    private var checked = Situation()
+    private var checked = CheckInputs()
     private var dueAt: UInt64 = 0
 
     init(vault: VaultClient, check: EncryptionKeyCheck, clocks: any Clocks, logger: Logger) {
@@ -28,9 +28,9 @@ actor TransitSlots {
         self.logger = logger
     }
 
-    private var situation: Situation {
+    private var inputs: CheckInputs {
         let view = check.loaded.view
-        return Situation(
+        return CheckInputs(
             slots: view.ring.allRings.map(\.transitCiphertexts),
             mayAddSlot: check.supportsTransit && (view.isDecrypted || check.mayCreateRing))
     }
@@ -39,7 +39,7 @@ actor TransitSlots {
     ///
     /// - Returns: A ring with a new slot, to be proposed.
     func refresh() async throws -> ProtoKeyRing? {
-        let current = situation
+        let current = inputs
         guard current != checked || clocks.monotonic.milliseconds >= dueAt else { return nil }
         checked = current
         var failure = await decryptSlots()
@@ -101,7 +101,7 @@ actor TransitSlots {
 
     /// A data key reveals the latest version, so the token need not read the key's metadata.
     private func ringWithNewSlot() async throws(VaultError) -> ProtoKeyRing? {
-        guard let key = vault.settings.ringKey, situation.mayAddSlot else { return nil }
+        guard let key = vault.settings.ringKey, inputs.mayAddSlot else { return nil }
         let fresh = try await vault.generateDataKey(under: key)
         let ring = check.loaded.view.ring
         let version = check.access.firstSlot(in: ring).map { VaultDataKey.version(of: $0.text) }

@@ -12,7 +12,7 @@ package struct CiphertextReader: Sendable {
     ///
     /// - Throws: ``ObjectStoreError/damaged(_:)`` if trying again will not help.
     package func ciphertext(of chunk: ListedChunk) async throws(ObjectStoreError) -> [ByteBuffer] {
-        let size = Limits.sealedBytes(ofPlain: chunk.plainBytes)
+        let size = Limits.encryptedBytes(ofPlain: chunk.plainBytes)
         let reservation = try await objects.budget.reserve(
             min(objects.memoryForCopy, 3 * size), for: objects.caller)
         defer { withExtendedLifetime(reservation) {} }

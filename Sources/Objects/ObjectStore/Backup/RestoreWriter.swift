@@ -77,17 +77,18 @@ package struct RestoreWriter: Sendable {
         _ chunk: ProtoChunkToRestore, in bucket: BucketInfo
     ) async throws -> ChunkRewrite.Written {
         guard (1...Limits.chunkBytesMax).contains(Int(chunk.plainBytes)),
-            chunk.ciphertext.count == Limits.sealedBytes(ofPlain: Int(chunk.plainBytes))
+            chunk.ciphertext.count == Limits.encryptedBytes(ofPlain: Int(chunk.plainBytes))
         else { throw ObjectStoreError.invalidRequest("A chunk does not have its recorded length.") }
         var upload = try ChunkUpload(
-            objects.writer.writing, sealedBytes: chunk.ciphertext.count,
-            owner: try owner(of: chunk, in: bucket).sealed(
+            objects.writer.writing, encryptedBytes: chunk.ciphertext.count,
+            owner: try owner(of: chunk, in: bucket).encrypted(
                 by: objects.keys, random: objects.random),
             layout: .preferring(objects.cluster.snapshot.erasureProfile(of: bucket.id)))
         do {
             var rest = chunk.ciphertext
             while !rest.isEmpty {
-                let piece = rest.prefix(ObjectStoreLimits.sendBlocksMax * Limits.sealedBlockBytes)
+                let piece = rest.prefix(
+                    ObjectStoreLimits.sendBlocksMax * Limits.encryptedBlockBytes)
                 rest = rest.dropFirst(piece.count)
                 try await upload.send(
                     piece.withUnsafeBytes { ByteBuffer(bytes: $0) }, end: rest.isEmpty)
@@ -124,10 +125,10 @@ package struct RestoreWriter: Sendable {
     /// body's row and its chunks' owner records, which arrive in separate requests, get the same
     /// wrapped key. A nonce therefore repeats only with the same plaintext.
     private func wrapped(_ plain: ProtoWrappedKey) throws -> ProtoWrappedKey {
-        guard plain.sealed.count == BlockCipher.keyBytes else {
+        guard plain.ciphertext.count == BlockCipher.keyBytes else {
             throw ObjectStoreError.invalidRequest("A data key does not have 32 bytes.")
         }
-        let secret = Array(plain.sealed)
+        let secret = Array(plain.ciphertext)
         let nonce = HMACSHA256.derive(
             from: secret, info: "dstorage restore v1 nonce", byteCount: BlockCipher.nonceBytes)
         var key = objects.keys.wrap(secret, nonce: nonce)

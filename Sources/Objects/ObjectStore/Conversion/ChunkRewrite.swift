@@ -38,9 +38,9 @@ struct ChunkRewrite {
             }, at: position, key: key
         )
         var next = try await reading { try await reader.next() }
-        var left = Limits.sealedBytes(ofPlain: plainBytes)
+        var left = Limits.encryptedBytes(ofPlain: plainBytes)
         var upload = try ChunkUpload(
-            objects.writer.writing, sealedBytes: left, owner: try await reading(ownerRecord),
+            objects.writer.writing, encryptedBytes: left, owner: try await reading(ownerRecord),
             layout: .exactly(profile))
         do {
             while left > 0 {
@@ -87,7 +87,7 @@ struct ChunkRewrite {
         for node in nodes where snapshot.health[node]?.state ?? .down != .down {
             do {
                 guard let record = try await owners.owners(of: [old], on: node)[old],
-                    (try? OwnerRecord(opening: record, by: objects.keys)) != nil
+                    (try? OwnerRecord(decrypting: record, by: objects.keys)) != nil
                 else { continue }
                 return record
             } catch {

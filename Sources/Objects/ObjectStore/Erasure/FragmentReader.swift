@@ -28,7 +28,7 @@ final class FragmentReader {
     init(
         _ reading: ChunkReading, _ span: BlockSpan, requestsRepair: Bool = true
     ) throws(ObjectStoreError) {
-        let chunkBytes = Limits.sealedBytes(ofPlain: span.chunkBytes)
+        let chunkBytes = Limits.encryptedBytes(ofPlain: span.chunkBytes)
         guard let layout = span.chunk.profile.flatMap({ StripeLayout($0, chunkBytes: chunkBytes) })
         else { throw .damaged("chunk \(span.chunk) is too short for its erasure profile") }
         self.reading = reading

@@ -44,7 +44,7 @@ final class FragmentReceiver: Sendable {
         return state.withLock { state in
             guard stripe >= firstRetained, stripe < state.stripe else { return nil }
             return state.retained.getSlice(
-                at: (stripe - firstRetained) * Limits.sealedBlockBytes, length: length)
+                at: (stripe - firstRetained) * Limits.encryptedBlockBytes, length: length)
         }
     }
 

@@ -22,7 +22,7 @@ final class SpanAssembler: Sendable {
         self.key = key
         self.keepsCiphertext = keepsCiphertext
         let plainBytes = span.blocks.reduce(0) { $0 + span.plainBytes(ofBlock: $1) }
-        let length = keepsCiphertext ? Limits.sealedBytes(ofPlain: plainBytes) : plainBytes
+        let length = keepsCiphertext ? Limits.encryptedBytes(ofPlain: plainBytes) : plainBytes
         var buffer = ByteBufferAllocator().buffer(capacity: length)
         memory = buffer.withUnsafeMutableWritableBytes { .init(rebasing: $0[..<length]) }
         self.buffer = buffer
@@ -75,9 +75,9 @@ final class SpanAssembler: Sendable {
         for var piece in pieces {
             while piece.readableBytes > 0, block < span.blocks.upperBound {
                 guard lacks(block) else {
-                    let count = min(piece.readableBytes, Limits.sealedBlockBytes - skipped)
+                    let count = min(piece.readableBytes, Limits.encryptedBlockBytes - skipped)
                     piece.moveReaderIndex(forwardBy: count)
-                    skipped = (skipped + count) % Limits.sealedBlockBytes
+                    skipped = (skipped + count) % Limits.encryptedBlockBytes
                     if skipped == 0 { block += 1 }
                     continue
                 }

@@ -58,7 +58,7 @@ struct CiphertextCopy: Sendable {
         do {
             for (index, chunk) in lost.chunks.enumerated() {
                 try series.begin(index: index, plainBytes: Int(chunk.bytes), bodyBytes: piece.size)
-                try await send(Limits.sealedBytes(ofPlain: Int(chunk.bytes)), reader, &series)
+                try await send(Limits.encryptedBytes(ofPlain: Int(chunk.bytes)), reader, &series)
                 observer.note(.copied(bytes: Int(chunk.bytes)))
             }
             try await series.finish()

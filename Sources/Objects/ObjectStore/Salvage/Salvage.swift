@@ -85,7 +85,7 @@ package struct Salvage: Sendable {
                             throw .damaged("no storage node returned its owner record")
                         }
                         lost.add(
-                            chunk, try OwnerRecord(opening: record, by: objects.writer.keys),
+                            chunk, try OwnerRecord(decrypting: record, by: objects.writer.keys),
                             nodeCount: holders[chunk]?.count ?? 0)
                     } catch {
                         // Every pass finds this chunk again, so only the first reports it.

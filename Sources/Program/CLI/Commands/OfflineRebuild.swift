@@ -190,17 +190,19 @@ struct OfflineRebuild {
     /// Access keys are the only thing in the catalogue that depends on CLUSTER_SECRET.
     private func checkSecret(_ state: ProtoChanges) throws(CommandFailure) {
         guard let id = ClusterID(bytes: state.cluster), !state.accessKeys.isEmpty else { return }
-        let keys = AccessKeySeal.keys(of: configuration.clusterSecrets.map(\.value))
+        let keys = AccessKeyEncryption.keys(of: configuration.clusterSecrets.map(\.value))
         if state.accessKeys.contains(where: { Self.decrypts($0, with: keys) }) { return }
         try mismatch("CLUSTER_SECRET decrypts none of its access keys", of: id)
     }
 
-    private static func decrypts(_ key: ProtoAccessKey, with sealKeys: [[UInt8]]) -> Bool {
-        let bytes = Array(key.sealedSecret)
+    private static func decrypts(_ key: ProtoAccessKey, with secretEncryptionKeys: [[UInt8]])
+        -> Bool
+    {
+        let bytes = Array(key.encryptedSecret)
         guard bytes.count > BlockCipher.nonceBytes + BlockCipher.tagBytes else { return false }
-        return sealKeys.contains { sealKey in
-            var cipher = BlockCipher(key: sealKey)
-            let secret = cipher.open(
+        return secretEncryptionKeys.contains { secretEncryptionKey in
+            var cipher = BlockCipher(key: secretEncryptionKey)
+            let secret = cipher.decrypt(
                 Array(bytes[BlockCipher.nonceBytes...]),
                 nonce: Array(bytes[..<BlockCipher.nonceBytes]), authenticating: Array(key.id.utf8))
             return secret != nil

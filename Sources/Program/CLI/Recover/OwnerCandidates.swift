@@ -20,7 +20,7 @@ struct OwnerCandidates {
                 let found: [ChunkID: [UInt8]] = try ChunkStore.ownerRecords(
                     of: chunks.filter { records[$0] == nil }, in: directory + "/chunks")
                 for (chunk, bytes) in found {
-                    records[chunk] = try OwnerRecord(opening: bytes, by: keys)
+                    records[chunk] = try OwnerRecord(decrypting: bytes, by: keys)
                 }
             } catch {
                 Terminal.complain(

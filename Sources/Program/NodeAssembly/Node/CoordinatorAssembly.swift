@@ -19,7 +19,7 @@ enum CoordinatorAssembly {
             me: member(base), version: BuildInfo.version, directory: directory.path,
             policy: policy(configuration), settings: configuration.settings)
         settings.erasureCoding = configuration.erasureCoding
-        settings.sealKeys = base.sealKeys()
+        settings.secretEncryptionKeys = base.secretEncryptionKeys()
         settings.isAllInOne = configuration.isAllInOne
         (settings.machine, settings.disk) = (configuration.machine, configuration.disk)
         settings.eventLoops = base.group

@@ -114,8 +114,8 @@ package struct NodeBase: Sendable {
 
     /// The keys that encrypt the secrets of access keys. A node that joins with a token receives
     /// them with its certificate.
-    var sealKeys: @Sendable () -> [[UInt8]] {
-        let own = AccessKeySeal.keys(of: configuration.clusterSecrets.map(\.value))
+    var secretEncryptionKeys: @Sendable () -> [[UInt8]] {
+        let own = AccessKeyEncryption.keys(of: configuration.clusterSecrets.map(\.value))
         return { [certificates] in own.isEmpty ? certificates.credential?.sealKeys ?? [] : own }
     }
 

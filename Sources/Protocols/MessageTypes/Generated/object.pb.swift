@@ -327,7 +327,7 @@ package nonisolated struct ProtoWrappedKey: Sendable {
   package var nonce: Data = Data()
 
   /// 32 bytes of key, 16 of tag
-  package var sealed: Data = Data()
+  package var ciphertext: Data = Data()
 
   /// SSE-C, SSE-KMS: `sealed` holds a secret; the data key is derived from it and the checked key.
   package var customerKey: ProtoCustomerKeyCheck {
@@ -377,7 +377,7 @@ package nonisolated struct ProtoInlineBody: Sendable {
   package mutating func clearKey() {self._key = nil}
 
   /// one encrypted block; empty for an empty object
-  package var sealed: Data = Data()
+  package var ciphertext: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1101,7 +1101,7 @@ nonisolated extension ProtoReplicationStatus: SwiftProtobuf._ProtoNameProviding 
 
 nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WrappedKey"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kek\0\u{1}nonce\0\u{1}sealed\0\u{3}customer_key\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kek\0\u{1}nonce\0\u{1}ciphertext\0\u{3}customer_key\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1111,7 +1111,7 @@ nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularFixed64Field(value: &self.kek) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.nonce) }()
-      case 3: try { try decoder.decodeSingularBytesField(value: &self.sealed) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.ciphertext) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._customerKey) }()
       default: break
       }
@@ -1129,8 +1129,8 @@ nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.nonce.isEmpty {
       try visitor.visitSingularBytesField(value: self.nonce, fieldNumber: 2)
     }
-    if !self.sealed.isEmpty {
-      try visitor.visitSingularBytesField(value: self.sealed, fieldNumber: 3)
+    if !self.ciphertext.isEmpty {
+      try visitor.visitSingularBytesField(value: self.ciphertext, fieldNumber: 3)
     }
     try { if let v = self._customerKey {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
@@ -1141,7 +1141,7 @@ nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
   package static func ==(lhs: ProtoWrappedKey, rhs: ProtoWrappedKey) -> Bool {
     if lhs.kek != rhs.kek {return false}
     if lhs.nonce != rhs.nonce {return false}
-    if lhs.sealed != rhs.sealed {return false}
+    if lhs.ciphertext != rhs.ciphertext {return false}
     if lhs._customerKey != rhs._customerKey {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -1185,7 +1185,7 @@ nonisolated extension ProtoChunkRef: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension ProtoInlineBody: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".InlineBody"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}sealed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}ciphertext\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1194,7 +1194,7 @@ nonisolated extension ProtoInlineBody: SwiftProtobuf.Message, SwiftProtobuf._Mes
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._key) }()
-      case 2: try { try decoder.decodeSingularBytesField(value: &self.sealed) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.ciphertext) }()
       default: break
       }
     }
@@ -1208,15 +1208,15 @@ nonisolated extension ProtoInlineBody: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try { if let v = self._key {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
     } }()
-    if !self.sealed.isEmpty {
-      try visitor.visitSingularBytesField(value: self.sealed, fieldNumber: 2)
+    if !self.ciphertext.isEmpty {
+      try visitor.visitSingularBytesField(value: self.ciphertext, fieldNumber: 2)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoInlineBody, rhs: ProtoInlineBody) -> Bool {
     if lhs._key != rhs._key {return false}
-    if lhs.sealed != rhs.sealed {return false}
+    if lhs.ciphertext != rhs.ciphertext {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

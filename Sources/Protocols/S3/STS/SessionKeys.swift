@@ -23,12 +23,12 @@ package struct SessionKeys: Sendable {
 
     package func encrypt(_ plain: [UInt8], under key: [UInt8]) -> [UInt8] {
         var cipher = BlockCipher(key: derive("key", key))
-        return cipher.seal(plain, nonce: Self.nonce, authenticating: header)
+        return cipher.encrypt(plain, nonce: Self.nonce, authenticating: header)
     }
 
     package func decrypt(_ ciphertext: [UInt8], under key: [UInt8]) -> [UInt8]? {
         var cipher = BlockCipher(key: derive("key", key))
-        return cipher.open(ciphertext, nonce: Self.nonce, authenticating: header)
+        return cipher.decrypt(ciphertext, nonce: Self.nonce, authenticating: header)
     }
 
     private func derive(_ purpose: String, _ key: [UInt8]) -> [UInt8] {

@@ -33,7 +33,7 @@ package struct SessionToken: Sendable {
     package static let saltBytes = 24
     private static let format: UInt8 = 1
 
-    /// Not to be trusted before ``open(parentSecret:)`` has succeeded.
+    /// Not to be trusted before ``decrypt(parentSecret:)`` has succeeded.
     package let parentKey: String
     private let keys: SessionKeys
     private let ciphertext: [UInt8]
@@ -83,7 +83,7 @@ package struct SessionToken: Sendable {
     }
 
     /// - Returns: `nil` if the token was altered, or issued under another secret.
-    package func open(parentSecret: String) -> SessionContent? {
+    package func decrypt(parentSecret: String) -> SessionContent? {
         guard let plain = keys.decrypt(ciphertext, under: Array(parentSecret.utf8)),
             plain.count >= 24
         else { return nil }

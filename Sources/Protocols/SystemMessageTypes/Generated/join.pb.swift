@@ -117,7 +117,7 @@ package nonisolated struct ProtoCertificateReply: Sendable {
   package var cluster: Data = Data()
 
   /// For gateways: the keys that encrypt the secrets of access keys, the current one first.
-  package var sealKeys: [Data] = []
+  package var secretEncryptionKeys: [Data] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -247,7 +247,7 @@ nonisolated extension ProtoTokenProof: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoCertificateReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CertificateReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}refusal\0\u{3}is_final\0\u{1}leader\0\u{1}certificate\0\u{1}authorities\0\u{1}cluster\0\u{3}seal_keys\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}refusal\0\u{3}is_final\0\u{1}leader\0\u{1}certificate\0\u{1}authorities\0\u{1}cluster\0\u{3}secret_encryption_keys\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -261,7 +261,7 @@ nonisolated extension ProtoCertificateReply: SwiftProtobuf.Message, SwiftProtobu
       case 4: try { try decoder.decodeSingularBytesField(value: &self.certificate) }()
       case 5: try { try decoder.decodeRepeatedBytesField(value: &self.authorities) }()
       case 6: try { try decoder.decodeSingularBytesField(value: &self.cluster) }()
-      case 7: try { try decoder.decodeRepeatedBytesField(value: &self.sealKeys) }()
+      case 7: try { try decoder.decodeRepeatedBytesField(value: &self.secretEncryptionKeys) }()
       default: break
       }
     }
@@ -286,8 +286,8 @@ nonisolated extension ProtoCertificateReply: SwiftProtobuf.Message, SwiftProtobu
     if !self.cluster.isEmpty {
       try visitor.visitSingularBytesField(value: self.cluster, fieldNumber: 6)
     }
-    if !self.sealKeys.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.sealKeys, fieldNumber: 7)
+    if !self.secretEncryptionKeys.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.secretEncryptionKeys, fieldNumber: 7)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -299,7 +299,7 @@ nonisolated extension ProtoCertificateReply: SwiftProtobuf.Message, SwiftProtobu
     if lhs.certificate != rhs.certificate {return false}
     if lhs.authorities != rhs.authorities {return false}
     if lhs.cluster != rhs.cluster {return false}
-    if lhs.sealKeys != rhs.sealKeys {return false}
+    if lhs.secretEncryptionKeys != rhs.secretEncryptionKeys {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -660,7 +660,7 @@ package nonisolated struct ProtoAccessKey: Sendable {
 
   /// The secret, encrypted under a key derived from the cluster secret: nonce (12) ‖ ciphertext ‖
   /// tag.
-  package var sealedSecret: Data = Data()
+  package var encryptedSecret: Data = Data()
 
   package var isEnabled: Bool = false
 
@@ -3801,7 +3801,7 @@ nonisolated extension ProtoDocument: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccessKey"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}sealed_secret\0\u{3}is_enabled\0\u{1}label\0\u{3}created_ms\0\u{3}expires_ms\0\u{3}last_used_ms\0\u{1}user\0\u{3}policy_revision\0\u{3}session_generation\0\u{3}iam_user\0\u{1}name\0\u{1}summary\0\u{3}is_self_named\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}encrypted_secret\0\u{3}is_enabled\0\u{1}label\0\u{3}created_ms\0\u{3}expires_ms\0\u{3}last_used_ms\0\u{1}user\0\u{3}policy_revision\0\u{3}session_generation\0\u{3}iam_user\0\u{1}name\0\u{1}summary\0\u{3}is_self_named\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3810,7 +3810,7 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularStringField(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularBytesField(value: &self.sealedSecret) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.encryptedSecret) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.isEnabled) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self.label) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.createdMs) }()
@@ -3832,8 +3832,8 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if !self.id.isEmpty {
       try visitor.visitSingularStringField(value: self.id, fieldNumber: 1)
     }
-    if !self.sealedSecret.isEmpty {
-      try visitor.visitSingularBytesField(value: self.sealedSecret, fieldNumber: 2)
+    if !self.encryptedSecret.isEmpty {
+      try visitor.visitSingularBytesField(value: self.encryptedSecret, fieldNumber: 2)
     }
     if self.isEnabled != false {
       try visitor.visitSingularBoolField(value: self.isEnabled, fieldNumber: 3)
@@ -3876,7 +3876,7 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
   package static func ==(lhs: ProtoAccessKey, rhs: ProtoAccessKey) -> Bool {
     if lhs.id != rhs.id {return false}
-    if lhs.sealedSecret != rhs.sealedSecret {return false}
+    if lhs.encryptedSecret != rhs.encryptedSecret {return false}
     if lhs.isEnabled != rhs.isEnabled {return false}
     if lhs.label != rhs.label {return false}
     if lhs.createdMs != rhs.createdMs {return false}

@@ -90,14 +90,14 @@ extension NodeCertificates {
     /// Issues the claimed certificate and builds the reply. The caller must have authorized the
     /// claim.
     package func reply(
-        to claim: EnrolmentClaim, cluster: ClusterID, sealKeys: [[UInt8]]
+        to claim: EnrolmentClaim, cluster: ClusterID, secretEncryptionKeys: [[UInt8]]
     ) throws(TrustError) -> ProtoCertificateReply {
         let issued = try issue(claim.identity, publicKey: claim.publicKey)
         return .with {
             $0.certificate = Data(issued.certificate)
             $0.authorities = issued.authorities.map { Data($0) }
             $0.cluster = Data(cluster.bytes)
-            $0.sealKeys = sealKeys.map { Data($0) }
+            $0.secretEncryptionKeys = secretEncryptionKeys.map { Data($0) }
         }
     }
 }

@@ -63,7 +63,8 @@ struct MinIOIdentityStore: Sendable {
         guard var write = directory.keyWrite else { return true }
         guard directory.change.isEmpty else { return false }
         if let secret = write.secret {
-            write.command.key.sealedSecret = try keys.encrypt(secret, context: write.command.key.id)
+            write.command.key.encryptedSecret = try keys.encrypt(
+                secret, context: write.command.key.id)
         }
         // `invalidCommand` is the catalogue's failure for an id that is taken.
         return try await propose(

@@ -78,7 +78,7 @@ struct MinIOUsers: AdminHandlers {
             try await authorize(in: $0)
             guard body.isEnabled || call.name != call.ownName(in: $0) else { throw Self.ownStatus }
             let secret = $0.keys[call.name].flatMap {
-                store.keys.decrypt($0.sealedSecret, context: $0.id)
+                store.keys.decrypt($0.encryptedSecret, context: $0.id)
             }
             try $0.putUser(call.name, body, oldSecret: secret)
         }

@@ -41,7 +41,7 @@ struct ProvisionWriter {
         case .createKey(let key):
             var command = ProtoCreateAccessKey()
             command.key.id = key.id
-            command.key.sealedSecret = try encryptedSecret(of: key)
+            command.key.encryptedSecret = try encryptedSecret(of: key)
             command.key.isEnabled = true
             command.key.label = key.label ?? ""
             command.key.user = key.user == UserName.builtIn ? "" : key.user
@@ -51,7 +51,7 @@ struct ProvisionWriter {
             return try await propose(.createAccessKey(command), race: .invalidCommand)
         case .replaceSecret(let key):
             guard var stored = snapshot.accessKeys[key.id] else { return false }
-            stored.sealedSecret = try encryptedSecret(of: key)
+            stored.encryptedSecret = try encryptedSecret(of: key)
             return try await propose(
                 .putAccessKey(.with { $0.key = stored }), race: .noSuchAccessKey)
         }

@@ -154,7 +154,7 @@ struct AdminIAMImport: AdminHandlers {
         }
         var command = ProtoCreateAccessKey()
         (command.key, command.policy) = (key.record, Data(key.policy))
-        command.key.sealedSecret = secret
+        command.key.encryptedSecret = secret
         return .createAccessKey(command)
     }
 

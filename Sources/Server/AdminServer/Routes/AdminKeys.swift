@@ -97,11 +97,11 @@ struct AdminKeys: AdminHandlers {
             var command = ProtoSystemCommand.OneOf_Kind.putAccessKey(.with { $0.key = key })
             if before.featureVersion >= FeatureVersion.integrity,
                 let old = before.accessKeys[key.id],
-                let secret = keys.decrypt(old.sealedSecret, context: old.id)
+                let secret = keys.decrypt(old.encryptedSecret, context: old.id)
             {
                 // This fails, rather than undo a concurrent change of the secret.
                 var new = old
-                new.sealedSecret = try keys.encrypt(secret, context: old.id)
+                new.encryptedSecret = try keys.encrypt(secret, context: old.id)
                 command = .createAccessKey(.with { ($0.key, $0.replaces) = (new, old) })
             }
             do {

@@ -32,7 +32,7 @@ package struct BackupChunks: Sendable {
 
 extension BackupReader {
     /// The keys that decrypt the secrets of access keys and targets; the current one first.
-    package func sealKeys() throws(BackupError) -> [[UInt8]] {
+    package func secretEncryptionKeys() throws(BackupError) -> [[UInt8]] {
         try secrets().sealKeys.map { Array($0) }
     }
 

@@ -18,7 +18,7 @@ package struct BackupSecrets: Codable, Sendable, CustomReflectable {
     init?(decrypting bytes: Data, with key: BackupKey) {
         var cipher = BlockCipher(key: key.secretsKey(salt: Array(bytes.prefix(Self.saltBytes))))
         let encrypted = Array(bytes.dropFirst(Self.saltBytes))
-        guard let plain = cipher.open(encrypted, nonce: BackupKey.nonce(ofBlock: 0)),
+        guard let plain = cipher.decrypt(encrypted, nonce: BackupKey.nonce(ofBlock: 0)),
             let secrets = try? JSONDecoder().decode(Self.self, from: Data(plain))
         else { return nil }
         self = secrets
@@ -28,7 +28,7 @@ package struct BackupSecrets: Codable, Sendable, CustomReflectable {
         let salt = random.bytes(Self.saltBytes)
         var cipher = BlockCipher(key: key.secretsKey(salt: salt))
         let plain = Array(try JSONEncoder().encode(self))
-        return Data(salt + cipher.seal(plain, nonce: BackupKey.nonce(ofBlock: 0)))
+        return Data(salt + cipher.encrypt(plain, nonce: BackupKey.nonce(ofBlock: 0)))
     }
 
     /// Keeps the keys out of logs and test output.

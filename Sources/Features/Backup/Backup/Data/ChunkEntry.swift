@@ -31,7 +31,7 @@ package struct ChunkEntry: Sendable {
     }
 
     /// Of its ``ChunkRecord``.
-    var recordBytes: Int { Limits.sealedBytes(ofPlain: plainBytes) + ChunkRecord.overheadBytes }
+    var recordBytes: Int { Limits.encryptedBytes(ofPlain: plainBytes) + ChunkRecord.overheadBytes }
 }
 
 /// The body of an admin request for chunks: the manifest's key ID in 16 characters, then entries.
@@ -75,7 +75,8 @@ package struct ChunkListCipher: ~Copyable {
     ) {
         precondition(locator.count == ChunkEntry.locatorBytes)
         let header = id.bytes + UInt32(plainBytes).bigEndianBytes
-        let entry = header + cipher.seal(locator, nonce: Self.nonce(header), authenticating: header)
+        let entry =
+            header + cipher.encrypt(locator, nonce: Self.nonce(header), authenticating: header)
         digest.update(entry)
         list.writeBytes(entry)
         count += 1
@@ -93,7 +94,7 @@ package struct ChunkListCipher: ~Copyable {
     package mutating func locator(of entry: ChunkEntry) -> [UInt8]? {
         let bytes = Array(buffer: entry.encoded)
         let header = Array(bytes[..<ChunkEntry.headerBytes])
-        return cipher.open(
+        return cipher.decrypt(
             Array(bytes[ChunkEntry.headerBytes...]), nonce: Self.nonce(header),
             authenticating: header)
     }

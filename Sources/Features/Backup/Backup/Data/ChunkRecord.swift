@@ -11,7 +11,7 @@ package enum ChunkRecord: Sendable {
     private static let keyIDBytes = 8
     private static let headerBytes = keyIDBytes + BlockCipher.nonceBytes
     static let overheadBytes = headerBytes + BlockCipher.tagBytes
-    static let bytesMax = overheadBytes + Limits.sealedChunkBytesMax
+    static let bytesMax = overheadBytes + Limits.encryptedChunkBytesMax
 
     /// - Parameter key: The one that wraps the chunk's data key. Every key ring that can read the
     ///   chunk has it, so packs stay usable after rotations and restores.
@@ -28,7 +28,7 @@ package enum ChunkRecord: Sendable {
         record.withUnsafeMutableReadableBytes {
             let body = UnsafeMutableRawBufferPointer(rebasing: $0[Self.headerBytes...])
             let plain = UnsafeRawBufferPointer(rebasing: body.dropLast(BlockCipher.tagBytes))
-            cipher.seal(plain, nonce: nonce, into: body)
+            cipher.encrypt(plain, nonce: nonce, into: body)
         }
         self = .stored(record, crc32c: record.withUnsafeReadableBytes { CRC32C.of($0) })
     }
@@ -44,7 +44,7 @@ package enum ChunkRecord: Sendable {
         var chunk = ByteBuffer()
         let count = record.count - overheadBytes
         chunk.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { space in
-            cipher.open(
+            cipher.decrypt(
                 UnsafeRawBufferPointer(rebasing: record[headerBytes...]),
                 nonce: Array(record[keyIDBytes..<headerBytes]),
                 into: UnsafeMutableRawBufferPointer(rebasing: space[..<count])) ? count : 0

@@ -32,19 +32,19 @@ struct StorageLayout: Sendable {
         var metadata = texts.reduce(2 * listed.key.count) { $0 + $1.utf8.count }
         metadata += (1 + Int(head.partCount)) * Self.rowBytes
         (demand.objects, demand.bytes) = (listed.isMarker ? 0 : 1, UInt64(size))
-        if Limits.sealedBytes(ofPlain: size) <= inlineBytesMax {
-            demand.inlineBytes = UInt64(Limits.sealedBytes(ofPlain: size))
+        if Limits.encryptedBytes(ofPlain: size) <= inlineBytesMax {
+            demand.inlineBytes = UInt64(Limits.encryptedBytes(ofPlain: size))
         } else {
             let parts = max(1, Int(head.partCount))
             let (whole, rest) = ((size + parts - 1) / parts)
                 .quotientAndRemainder(dividingBy: Limits.chunkBytesMax)
             for (bytes, count) in [(Limits.chunkBytesMax, whole * parts), (rest, parts)]
             where bytes > 0 && count > 0 {
-                let sealed = Limits.sealedBytes(ofPlain: bytes)
+                let encrypted = Limits.encryptedBytes(ofPlain: bytes)
                 metadata += count * Self.referenceBytes
                 if let profile,
                     profile.applies(toPlainBytes: bytes, codesSmallChunks: codesSmallChunks),
-                    let layout = StripeLayout(profile, chunkBytes: sealed)
+                    let layout = StripeLayout(profile, chunkBytes: encrypted)
                 {
                     let all = layout.slots.reduce(0) {
                         $0 + Self.extentBytes(layout.fragmentBytes(of: $1))
@@ -52,7 +52,7 @@ struct StorageLayout: Sendable {
                     demand.codedBytes[profile.description, default: 0] += UInt64(
                         count * all * profile.dataCount / profile.width)
                 } else {
-                    demand.replicatedBytes += UInt64(count * Self.extentBytes(sealed))
+                    demand.replicatedBytes += UInt64(count * Self.extentBytes(encrypted))
                 }
             }
         }

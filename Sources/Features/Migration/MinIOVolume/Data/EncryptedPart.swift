@@ -38,13 +38,13 @@ final class EncryptedPart: ByteRanges {
         let bytes = try stored.read(
             min(left, Self.payloadBytes) + Self.overhead,
             at: number * (Self.payloadBytes + Self.overhead))
-        let (header, sealed) = (Array(bytes.prefix(4)), Array(bytes.dropFirst(16)))
+        let (header, encrypted) = (Array(bytes.prefix(4)), Array(bytes.dropFirst(16)))
         var nonce = Array(bytes.dropFirst(4).prefix(12))
         for index in 0..<4 { nonce[8 + index] ^= UInt8(truncatingIfNeeded: number >> (8 * index)) }
         guard header[0] == 0x20, header[1] <= 1, (nonce[0] >= 0x80) == (left <= Self.payloadBytes)
         else { throw VolumeFault.invalid("encrypted package") }
         let cipher: SIOStream.Cipher = header[1] == 0 ? .aesGCM : .chaCha20Poly1305
-        let plain = cipher.decrypt(sealed, key: key, nonce: nonce, authenticating: header)
+        let plain = cipher.decrypt(encrypted, key: key, nonce: nonce, authenticating: header)
         guard let plain else { throw VolumeFault("its encrypted data fails authentication") }
         return plain
     }

@@ -43,10 +43,10 @@ struct StaticKey: Sendable {
             context = given
         }
         context[bucket] = context[bucket] ?? path
-        let sealed = try field("s3-kms-sealed-key")
+        let encrypted = try field("s3-kms-sealed-key")
         let dataKey =
-            try earlyDataKey(sealed, of: version, bucket: bucket, path: path)
-            ?? dataKey(sealed, contexts: [context])
+            try earlyDataKey(encrypted, of: version, bucket: bucket, path: path)
+            ?? dataKey(encrypted, contexts: [context])
         let binding = (version.isKMS ? "SSE-KMS" : "SSE-S3") + "DAREv2-HMAC-SHA256" + path
         let objectKey = try EncryptedPart.decrypt(
             field(version.isKMS ? "kms-sealed-key" : "s3-sealed-key"),
