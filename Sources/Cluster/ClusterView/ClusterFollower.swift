@@ -107,8 +107,8 @@ package final class ClusterFollower: Sendable {
     }
 
     /// A client of the catalogue that asks the coordinators this follower knows.
-    package func client() -> CatalogueClient {
-        CatalogueClient(
+    package func client() -> LeaderClient {
+        LeaderClient(
             pool: pool, clocks: clocks, mark: mark, coordinators: { [self] in coordinators })
     }
 

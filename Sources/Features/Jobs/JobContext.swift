@@ -10,7 +10,7 @@ import Wire
 package protocol JobContext: Sendable {
     var pool: WirePool { get }
     var follower: ClusterFollower { get }
-    var catalogue: any CatalogueDoor { get }
+    var catalogue: any CatalogueClient { get }
     var objects: ObjectService { get }
     var system: AdminCatalogue { get }
     var access: AccessStore { get }

@@ -41,7 +41,8 @@ package final class AccessStore: Sendable {
 
     /// - Parameter barrier: Returns once no gateway serves requests from an older revision.
     init(
-        catalogue: any CatalogueDoor, clocks: any Clocks, logger: Logger, rootKeyID: String? = nil,
+        catalogue: any CatalogueClient, clocks: any Clocks, logger: Logger,
+        rootKeyID: String? = nil,
         corrections: (any PolicyCorrections)? = nil,
         owner: @escaping @Sendable (_ keyID: String) -> (account: String, user: String)? = { _ in
             nil
@@ -73,7 +74,8 @@ package final class AccessStore: Sendable {
     }
 
     package convenience init(
-        follower: ClusterFollower, catalogue: any CatalogueDoor, logger: Logger, rootKeyID: String?,
+        follower: ClusterFollower, catalogue: any CatalogueClient, logger: Logger,
+        rootKeyID: String?,
         corrections: (any PolicyCorrections)? = nil
     ) {
         self.init(
@@ -84,7 +86,9 @@ package final class AccessStore: Sendable {
                     $0.iamUser.isEmpty ? nil : (UserName.user(ofOwner: $0.user), $0.iamUser)
                 }
             },
-            waitUntil: { await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0) },
+            waitUntil: {
+                await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout, until: $0)
+            },
             barrier: { try await follower.waitForGateways(toApply: $0) })
     }
 

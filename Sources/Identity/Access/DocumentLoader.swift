@@ -90,7 +90,7 @@ struct DocumentLoader: Sendable {
     ) async throws(S3Error) -> ProtoSystemAnswer? {
         let reason: String
         do {
-            let answer = try await system.answer(to: query)
+            let answer = try await system.response(to: query)
             if answer.failure == .none { return answer }
             if answer.failure == absence { return nil }
             reason = answer.failure.summary(answer.detail)

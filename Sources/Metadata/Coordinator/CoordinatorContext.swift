@@ -20,8 +20,8 @@ struct CoordinatorContext: Sendable {
     let logger: Logger
 
     /// A client that routes each request to the leader of its range.
-    var client: CatalogueClient {
-        CatalogueClient(pool: pool, clocks: clocks) { [mirror] in
+    var client: LeaderClient {
+        LeaderClient(pool: pool, clocks: clocks) { [mirror] in
             mirror.state.nodes(of: .coordinator).filter { $0.membership != .left }.map(\.id)
         }
     }

@@ -78,7 +78,7 @@ struct Duties: Sendable {
                 down: { [status = services.repairStatus] in status.downNodes }),
             fences: FenceWorker(
                 consensus: consensus,
-                client: CatalogueClient(
+                client: LeaderClient(
                     pool: base.pool, clocks: base.clocks, coordinators: coordinators),
                 clocks: base.clocks, logger: base.logger),
             uploads: StaleUploadWorker(

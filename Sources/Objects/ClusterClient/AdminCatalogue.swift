@@ -7,10 +7,10 @@ import S3
 /// Sends the admin API's commands and queries to the system range, and reports failures as S3
 /// errors.
 package struct AdminCatalogue: Sendable {
-    let catalogue: any CatalogueDoor
+    let catalogue: any CatalogueClient
     package let clocks: any Clocks
 
-    package init(catalogue: any CatalogueDoor, clocks: any Clocks) {
+    package init(catalogue: any CatalogueClient, clocks: any Clocks) {
         self.catalogue = catalogue
         self.clocks = clocks
     }
@@ -27,8 +27,8 @@ package struct AdminCatalogue: Sendable {
         return result.revision
     }
 
-    package func ask(_ kind: ProtoSystemQuery.OneOf_Kind) async throws -> ProtoSystemAnswer {
-        let answer = try await answer(to: kind)
+    package func query(_ kind: ProtoSystemQuery.OneOf_Kind) async throws -> ProtoSystemAnswer {
+        let answer = try await response(to: kind)
         try Self.check(answer.failure, answer.detail)
         return answer
     }
@@ -42,21 +42,21 @@ package struct AdminCatalogue: Sendable {
         command.id = Data(CommandID.random(using: &random).bytes)
         command.timeMs = clocks.wall.milliseconds
         command.kind = kind
-        do throws(CatalogueDoorError) {
+        do throws(CatalogueClientError) {
             return try await catalogue.propose(system: command, deadline: deadline)
         } catch { throw Self.s3Error(error) }
     }
 
-    /// As ``ask(_:)``, but leaves the catalogue's refusal to the caller.
-    package func answer(to kind: ProtoSystemQuery.OneOf_Kind) async throws(S3Error)
+    /// As ``query(_:)``, but leaves the catalogue's refusal to the caller.
+    package func response(to kind: ProtoSystemQuery.OneOf_Kind) async throws(S3Error)
         -> ProtoSystemAnswer
     {
-        do throws(CatalogueDoorError) {
+        do throws(CatalogueClientError) {
             return try await catalogue.query(system: .with { $0.kind = kind }, deadline: deadline)
         } catch { throw Self.s3Error(error) }
     }
 
-    private static func s3Error(_ error: CatalogueDoorError) -> S3Error {
+    private static func s3Error(_ error: CatalogueClientError) -> S3Error {
         switch error {
         case .unavailable(let cause): S3Error(.serviceUnavailable, cause.description)
         case .uncertain(let text): S3Error(.internalError, text)

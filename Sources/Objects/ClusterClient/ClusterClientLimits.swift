@@ -6,10 +6,10 @@ package enum ClusterClientLimits {
     /// read.
     static let indirectBlocksMax = 4
     /// How long the admin API waits until this gateway sees what it has changed.
-    package static let adminWait = Duration.seconds(5)
+    package static let adminWaitTimeout = Duration.seconds(5)
     /// The timeout of a background request that discards chunks.
-    static let chunkErrandDeadline = TimeAmount.seconds(10)
+    static let backgroundRequestTimeout = TimeAmount.seconds(10)
     /// Background requests (discards, reports of bad copies) in flight at once. Further ones are
     /// dropped: repair and garbage collection find those chunks later.
-    static let chunkErrandsMax = 256
+    static let backgroundRequestsMax = 256
 }

@@ -186,7 +186,7 @@ package final class BodyReader {
         let request = ChunkFetchRequest(
             chunk: chunk, blocks: blocks, deadline: deadline, verifiesTags: verifiesTags
         ) { decryptor.receive($0) }
-        return PendingFetch(request, from: node, door: reading.chunks, hedge: hedge)
+        return PendingFetch(request, from: node, client: reading.chunks, hedge: hedge)
     }
 
     /// The nodes to try for a replicated chunk, best first, without those that have failed.

@@ -84,7 +84,7 @@ extension StoredBody {
 package struct BodyWriter: Sendable {
     let writing: ChunkWriting
     let keys: KeyRing
-    let load: (any CatalogueLoadDoor)?
+    let load: (any CatalogueLoadClient)?
     let md5Lanes = MD5Lanes()
 
     /// - Parameter length: The exact number of bytes that the source will yield; `nil` if unknown.

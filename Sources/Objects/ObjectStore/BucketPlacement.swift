@@ -68,9 +68,9 @@ package struct BucketPlacement: Sendable {
     }
 }
 
-/// A ``ClusterDoor`` that also has the facts needed to limit the load on the coordinators' disks.
-/// With a plain ``ClusterDoor``, the inline limit is the maximum and bucket ids are random.
-package protocol CatalogueLoadDoor: ClusterDoor {
+/// A ``ClusterStateClient`` that also has the facts needed to limit the load on the coordinators' disks.
+/// With a plain ``ClusterStateClient``, the inline limit is the maximum and bucket ids are random.
+package protocol CatalogueLoadClient: ClusterStateClient {
     /// The current limit on the encrypted size of a body that is stored in the catalogue.
     var inlineBytesMax: Int { get }
     /// The first bucket id of each range; empty if the ranges cannot report their usage.

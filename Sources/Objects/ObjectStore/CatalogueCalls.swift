@@ -185,7 +185,7 @@ extension ObjectService {
 }
 
 extension ObjectStoreError {
-    package init(_ error: CatalogueDoorError) {
+    package init(_ error: CatalogueClientError) {
         switch error {
         case .unavailable(let cause): self = .slowDown(cause)
         case .uncertain(let why): self = .uncertain(why)

@@ -87,10 +87,10 @@ final class ChunkFanOut: Sendable {
     /// Opens the streams. Call it once, before ``send(_:end:)``.
     ///
     /// - Parameter request: Builds the request for the node at the given position.
-    func start(door: any ChunkDoor, request: (Int) -> ChunkWriteRequest) {
+    func start(client: any ChunkClient, request: (Int) -> ChunkWriteRequest) {
         let nodes = state.withLock { $0.replicas.map(\.node) }
         for (index, node) in nodes.enumerated() {
-            let stream = door.write(request(index), to: node) { [self] reply in
+            let stream = client.write(request(index), to: node) { [self] reply in
                 answered(index, reply)
             }
             state.withLock { $0.replicas[index].stream = stream }

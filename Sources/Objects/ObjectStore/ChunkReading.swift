@@ -4,8 +4,8 @@ import Messages
 /// The dependencies and options of one read, which ``ObjectService`` passes to `BodyReader` and
 /// `FragmentReader`.
 struct ChunkReading: Sendable {
-    let cluster: any ClusterDoor
-    let chunks: any ChunkDoor
+    let cluster: any ClusterStateClient
+    let chunks: any ChunkClient
     let clocks: any Clocks
     let random: Randomness
     let avoided: AvoidedNodes
@@ -41,7 +41,7 @@ struct ChunkReading: Sendable {
             milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.fetch)
         return PendingFetch(
             ChunkFetchRequest(chunk: chunk, slot: slot, blocks: blocks, deadline: deadline),
-            from: node, door: chunks)
+            from: node, client: chunks)
     }
 
     /// Records the damage if `error` says that the chunk is damaged.

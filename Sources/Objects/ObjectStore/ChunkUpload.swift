@@ -3,8 +3,8 @@ import NIOCore
 
 /// The dependencies and shared state that all chunk writes of an ``ObjectService`` use.
 struct ChunkWriting: Sendable {
-    let cluster: any ClusterDoor
-    let chunks: any ChunkDoor
+    let cluster: any ClusterStateClient
+    let chunks: any ChunkClient
     let clocks: any Clocks
     let random: Randomness
     let avoided: AvoidedNodes
@@ -106,7 +106,7 @@ struct ChunkUpload {
         writing.stragglers.startTimer()
         let deadline = MonotonicTime(
             milliseconds: now.milliseconds + ObjectStoreLimits.chunkWrite)
-        fanOut.start(door: writing.chunks) { slot in
+        fanOut.start(client: writing.chunks) { slot in
             ChunkWriteRequest(
                 chunk: chunk, encryptedBytes: stripes?.fragmentBytes(of: slot) ?? encryptedBytes,
                 owner: owner, epoch: snapshot.epoch, deadline: deadline,

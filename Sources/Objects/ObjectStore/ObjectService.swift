@@ -26,29 +26,29 @@ package final class ObjectService: Sendable {
 
     package let caller: Caller
     package let shared: Shared
-    package let cluster: any ClusterDoor
-    let load: (any CatalogueLoadDoor)?
-    let catalogue: any CatalogueDoor
+    package let cluster: any ClusterStateClient
+    let load: (any CatalogueLoadClient)?
+    let catalogue: any CatalogueClient
     package let clocks: any Clocks
     package let random: Randomness
     package let writer: BodyWriter
     let avoided: AvoidedNodes
     package let budget: MemoryBudget
     package let accountQuotas: AccountQuotas
-    private let chunks: any ChunkDoor
+    private let chunks: any ChunkClient
     let keys: KeyRing
     private let watch: WriteWatch
     private let stragglers: StragglerWatch
 
     package init(
-        cluster: any ClusterDoor, catalogue: any CatalogueDoor, chunks: any ChunkDoor,
+        cluster: any ClusterStateClient, catalogue: any CatalogueClient, chunks: any ChunkClient,
         keys: KeyRing, clocks: any Clocks = SystemClocks(), random: Randomness = .system,
         memoryBytesMax: Int = ObjectStoreLimits.memoryBytesMax
     ) {
         caller = Caller()
         shared = Shared()
         self.cluster = cluster
-        load = cluster as? any CatalogueLoadDoor
+        load = cluster as? any CatalogueLoadClient
         self.catalogue = catalogue
         self.chunks = chunks
         self.keys = keys

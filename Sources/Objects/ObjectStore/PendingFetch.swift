@@ -29,13 +29,15 @@ final class PendingFetch: HedgedFetch {
 
     var isAbandoned: Bool { abandoned.load(ordering: .acquiring) }
 
-    init(_ request: ChunkFetchRequest, from node: NodeID, door: any ChunkDoor, hedge: Hedge? = nil)
-    {
+    init(
+        _ request: ChunkFetchRequest, from node: NodeID, client: any ChunkClient,
+        hedge: Hedge? = nil
+    ) {
         self.hedge = hedge
         self.node = node
         self.blocks = request.blocks
         let ticket = hedge?.watch.add(self)
-        let fetch = door.fetch(request, from: node) { [self] reply in
+        let fetch = client.fetch(request, from: node) { [self] reply in
             if let hedge = self.hedge, let ticket {
                 let duration = hedge.clocks.monotonic.milliseconds - hedge.began
                 hedge.watch.remove(ticket, after: duration)

@@ -54,7 +54,7 @@ extension AdminContext {
     /// from an older one.
     func waitUntilInEffect(_ revision: UInt64) async throws {
         try await follower.waitForGateways(toApply: revision)
-        let isApplied = await follower.wait(atMost: ClusterClientLimits.adminWait) {
+        let isApplied = await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
             $0.revision >= revision
         }
         guard isApplied else {

@@ -13,8 +13,8 @@ import Wire
 package struct AdminContext: JobContext {
     package let pool: WirePool
     package let follower: ClusterFollower
-    package let catalogue: any CatalogueDoor
-    let chunks: ChunksOverWire
+    package let catalogue: any CatalogueClient
+    let chunks: RemoteChunkClient
     package let objects: ObjectService
     package let access: AccessStore
     package let ring: KeyRing
@@ -30,8 +30,8 @@ package struct AdminContext: JobContext {
     let derivationTurn: MemoryBudget
 
     package init(
-        pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueDoor,
-        chunks: ChunksOverWire, objects: ObjectService, access: AccessStore, ring: KeyRing,
+        pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueClient,
+        chunks: RemoteChunkClient, objects: ObjectService, access: AccessStore, ring: KeyRing,
         clocks: any Clocks, logger: Logger, region: String, secretsWarning: String?,
         startupFiles: StartupFiles
     ) {
@@ -62,7 +62,9 @@ package struct AdminContext: JobContext {
     /// - Parameter feature: The subject of the message, such as "A backup".
     func require(_ version: Int, for feature: String) async throws {
         // A new cluster is at feature version 1 until its founding coordinators have reported.
-        _ = await follower.wait(atMost: ClusterClientLimits.adminWait) { $0.featureVersion != 1 }
+        _ = await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
+            $0.featureVersion != 1
+        }
         try Self.require(version, in: follower.state, for: feature)
     }
 
@@ -87,7 +89,7 @@ extension AdminRouter {
                 door: context.system, keys: keys, clocks: context.clocks, logger: context.logger,
                 cluster: { follower.state },
                 waitUntil: {
-                    await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0)
+                    await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout, until: $0)
                 },
                 barrier: { try await follower.waitForGateways(toApply: $0) },
                 access: context.access, migration: jobs.migration, targets: targets),

@@ -77,7 +77,8 @@ package struct DirectTokens: Sendable {
             seeds: { [seeds] in seeds })
         let tokens = AdminTokens(
             door: AdminCatalogue(
-                catalogue: CatalogueOverWire(follower: follower, clocks: clocks), clocks: clocks),
+                catalogue: RemoteCatalogueClient(follower: follower, clocks: clocks), clocks: clocks
+            ),
             clocks: clocks, logger: logger, fingerprint: { pool.authorityFingerprint })
         return try await withThrowingTaskGroup(of: Answer?.self) { group in
             group.addTask {

@@ -125,7 +125,7 @@ package final class Gateway: Service {
     private let configuration: Configuration
     private let base: Foundation
     package let follower: ClusterFollower
-    let chunks: ChunksOverWire
+    let chunks: RemoteChunkClient
     private let heartbeats: Heartbeats
     let objects: ObjectService
     let service: HTTPService
@@ -152,13 +152,13 @@ package final class Gateway: Service {
             mark: HighWaterMark(
                 directory: base.directory, isSaved: base.savesMark, logger: base.logger))
         self.follower = follower
-        let catalogue = CatalogueOverWire(follower: follower, clocks: base.clocks)
+        let catalogue = RemoteCatalogueClient(follower: follower, clocks: base.clocks)
         keyRing = KeyRingController(
             values: configuration.encryptionKeys, vault: configuration.vault, follower: follower,
             catalogue: catalogue, logger: base.logger)
         let keyCheck = keyRing.check
         let ring = keyCheck.ring
-        let cluster = ClusterByWatch(
+        let cluster = ClusterSnapshotSource(
             zone: configuration.node.zone, address: configuration.node.address,
             inlineBytesMax: configuration.settings[.data.inlineLimit])
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
@@ -177,7 +177,7 @@ package final class Gateway: Service {
             keys.update(state.accessKeys, users: state.users)
         }
         let readsDirectly: Bool = configuration.settings[.data.directReads]
-        chunks = ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger) {
+        chunks = RemoteChunkClient(pool: base.pool, clocks: base.clocks, logger: base.logger) {
             readsDirectly && follower.state.featureVersion >= FeatureVersion.integrity
         }
         let objects = ObjectService(

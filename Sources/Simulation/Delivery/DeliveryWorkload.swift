@@ -202,7 +202,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
                 + "refused changes\(progress.hasScan ? ", and a scan" : "")"
         }
         let system = AdminCatalogue(catalogue: catalogue, clocks: gateway.clocks)
-        let busy = try await system.ask(.listTargets(.init())).targets.targets.first {
+        let busy = try await system.query(.listTargets(.init())).targets.targets.first {
             !$0.lease.holder.isEmpty || !$0.health.failure.isEmpty
         }
         return busy.map { "the idle target \($0.target.name) has a holder or a failure" }

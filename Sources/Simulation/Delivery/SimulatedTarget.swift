@@ -120,7 +120,7 @@ final class SimulatedTarget: @unchecked Sendable {
 extension SimulatedProcess {
     /// - Returns: `nil` in scenarios without targets.
     func deliveryEngine(
-        _ base: Base, _ follower: ClusterFollower, _ catalogue: any CatalogueDoor
+        _ base: Base, _ follower: ClusterFollower, _ catalogue: any CatalogueClient
     ) -> DeliveryEngine? {
         guard base.node.settings.deliversChanges else { return nil }
         let log = ChangeLog(catalogue: catalogue, follower: follower)

@@ -112,7 +112,7 @@ final class WorldConverter: @unchecked Sendable {
             let objects = gateway.objects, let follower = gateway.follower
         else { return false }
         let conversion = Conversion(
-            objects: objects, owners: SalvageOverWire(pool: gateway.pool, follower: follower))
+            objects: objects, owners: RemoteSalvageClient(pool: gateway.pool, follower: follower))
         do {
             let totals = try await conversion.convertAll(in: bucket, to: policy)
             if totals.skipped > 0 { lastFailure = "conversion skipped \(totals.skipped) chunks" }

@@ -128,14 +128,14 @@ extension SimulatedProcess {
             seeds: { [network = node.network] in network.seeds },
             mark: HighWaterMark(directory: directory.path, logger: base.logger),
             featureVersion: node.supportedVersions.newest)
-        let view = ClusterByWatch(zone: node.zone)
+        let view = ClusterSnapshotSource(zone: node.zone)
         follower.observe { [watch = MapWatch(of: node.name, node.watch)] in
             view.update($0)
             watch.saw($0, as: view.snapshot)
         }
-        let catalogue = CatalogueOverWire(follower: follower, clocks: base.clocks)
+        let catalogue = RemoteCatalogueClient(follower: follower, clocks: base.clocks)
         (self.catalogue, self.follower) = (catalogue, follower)
-        let chunks = ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger)
+        let chunks = RemoteChunkClient(pool: base.pool, clocks: base.clocks, logger: base.logger)
         self.chunks = chunks
         let objects = ObjectService(
             cluster: view, catalogue: WatchedCatalogue(catalogue, node.watch),

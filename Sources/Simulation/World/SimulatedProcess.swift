@@ -24,9 +24,9 @@ final class SimulatedProcess: @unchecked Sendable {
     let identity: PeerIdentity
     /// A gateway's object service and chunk client.
     var objects: ObjectService?
-    var chunks: (any ChunkDoor)?
+    var chunks: (any ChunkClient)?
     /// A gateway's catalogue client, which simulated operators use too.
-    var catalogue: CatalogueOverWire?
+    var catalogue: RemoteCatalogueClient?
     var follower: ClusterFollower?
     var storage: StorageNode?
     var coordinator: Coordinator?

@@ -4,18 +4,18 @@ import ObjectStore
 
 /// Wraps a gateway's catalogue client to check that every committed chunk has its write quorum. It
 /// can also drop commits, to leave orphaned fragments.
-struct WatchedCatalogue: CatalogueDoor {
-    private let door: any CatalogueDoor
+struct WatchedCatalogue: CatalogueClient {
+    private let door: any CatalogueClient
     private let watch: ClusterWatch
 
-    init(_ door: any CatalogueDoor, _ watch: ClusterWatch) {
+    init(_ door: any CatalogueClient, _ watch: ClusterWatch) {
         self.door = door
         self.watch = watch
     }
 
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult {
+    ) async throws(CatalogueClientError) -> ProtoRangeResult {
         let chunks = Self.chunks(of: command)
         for chunk in chunks { watch.isNamed(chunk) }
         if watch.fragments.dropsCommits {
@@ -47,19 +47,19 @@ struct WatchedCatalogue: CatalogueDoor {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
         try await door.query(query, bucket: bucket, deadline: deadline)
     }
 
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+    ) async throws(CatalogueClientError) -> ProtoSystemResult {
         try await door.propose(system: command, deadline: deadline)
     }
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
         try await door.query(system: query, deadline: deadline)
     }
 }

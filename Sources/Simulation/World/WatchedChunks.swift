@@ -3,11 +3,11 @@ import ObjectStore
 
 /// Wraps a gateway's chunk client to record acknowledgements and reports of bad copies in the
 /// ``ClusterWatch``.
-struct WatchedChunks: ChunkDoor {
-    private let door: any ChunkDoor
+struct WatchedChunks: ChunkClient {
+    private let door: any ChunkClient
     private let watch: ClusterWatch
 
-    init(_ door: any ChunkDoor, _ watch: ClusterWatch) {
+    init(_ door: any ChunkClient, _ watch: ClusterWatch) {
         self.door = door
         self.watch = watch
     }

@@ -260,7 +260,7 @@ protocol SweepAsking: Sendable {
 }
 
 struct SweepQuestions: SweepAsking {
-    let client: CatalogueClient
+    let client: LeaderClient
     let clocks: any Clocks
 
     func unnamed(

@@ -15,7 +15,7 @@ import Wire
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let worker = FenceWorker(
             consensus: consensus,
-            client: CatalogueClient(
+            client: LeaderClient(
                 pool: try .reachingNobody(logger), clocks: SystemClocks(), coordinators: { [] }),
             clocks: SystemClocks(), logger: logger)
         // Cancelling makes the round fail at once, instead of seeking a leader until its deadline.

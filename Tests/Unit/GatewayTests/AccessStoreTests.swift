@@ -13,7 +13,7 @@ import Testing
 @testable import Gateway
 
 /// A system range with one bucket, `b`, whose only document is a policy.
-private final class OneBucket: CatalogueDoor {
+private final class OneBucket: CatalogueClient {
     struct State {
         var timeline: UInt64 = 0
         var revision: UInt64 = 0
@@ -33,7 +33,7 @@ private final class OneBucket: CatalogueDoor {
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
         let now = state.withLock { state in
             state.fetches += 1
             return state
@@ -51,7 +51,7 @@ private final class OneBucket: CatalogueDoor {
 
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+    ) async throws(CatalogueClientError) -> ProtoSystemResult {
         let change = command.changeBucketDocuments
         return state.withLock { state in
             guard change.ifRevision == state.revision else {
@@ -65,11 +65,11 @@ private final class OneBucket: CatalogueDoor {
 
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult { throw .unavailable("no ranges") }
+    ) async throws(CatalogueClientError) -> ProtoRangeResult { throw .unavailable("no ranges") }
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer { throw .unavailable("no ranges") }
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer { throw .unavailable("no ranges") }
 }
 
 struct AccessStoreTests {

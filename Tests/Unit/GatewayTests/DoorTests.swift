@@ -15,7 +15,7 @@ import Wire
 @Suite struct DoorTests {
     private struct Side {
         let stubs: [StorageStub]
-        let door: ChunksOverWire
+        let client: RemoteChunkClient
         let pool: WirePool
 
         func request(
@@ -40,7 +40,7 @@ import Wire
             let (chunk, request, _) = request(bytes.count, seconds: seconds)
             let (replies, continuation) = AsyncStream.makeStream(
                 of: ChunkWriteReply.self, bufferingPolicy: .bufferingOldest(4))
-            let stream = door.write(request, to: node) { continuation.yield($0) }
+            let stream = client.write(request, to: node) { continuation.yield($0) }
             for start in stride(from: 0, to: bytes.count, by: 200_000) {
                 let end = min(start + 200_000, bytes.count)
                 let isRoomy = stream.enqueue(
@@ -58,7 +58,7 @@ import Wire
             let deadline = MonotonicTime(
                 milliseconds: SystemClocks().monotonic.milliseconds + seconds * 1000)
             let reply = await withCheckedContinuation { continuation in
-                _ = door.fetch(
+                _ = client.fetch(
                     ChunkFetchRequest(chunk: chunk, blocks: blocks, deadline: deadline),
                     from: node
                 ) { continuation.resume(returning: $0) }
@@ -81,7 +81,8 @@ import Wire
                 cluster: { StorageStub.cluster }, addressOf: { addresses[$0] }))
         let side = Side(
             stubs: stubs,
-            door: ChunksOverWire(pool: pool, clocks: SystemClocks(), logger: .quiet), pool: pool)
+            client: RemoteChunkClient(pool: pool, clocks: SystemClocks(), logger: .quiet),
+            pool: pool)
         do {
             try await body(side)
         } catch {
@@ -102,7 +103,7 @@ import Wire
         try await withSide { side in
             let (_, request, _) = side.request(1000)
             let reply: ChunkWriteReply = await withCheckedContinuation { continuation in
-                let stream = side.door.write(request, to: side.stubs[0].id) {
+                let stream = side.client.write(request, to: side.stubs[0].id) {
                     continuation.resume(returning: $0)
                 }
                 stream.cancel()
@@ -123,7 +124,7 @@ import Wire
                     milliseconds: SystemClocks().monotonic.milliseconds + 60_000)
             ) { piece in received.withLock { _ = $0.writeImmutableBuffer(piece) } }
             let reply = await withCheckedContinuation { continuation in
-                _ = side.door.fetch(request, from: node) { continuation.resume(returning: $0) }
+                _ = side.client.fetch(request, from: node) { continuation.resume(returning: $0) }
             }
             #expect(reply.failure == nil && reply.pieces.isEmpty)
             #expect(received.withLock { $0 } == ByteBuffer(bytes: bytes))
@@ -215,8 +216,8 @@ import Wire
         try await withSide(2) { side in
             let (first, _, _) = side.request(1)
             let (second, _, _) = side.request(1)
-            side.door.discard([first, second], on: side.stubs.map(\.id))
-            side.door.report(
+            side.client.discard([first, second], on: side.stubs.map(\.id))
+            side.client.report(
                 badCopyOf: first, on: side.stubs[1].id, goodSources: [side.stubs[0].id])
             let end = ContinuousClock.now + .seconds(20)
             while side.stubs.contains(where: { $0.deleted.withLock { $0.count } < 2 })

@@ -79,7 +79,7 @@ final class GatewayWorld: Sendable {
         }
         // The hold's routes stand for an operation that fails inside the gateway.
         admin.on(adminAPI.hold.show) { _ in throw IOError(errnoCode: EIO, reason: "write") }
-        admin.on(adminAPI.hold.release) { _ in throw CatalogueDoorError.unavailable("no leader") }
+        admin.on(adminAPI.hold.release) { _ in throw CatalogueClientError.unavailable("no leader") }
         let fresh = FreshFlag()
         let gate = AccessGate(
             authenticator: Authenticator(keys: keys, region: configuration.region, clocks: clocks),
@@ -191,7 +191,7 @@ final class FreshFlag: Sendable {
 }
 
 /// Three nodes that hold everything; buckets as the catalogue has them.
-private final class StillCluster: ClusterDoor {
+private final class StillCluster: ClusterStateClient {
     let snapshot: ClusterSnapshot
     private let catalogue: ModelCatalogue
 

@@ -4,7 +4,7 @@ import ObjectStore
 import Synchronization
 
 /// Storage nodes that never fail: a dictionary. They can be made to wait before they acknowledge.
-final class MemoryChunks: ChunkDoor {
+final class MemoryChunks: ChunkClient {
     private struct Place: Hashable {
         let chunk: ChunkID
         let node: NodeID

@@ -92,7 +92,7 @@ import Testing
     }
 
     @Test func `the inline limit drops while a coordinator is low on space`() {
-        let view = ClusterByWatch(zone: "", inlineBytesMax: 1_000)
+        let view = ClusterSnapshotSource(zone: "", inlineBytesMax: 1_000)
         let id = ids(1)[0].data
         var state = ClusterState()
         let isApplied = state.apply(

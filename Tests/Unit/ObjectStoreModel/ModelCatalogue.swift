@@ -6,7 +6,7 @@ import Synchronization
 
 /// The catalogue as a dictionary: stupid and obviously right. It can refuse and be uncertain. For
 /// the tests of what stands on it.
-package final class ModelCatalogue: CatalogueDoor {
+package final class ModelCatalogue: CatalogueClient {
     enum Fault: Sendable {
         case none
         case unavailable
@@ -71,11 +71,11 @@ package final class ModelCatalogue: CatalogueDoor {
         }
     }
 
-    // MARK: CatalogueDoor
+    // MARK: CatalogueClient
 
     package func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult {
+    ) async throws(CatalogueClientError) -> ProtoRangeResult {
         await Task.yield()
         var command = command
         command.leaderTimeMs = command.timeMs
@@ -84,7 +84,7 @@ package final class ModelCatalogue: CatalogueDoor {
             return state.between
         }
         do { try await between?() } catch { throw .unavailable("what came between: \(error)") }
-        return try state.withLock { state throws(CatalogueDoorError) in
+        return try state.withLock { state throws(CatalogueClientError) in
             let bytes: [UInt8]? = try? command.serializedBytes()
             state.commandBytesPeak = max(state.commandBytesPeak, bytes?.count ?? .max)
             let fault = state.nextFault
@@ -104,14 +104,14 @@ package final class ModelCatalogue: CatalogueDoor {
 
     package func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
         await Task.yield()
         return state.withLock { $0.answer(query) }
     }
 
     package func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+    ) async throws(CatalogueClientError) -> ProtoSystemResult {
         await Task.yield()
         return state.withLock { state in
             var result = ProtoSystemResult()
@@ -151,7 +151,7 @@ package final class ModelCatalogue: CatalogueDoor {
 
     package func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
         await Task.yield()
         return state.withLock { state in
             var answer = ProtoSystemAnswer()

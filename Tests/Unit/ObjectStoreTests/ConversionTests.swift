@@ -180,7 +180,7 @@ import Testing
         let observer = Observer()
         try await Salvage(
             .init(bucket: "b", isDryRun: false, hold: world.clocks.wall), objects: service,
-            door: range, observer: observer
+            client: range, observer: observer
         ).run()
         let results = observer.results.withLock { $0 }
         #expect(results.map(\.action) == (copies ? [.copied] : []))

@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct FanOutTests {
     /// Nodes that answer when the test says so.
-    private final class HeldDoor: ChunkDoor {
+    private final class PausedClient: ChunkClient {
         private struct Stream: ChunkWriteStream {
             func enqueue(_ bytes: ByteBuffer, end: Bool) -> Bool { true }
             func onWritable(_ body: @escaping @Sendable () -> Void) {}
@@ -42,7 +42,7 @@ import Testing
     private let clocks = TestClocks()
     private let avoided = AvoidedNodes()
     private let slowNodes = SlowNodes()
-    private let door = HeldDoor()
+    private let client = PausedClient()
 
     private func startWrite() throws -> ChunkFanOut {
         let partition = try #require(PartitionID(rawValue: 0))
@@ -51,7 +51,7 @@ import Testing
             choice: PartitionChoice(
                 partition: partition, replicas: nodes, absent: [], ackedCountMin: 2),
             clocks: clocks, avoided: avoided, slowNodes: slowNodes, roundTrips: [:])
-        fanOut.start(door: door) { _ in
+        fanOut.start(client: client) { _ in
             ChunkWriteRequest(
                 chunk: ChunkID(high: 0, low: 1), encryptedBytes: 1, owner: [],
                 epoch: Epoch(rawValue: 1), deadline: clocks.monotonic)
@@ -61,7 +61,7 @@ import Testing
 
     @Test func `a lost quorum does not make the next attempt avoid the healthy node`() throws {
         _ = try startWrite()
-        door.answer([.refused(.full), .lost("no route"), .cancelled])
+        client.answer([.refused(.full), .lost("no route"), .cancelled])
         #expect(avoided.current(now: clocks.monotonic) == [nodes[0], nodes[1]])
     }
 
@@ -74,23 +74,23 @@ import Testing
     func `a write leaves an unresponsive node early, and its late ack ends the stall`() async throws
     {
         let fanOut = try startWrite()
-        door.answer([.acked, .acked])
+        client.answer([.acked, .acked])
         pass(ObjectStoreLimits.stragglerWait, fanOut)
         #expect(try await fanOut.decision() == .committed(missing: [nodes[2]]))
         #expect(fanOut.hasStragglers && slowNodes.stalled(now: clocks.monotonic) == [nodes[2]])
-        door.answer([.acked])
+        client.answer([.acked])
         #expect(!fanOut.hasStragglers && slowNodes.stalled(now: clocks.monotonic).isEmpty)
         #expect(slowNodes.slow(now: clocks.monotonic) == [nodes[2]])
     }
 
     @Test func `a node that acknowledges other writes is waited for`() async throws {
         let fanOut = try startWrite()
-        door.answer([.acked, .acked])
+        client.answer([.acked, .acked])
         for _ in 0..<5 {
             slowNodes.noteAck(from: nodes[2], now: clocks.monotonic)
             pass(ObjectStoreLimits.stragglerWait - 1, fanOut)
         }
-        door.answer([.acked])
+        client.answer([.acked])
         #expect(try await fanOut.decision() == .committed(missing: []))
     }
 
@@ -100,9 +100,9 @@ import Testing
             slowNodes.noteLate(nodes[index], isStalled: true, now: clocks.monotonic)
         }
         let fanOut = try startWrite()
-        door.answer([.acked])
+        client.answer([.acked])
         pass(ObjectStoreLimits.writeGrace, fanOut)
-        door.answer([.acked])
+        client.answer([.acked])
         #expect(try await fanOut.decision() == .committed(missing: [nodes[2]]))
     }
 
@@ -112,7 +112,7 @@ import Testing
         let fanOut = try startWrite()
         fanOut.cancel()
         // The nodes say so before the writer has woken up.
-        door.answer(nodes.map { _ in .lost("cancelled") })
+        client.answer(nodes.map { _ in .lost("cancelled") })
         await #expect(throws: CancellationError.self) { try await fanOut.decision() }
         #expect(avoided.current(now: clocks.monotonic).isEmpty)
     }

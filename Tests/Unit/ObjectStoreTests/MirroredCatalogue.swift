@@ -10,7 +10,7 @@ import Testing
 
 /// A real data range and the model side by side. Both get every command and query, and must agree;
 /// the caller gets the real response. The system range is the model's.
-final class MirroredCatalogue: CatalogueDoor {
+final class MirroredCatalogue: CatalogueClient {
     enum Fault: CaseIterable, Sendable {
         case unavailable, lostBeforeApply, lostAfterApply
         /// The first response is lost, and the command is sent again.
@@ -110,11 +110,11 @@ final class MirroredCatalogue: CatalogueDoor {
         return again
     }
 
-    // MARK: CatalogueDoor
+    // MARK: CatalogueClient
 
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult {
+    ) async throws(CatalogueClientError) -> ProtoRangeResult {
         let (between, fault) = state.withLock { ($0.between.take(), $0.nextFault.take()) }
         if fault == .unavailable { throw .unavailable("no leader") }
         if fault == .lostBeforeApply { throw .uncertain("the leader has gone") }
@@ -134,7 +134,7 @@ final class MirroredCatalogue: CatalogueDoor {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
         let real: ProtoRangeAnswer
         do { real = try ask(query) } catch {
             Issue.record(error)
@@ -154,13 +154,13 @@ final class MirroredCatalogue: CatalogueDoor {
 
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+    ) async throws(CatalogueClientError) -> ProtoSystemResult {
         try await model.propose(system: command, deadline: deadline)
     }
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
         try await model.query(system: query, deadline: deadline)
     }
 }

@@ -6,7 +6,7 @@ import Synchronization
 @testable import ObjectStore
 
 /// Storage nodes in memory, that fail as they are told.
-final class ModelChunks: ChunkDoor {
+final class ModelChunks: ChunkClient {
     enum Fault: Hashable, Sendable {
         case none
         /// Refused at once.

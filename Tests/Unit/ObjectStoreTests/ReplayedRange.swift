@@ -9,7 +9,7 @@ import Testing
 @testable import ObjectStoreModel
 
 /// A real data range that can go back to an earlier state, and salvage's view of it.
-final class ReplayedRange: CatalogueDoor, SalvageDoor {
+final class ReplayedRange: CatalogueClient, SalvageClient {
     let losesResponses = Atomic(false)
     /// Runs once, before the next command.
     let beforeCommand = Mutex<(@Sendable () async throws -> Void)?>(nil)
@@ -68,11 +68,11 @@ final class ReplayedRange: CatalogueDoor, SalvageDoor {
         }
     }
 
-    // MARK: CatalogueDoor
+    // MARK: CatalogueClient
 
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult {
+    ) async throws(CatalogueClientError) -> ProtoRangeResult {
         let result: ProtoRangeResult
         do {
             try await beforeCommand.withLock { $0.take() }?()
@@ -84,23 +84,23 @@ final class ReplayedRange: CatalogueDoor, SalvageDoor {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
         do { return try ask(query) } catch { throw .unavailable("\(error)") }
     }
 
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+    ) async throws(CatalogueClientError) -> ProtoSystemResult {
         try await world.catalogue.propose(system: command, deadline: deadline)
     }
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
         try await world.catalogue.query(system: query, deadline: deadline)
     }
 
-    // MARK: SalvageDoor
+    // MARK: SalvageClient
 
     func chunks(on node: NodeID, after: ChunkID?) -> (chunks: [ChunkID], isTruncated: Bool) {
         let all = world.chunks.state.withLock { $0.nodes[node]?.chunks.keys.sorted() ?? [] }

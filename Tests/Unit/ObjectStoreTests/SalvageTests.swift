@@ -11,7 +11,7 @@ import Testing
 @Suite struct SalvageTests {
     private struct Stopped: Error {}
 
-    private struct Door: SalvageDoor {
+    private struct StubClient: SalvageClient {
         let world: World
 
         func chunks(
@@ -81,7 +81,7 @@ import Testing
         var settings = Salvage.Settings(bucket: "lost-found", isDryRun: isDryRun, hold: hold)
         settings.memoryBytesMax = memory
         try await Salvage(
-            settings, objects: world.service, door: Door(world: world), observer: observer
+            settings, objects: world.service, client: StubClient(world: world), observer: observer
         ).run()
         return observer.results.withLock { $0 }.sorted {
             ($0.key, $0.written) < ($1.key, $1.written)

@@ -15,7 +15,7 @@ final class TestClocks: Clocks {
     func advance(by milliseconds: UInt64) { time.withLock { $0 += milliseconds } }
 }
 
-final class ModelCluster: ClusterDoor {
+final class ModelCluster: ClusterStateClient {
     private let state: Mutex<ClusterSnapshot>
     private let catalogue: ModelCatalogue
     /// Buckets as they were once: a watch that lags behind.

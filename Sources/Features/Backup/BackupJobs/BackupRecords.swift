@@ -100,7 +100,7 @@ package struct BackupRecords: Sendable {
     }
 
     private func call<Value>(
-        _ timeout: TimeAmount, _ body: (CatalogueClient, NIODeadline) async throws -> Value
+        _ timeout: TimeAmount, _ body: (LeaderClient, NIODeadline) async throws -> Value
     ) async throws -> Value {
         do {
             return try await body(context.follower.client(), context.pool.now + timeout)

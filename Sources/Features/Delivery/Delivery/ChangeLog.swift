@@ -12,7 +12,7 @@ package struct ChangeLog: Sendable {
     package static let waitMillisecondsMax: UInt32 = 4_000
     private static let rangesAtOnce = 16
 
-    private let catalogue: any CatalogueDoor
+    private let catalogue: any CatalogueClient
     let clocks: any Clocks
     /// The first bucket id of each data range.
     let ranges: @Sendable () -> [BucketID]
@@ -20,7 +20,7 @@ package struct ChangeLog: Sendable {
     package var timeoutMilliseconds = ObjectStoreLimits.catalogue
 
     package init(
-        catalogue: any CatalogueDoor, clocks: any Clocks,
+        catalogue: any CatalogueClient, clocks: any Clocks,
         ranges: @escaping @Sendable () -> [BucketID]
     ) {
         self.catalogue = catalogue

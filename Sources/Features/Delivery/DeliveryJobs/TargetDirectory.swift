@@ -31,7 +31,7 @@ package final class TargetDirectory: Sendable {
     package func states() async throws -> [ProtoTargetState] {
         let state = follower.state
         guard state.featureVersion >= FeatureVersion.interoperability else { return [] }
-        let states = try await system.ask(.listTargets(.init())).targets.targets
+        let states = try await system.query(.listTargets(.init())).targets.targets
         copy.withLock {
             $0 = Copy(
                 timeline: state.timeline, revision: state.targetsRevision,

@@ -13,7 +13,7 @@ struct ConversionCatalogue: Sendable {
     let context: any JobContext
     var timeoutSeconds: Int64 = 10
 
-    private var client: CatalogueClient { context.follower.client() }
+    private var client: LeaderClient { context.follower.client() }
     private var deadline: NIODeadline { context.pool.now + .seconds(timeoutSeconds) }
 
     func control() async throws -> ProtoConversionControl {

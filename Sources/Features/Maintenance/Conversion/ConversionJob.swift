@@ -23,7 +23,7 @@ struct ConversionJob: Sendable {
     func advance(_ task: ProtoConversionTask, in range: RangeID) async throws {
         let conversion = Conversion(
             objects: context.objects,
-            owners: SalvageOverWire(pool: context.pool, follower: context.follower))
+            owners: RemoteSalvageClient(pool: context.pool, follower: context.follower))
         try await control.checkpoint()
         let page = try await conversion.page(of: task)
         if page.entries.isEmpty, page.hasNext { control.charge(bytes: Self.emptyPageBytes) }

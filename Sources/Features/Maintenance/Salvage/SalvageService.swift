@@ -46,7 +46,7 @@ package final class SalvageService: Sendable {
             clocks: context.clocks, cluster: { follower.state })
         let salvage = Salvage(
             settings, objects: context.objects,
-            door: SalvageOverWire(pool: context.pool, follower: follower), observer: job)
+            client: RemoteSalvageClient(pool: context.pool, follower: follower), observer: job)
         current.withLock { current in
             current?.job.control.stop(because: "another salvage was started")
             // It outlives this request, and ends soon after its client stops polling.

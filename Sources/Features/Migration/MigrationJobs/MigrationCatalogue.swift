@@ -10,14 +10,14 @@ struct MigrationCatalogue: Sendable {
     let system: AdminCatalogue
 
     func state() async throws -> ProtoMigrationState {
-        try await system.ask(.getMigration(.init())).migration
+        try await system.query(.getMigration(.init())).migration
     }
 
     func buckets() async throws -> ProtoMigrationBucketList {
         var all = ProtoMigrationBucketList()
         repeat {
             let query = ProtoListMigrationBuckets.with { $0.after = all.buckets.last?.name ?? "" }
-            let page = try await system.ask(.listMigrationBuckets(query)).migrationBuckets
+            let page = try await system.query(.listMigrationBuckets(query)).migrationBuckets
             all.buckets += page.buckets
             all.settings += page.settings
             all.isTruncated = page.isTruncated
@@ -26,14 +26,15 @@ struct MigrationCatalogue: Sendable {
     }
 
     func settings(of bucket: String) async throws -> ProtoMigrationSettings {
-        try await system.ask(.getMigrationSettings(.with { $0.bucket = bucket })).migrationSettings
+        try await system.query(.getMigrationSettings(.with { $0.bucket = bucket }))
+            .migrationSettings
     }
 
     func failures() async throws -> [ProtoMigrationFailure] {
         var all = ProtoMigrationFailureList()
         repeat {
             let query = ProtoListMigrationFailures.with { $0.after = all.next }
-            let page = try await system.ask(.listMigrationFailures(query)).migrationFailures
+            let page = try await system.query(.listMigrationFailures(query)).migrationFailures
             all.failures += page.failures
             all.next = page.next
         } while all.next != 0 && all.failures.count < MigrationRecordLimits.failuresMax
@@ -41,7 +42,7 @@ struct MigrationCatalogue: Sendable {
     }
 
     func isBackupRunning() async throws -> Bool {
-        try await system.ask(.listBackups(.init())).backups.backups.contains {
+        try await system.query(.listBackups(.init())).backups.backups.contains {
             $0.state == .running
         }
     }

@@ -40,7 +40,7 @@ struct MigrationContext: Sendable {
     var canResume: Bool { follower.state.featureVersion >= FeatureVersion.integrity }
 
     func origin(of bucket: String) async throws -> ProtoMigrationOrigin {
-        try await catalogue.system.ask(.getBucket(.with { $0.name = bucket })).bucket
+        try await catalogue.system.query(.getBucket(.with { $0.name = bucket })).bucket
             .migrationOrigin
     }
 

@@ -14,7 +14,7 @@ package struct SystemExport {
         connection = try SQLiteConnection(
             path: path, mode: isStopped ? .untouched : .readOnly,
             cacheKiB: CatalogueLimits.readerCacheKiB)
-        state = try Self.ask(.getChanges(.init()), connection).changes
+        state = try Self.runQuery(.getChanges(.init()), connection).changes
     }
 
     package func documents(of bucket: UInt64) throws -> [ProtoDocument] {
@@ -23,7 +23,7 @@ package struct SystemExport {
 
     /// The running or last one; empty if there has been none.
     package func migration() throws -> ProtoMigration {
-        try Self.ask(.getMigration(.init()), connection).migration.migration
+        try Self.runQuery(.getMigration(.init()), connection).migration.migration
     }
 
     /// Each comes after what it refers to, and bucket names are taken before any client can sign
@@ -41,7 +41,7 @@ package struct SystemExport {
             kinds += page.entities.map { .entity($0) }
             deletedEntities += page.deleted.map(\.id)
         } while page.next != 0
-        kinds += try Self.ask(.listTargets(.init()), connection).targets.targets.map {
+        kinds += try Self.runQuery(.listTargets(.init()), connection).targets.targets.map {
             .target($0.target)
         }
         let keys = try connection.prepare("SELECT value FROM access_keys ORDER BY id")
@@ -68,7 +68,7 @@ package struct SystemExport {
         return kinds.map { kind in .with { $0.kind = kind } }
     }
 
-    private static func ask(
+    private static func runQuery(
         _ query: ProtoSystemQuery.OneOf_Kind, _ connection: SQLiteConnection
     ) throws -> ProtoSystemAnswer {
         try decode(ProtoSystemAnswer.self, SystemReader(connection: connection).answer(query))

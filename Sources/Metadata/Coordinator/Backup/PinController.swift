@@ -125,7 +125,7 @@ struct PinController {
     private func confirmedRecords() async throws -> [ProtoBackupRecord] {
         let answer = try await context.confirmedAnswer(to: .with { $0.listBackups = .init() })
         guard case .backups(let list) = answer.kind else {
-            throw CatalogueClientError.malformed("no list of backups: \(answer.detail)")
+            throw LeaderClientError.malformed("no list of backups: \(answer.detail)")
         }
         return list.backups
     }

@@ -12,7 +12,7 @@ import Wire
 /// and then confirms the fence. In that order, an interrupted attempt is found and repeated.
 struct FenceWorker: Sendable {
     let consensus: any Consensus
-    let client: CatalogueClient
+    let client: LeaderClient
     let clocks: any Clocks
     let logger: Logger
 

@@ -33,7 +33,7 @@ struct NewestMap: Sendable {
         let outcome = await consensus.query(
             .system, try query.serializedBytes(), deadline: pool.now + Self.callDeadline)
         if case .done(let bytes) = outcome { return try ProtoSystemAnswer(serializedBytes: bytes) }
-        let client = CatalogueClient(pool: pool, clocks: clocks) { [mirror] in
+        let client = LeaderClient(pool: pool, clocks: clocks) { [mirror] in
             mirror.state.nodes(of: .coordinator).map(\.id)
         }
         return try await client.query(query, of: .system, deadline: pool.now + Self.callDeadline)

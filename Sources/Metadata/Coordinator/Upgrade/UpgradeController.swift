@@ -14,7 +14,7 @@ struct UpgradeController: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let nodes: NodeKeeper
-    let client: CatalogueClient
+    let client: LeaderClient
     /// The newest version that this binary supports.
     let newest: Int
     /// The waiting period (`UPGRADE_FINALIZE_AFTER`); `nil` to wait for an operator.

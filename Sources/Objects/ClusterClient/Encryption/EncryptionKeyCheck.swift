@@ -35,13 +35,13 @@ package final class EncryptionKeyCheck: Sendable {
 
     package let ring: KeyRing
     private let follower: ClusterFollower
-    private let catalogue: any CatalogueDoor
+    private let catalogue: any CatalogueClient
     private let logger: Logger
     private let state: Mutex<State>
 
     package init(
         values: [[UInt8]], vault: VaultSettings?, follower: ClusterFollower,
-        catalogue: any CatalogueDoor,
+        catalogue: any CatalogueClient,
         logger: Logger
     ) {
         let access = KeyRingAccess(

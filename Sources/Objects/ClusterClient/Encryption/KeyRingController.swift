@@ -28,7 +28,7 @@ package final class KeyRingController: Sendable {
 
     package init(
         values: [[UInt8]], vault: VaultClient?, follower: ClusterFollower,
-        catalogue: any CatalogueDoor,
+        catalogue: any CatalogueClient,
         logger: Logger
     ) {
         let check = EncryptionKeyCheck(
@@ -130,7 +130,7 @@ package final class KeyRingController: Sendable {
         } catch {
             failure = error
         }
-        let hasChanged = await follower.wait(atMost: ClusterClientLimits.adminWait) {
+        let hasChanged = await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
             $0.keyRing.generation >= ring.generation
         }
         if let failure, !hasChanged { throw failure }

@@ -6,7 +6,7 @@ import ObjectStore
 
 /// Finds out which keys the first objects of a few buckets were encrypted with.
 struct StoredKeySample: Sendable {
-    let catalogue: any CatalogueDoor
+    let catalogue: any CatalogueClient
     let clocks: any Clocks
 
     private static let bucketsMax = 64
@@ -23,7 +23,7 @@ struct StoredKeySample: Sendable {
             let list = ProtoListObjects.with {
                 ($0.bucket, $0.limit) = (bucket, Self.objectsPerBucket)
             }
-            for object in try await ask(.listObjects(list), bucket).objects.objects {
+            for object in try await query(.listObjects(list), bucket).objects.objects {
                 guard let key = try await key(of: object.key, in: bucket) else { continue }
                 if ring.contains(key) { return nil }
                 foreign = foreign ?? key
@@ -35,12 +35,12 @@ struct StoredKeySample: Sendable {
     /// `nil` if the object was deleted meanwhile.
     private func key(of object: Data, in bucket: UInt64) async throws -> UInt64? {
         let get = ProtoGetObject.with { ($0.bucket, $0.key, $0.withBody) = (bucket, object, true) }
-        var body: ProtoBody? = try await ask(.getObject(get), bucket).object.body
+        var body: ProtoBody? = try await query(.getObject(get), bucket).object.body
         if case .multipart(let multipart) = body?.kind {
             let read = ProtoReadParts.with {
                 ($0.bucket, $0.upload, $0.limit) = (bucket, multipart.upload, 1)
             }
-            body = try await ask(.readParts(read), bucket).parts.parts.first?.body
+            body = try await query(.readParts(read), bucket).parts.parts.first?.body
         }
         let key =
             switch body?.kind {
@@ -51,7 +51,7 @@ struct StoredKeySample: Sendable {
         return key == 0 ? nil : key
     }
 
-    private func ask(
+    private func query(
         _ kind: ProtoRangeQuery.OneOf_Kind, _ bucket: UInt64
     ) async throws -> ProtoRangeAnswer {
         try await catalogue.query(

@@ -19,7 +19,7 @@ struct ChunkRewrite {
     }
 
     let objects: ObjectService
-    let owners: any SalvageDoor
+    let owners: any SalvageClient
     let old: ChunkID
     let plainBytes: Int
     /// The chunk's index in its body.

@@ -16,10 +16,10 @@ package struct Conversion: Sendable {
     }
 
     private let objects: ObjectService
-    private let owners: any SalvageDoor
+    private let owners: any SalvageClient
 
     /// - Parameter owners: Reads the owner records of the old chunks.
-    package init(objects: ObjectService, owners: any SalvageDoor) {
+    package init(objects: ObjectService, owners: any SalvageClient) {
         self.objects = objects
         self.owners = owners
     }

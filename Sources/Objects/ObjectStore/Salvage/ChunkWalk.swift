@@ -11,12 +11,12 @@ struct ChunkWalk {
         var hasMore = true
     }
 
-    private let door: any SalvageDoor
+    private let client: any SalvageClient
     private let observer: any SalvageObserver
     private var cursors: [Cursor]
 
-    init(nodes: [NodeID], door: any SalvageDoor, observer: any SalvageObserver) {
-        self.door = door
+    init(nodes: [NodeID], client: any SalvageClient, observer: any SalvageObserver) {
+        self.client = client
         self.observer = observer
         cursors = nodes.map { Cursor(node: $0) }
     }
@@ -46,7 +46,8 @@ struct ChunkWalk {
 
     private func refilled(_ cursor: Cursor) async -> Cursor {
         do {
-            let (chunks, isTruncated) = try await door.chunks(on: cursor.node, after: cursor.after)
+            let (chunks, isTruncated) = try await client.chunks(
+                on: cursor.node, after: cursor.after)
             return Cursor(
                 node: cursor.node, page: chunks[...], after: chunks.last, hasMore: isTruncated)
         } catch {

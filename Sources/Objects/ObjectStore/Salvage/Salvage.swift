@@ -35,16 +35,16 @@ package struct Salvage: Sendable {
 
     private let settings: Settings
     private let objects: ObjectService
-    private let door: any SalvageDoor
+    private let client: any SalvageClient
     private let observer: any SalvageObserver
 
     package init(
-        _ settings: Settings, objects: ObjectService, door: any SalvageDoor,
+        _ settings: Settings, objects: ObjectService, client: any SalvageClient,
         observer: any SalvageObserver
     ) {
         self.settings = settings
         self.objects = objects
-        self.door = door
+        self.client = client
         self.observer = observer
     }
 
@@ -72,12 +72,12 @@ package struct Salvage: Sendable {
     private func scan(from first: CommandID?) async throws -> LostWrites {
         observer.note(.passBegan)
         var lost = LostWrites(from: first, memoryBytesMax: settings.memoryBytesMax)
-        var walk = ChunkWalk(nodes: reachableNodes(), door: door, observer: observer)
+        var walk = ChunkWalk(nodes: reachableNodes(), client: client, observer: observer)
         var failed: Set<NodeID> = []
         while let holders = try await walk.next() {
             for batch in Self.batches(holders.keys.sorted(), of: SalvageLimits.chunksPerQuery) {
                 try observer.checkRunning()
-                let chunks = try await door.unreferenced(batch)
+                let chunks = try await client.unreferenced(batch)
                 let records = try await owners(of: chunks, on: holders, skipping: &failed)
                 for chunk in chunks {
                     do throws(ObjectStoreError) {
@@ -125,7 +125,8 @@ package struct Salvage: Sendable {
             where !failed.contains(node) {
                 try observer.checkRunning()
                 do {
-                    records.merge(try await door.owners(of: batch, on: node)) { first, _ in first }
+                    records.merge(try await client.owners(of: batch, on: node)) { first, _ in first
+                    }
                 } catch {
                     failed.insert(node)
                     observer.note(.nodeSkipped(node, reason: "\(error)"))
@@ -191,7 +192,7 @@ package struct Salvage: Sendable {
     private func wasCommitted(_ write: LostWrite) async throws -> Bool {
         guard write.owner.upload == nil, let body = write.bodies.values.first else { return false }
         let chunks = body.chunks.prefix(SalvageLimits.chunksPerQuery).map(\.id)
-        return try await door.unreferenced(chunks).count < chunks.count
+        return try await client.unreferenced(chunks).count < chunks.count
     }
 
     /// Returns the upload's parts that the catalogue has. An upload that began before the backup

@@ -83,7 +83,7 @@ struct MinIOIdentityStore: Sendable {
         if !conflicts.contains(result.failure) {
             try AdminCatalogue.check(result.failure, result.detail)
         }
-        let isSeen = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
+        let isSeen = await context.follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
             $0.revision >= result.revision
         }
         guard isSeen else { throw S3Error.noContact }

@@ -74,7 +74,7 @@ struct ProvisionSnapshot: Sendable {
         guard isAnyMissing, directory.revision != 0 else { return }
         var query = ProtoGetIAMChanges()
         for _ in 0..<Self.feedPagesMax {
-            let page = try await context.system.ask(.getIamChanges(query)).iamChanges
+            let page = try await context.system.query(.getIamChanges(query)).iamChanges
             state.deletedEntities.formUnion(
                 page.deleted.map { String($0.id.prefix(EntitySpec.idPrefixCount)) })
             if page.next == 0 { return }
@@ -91,8 +91,8 @@ struct ProvisionSnapshot: Sendable {
         query.users = spec.users.map(\.name)
         query.accessKeys = spec.keys.map(\.id)
         query.entities = spec.entities.map(\.idPrefix)
-        let deleted = try await context.system.ask(.findDeleted(query)).deleted
-        let isCurrent = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
+        let deleted = try await context.system.query(.findDeleted(query)).deleted
+        let isCurrent = await context.follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
             $0.revision >= deleted.revision
         }
         guard isCurrent else { throw S3Error.noContact }

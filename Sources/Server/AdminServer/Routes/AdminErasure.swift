@@ -61,7 +61,7 @@ struct AdminErasure: AdminHandlers {
         try await context.require(FeatureVersion.interoperability, for: "Erasure coding")
         var command = ProtoSetErasureCoding()
         if let name = change.bucket {
-            let answer = try await context.system.answer(to: .getBucket(.with { $0.name = name }))
+            let answer = try await context.system.response(to: .getBucket(.with { $0.name = name }))
             try Self.check(answer.failure, answer.detail)
             command.bucket = answer.bucket.id
         }

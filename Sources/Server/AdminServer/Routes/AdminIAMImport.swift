@@ -90,7 +90,7 @@ struct AdminIAMImport: AdminHandlers {
 
     func target(_ name: String) async throws -> ImportTarget {
         let revision = try await currentRevision()
-        let isCurrent = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
+        let isCurrent = await context.follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
             $0.revision >= revision
         }
         guard isCurrent else { throw S3Error.noContact }
@@ -122,7 +122,7 @@ struct AdminIAMImport: AdminHandlers {
     }
 
     private func currentRevision() async throws -> UInt64 {
-        try await context.system.ask(.findDeleted(.init())).deleted.revision
+        try await context.system.query(.findDeleted(.init())).deleted.revision
     }
 
     private func apply(_ plan: ImportPlan, on directory: IAMDirectory) async throws {

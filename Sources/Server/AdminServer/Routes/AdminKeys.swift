@@ -45,7 +45,7 @@ struct AdminKeys: AdminHandlers {
         let (state, now) = (cluster(), clocks.wall.milliseconds)
         var uses = keys.lastUses
         if state.featureVersion >= FeatureVersion.recovery {
-            let recorded = try await door.ask(.listAccessKeyUses(.init())).accessKeyUses.uses
+            let recorded = try await door.query(.listAccessKeyUses(.init())).accessKeyUses.uses
             uses.merge(recorded.map { ($0.id, $0.timeMs) }, uniquingKeysWith: max)
         }
         let directory = try await access?.directory() ?? IAMDirectory()

@@ -107,7 +107,7 @@ private struct MembershipChange {
                     $0.membership = membership
                 }))
         // Wait, so that the next status request shows the change.
-        _ = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
+        _ = await context.follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
             $0.nodes[node.id]?.membership == membership
         }
         context.logger.notice(

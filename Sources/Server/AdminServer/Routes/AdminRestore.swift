@@ -122,7 +122,7 @@ struct AdminRestore: AdminHandlers {
         "The bucket is not being restored: another process may have finished or cancelled that.")
 
     private func bucket(of request: ProtoRestoreRequest) async throws -> ProtoBucket? {
-        let answer = try await context.system.answer(
+        let answer = try await context.system.response(
             to: .getBucket(.with { $0.name = request.bucketName }))
         if answer.failure == .noSuchBucket { return nil }
         try AdminCatalogue.check(answer.failure, answer.detail)

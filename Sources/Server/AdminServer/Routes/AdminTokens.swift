@@ -23,7 +23,7 @@ package struct AdminTokens: AdminHandlers, Sendable {
 
     package func list() async throws -> JoinTokenList {
         let now = clocks.wall.milliseconds
-        let tokens = try await door.ask(.listJoinTokens(ProtoListJoinTokens())).joinTokens.tokens
+        let tokens = try await door.query(.listJoinTokens(ProtoListJoinTokens())).joinTokens.tokens
         return JoinTokenList(
             tokens: tokens.sorted { ($0.createdMs, $0.id.hex) < ($1.createdMs, $1.id.hex) }.map {
                 JoinTokenReport(

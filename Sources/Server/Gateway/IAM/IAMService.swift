@@ -92,7 +92,8 @@ struct IAMService: Sendable {
     // MARK: Access keys
 
     private func keyUses() async throws -> [String: Int64] {
-        let recorded = try await context.system.ask(.listAccessKeyUses(.init())).accessKeyUses.uses
+        let recorded = try await context.system.query(.listAccessKeyUses(.init())).accessKeyUses
+            .uses
         return keys.lastUses.merging(recorded.map { ($0.id, $0.timeMs) }, uniquingKeysWith: max)
     }
 
@@ -125,7 +126,7 @@ struct IAMService: Sendable {
         }
         try AdminCatalogue.check(result.failure, result.detail)
         let revision = result.revision
-        _ = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
+        _ = await context.follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
             $0.revision >= revision
         }
         return revision

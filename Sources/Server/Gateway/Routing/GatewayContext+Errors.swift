@@ -17,7 +17,7 @@ extension GatewayContext {
                 metadata: ["request.id": "\(exchange.id)", "error": "\(error)"])
             return .error(S3Error(.incompleteBody), to: exchange)
         case let error as ObjectStoreError: return reply(toStoreError: error, exchange)
-        case let error as CatalogueDoorError:
+        case let error as CatalogueClientError:
             return reply(toStoreError: ObjectStoreError(error), exchange)
         default:
             logger.error(

@@ -171,7 +171,7 @@ struct ImportFixture: Sendable {
 }
 
 /// A real data range at feature version 4, beside the model's system range.
-private final class ImportRange: CatalogueDoor {
+private final class ImportRange: CatalogueClient {
     let system = ModelCatalogue()
     private let store: Mutex<RangeStore>
     private let directory = FileManager.default.temporaryDirectory.path + "/import-\(UUID())"
@@ -204,14 +204,14 @@ private final class ImportRange: CatalogueDoor {
 
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult {
+    ) async throws(CatalogueClientError) -> ProtoRangeResult {
         await Task.yield()
         do { return try apply(command) } catch { throw .unavailable("\(error)") }
     }
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
         do {
             return try store.withLock {
                 try ProtoRangeAnswer(serializedBytes: $0.answer(query.serializedBytes()))
@@ -221,13 +221,13 @@ private final class ImportRange: CatalogueDoor {
 
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+    ) async throws(CatalogueClientError) -> ProtoSystemResult {
         try await system.propose(system: command, deadline: deadline)
     }
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
         try await system.query(system: query, deadline: deadline)
     }
 }

@@ -58,7 +58,7 @@ final class DeliveryContext: Sendable {
         var listing = Listing(timeline: state.timeline, revision: state.targetsRevision)
         if state.targetsRevision != 0, state.featureVersion >= FeatureVersion.interoperability {
             do {
-                for entry in try await system.ask(.listTargets(.init())).targets.targets {
+                for entry in try await system.query(.listTargets(.init())).targets.targets {
                     listing.targets[entry.target.name] = entry
                 }
             } catch {

@@ -19,7 +19,7 @@ package final class DeliveryEngine: Sendable {
     ///
     /// - Parameter isReady: Whether this gateway may hold leases.
     package init(
-        gateway: NodeID, follower: ClusterFollower, catalogue: any CatalogueDoor, logger: Logger,
+        gateway: NodeID, follower: ClusterFollower, catalogue: any CatalogueClient, logger: Logger,
         isReady: @escaping @Sendable () -> Bool, makeHandler: @escaping HandlerFactory
     ) {
         context = DeliveryContext(
@@ -97,7 +97,7 @@ package final class DeliveryEngine: Sendable {
 }
 
 extension ChangeLog {
-    package init(catalogue: any CatalogueDoor, follower: ClusterFollower) {
+    package init(catalogue: any CatalogueClient, follower: ClusterFollower) {
         self.init(catalogue: catalogue, clocks: follower.clocks) {
             follower.state.ranges.map(\.startBucket)
         }

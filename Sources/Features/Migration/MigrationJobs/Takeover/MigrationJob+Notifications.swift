@@ -41,7 +41,8 @@ extension MigrationJob {
 
     /// - Returns: A sentence for each rule that is left out.
     private func putRules(_ document: [UInt8], on bucket: BucketInfo) async throws -> [String] {
-        let targets = try await context.catalogue.system.ask(.listTargets(.init())).targets.targets
+        let targets = try await context.catalogue.system.query(.listTargets(.init())).targets
+            .targets
             .map(\.target)
         var reasons: [String] = []
         let rules: NotificationConfiguration

@@ -7,7 +7,7 @@ import Wire
 
 /// Sends commands and queries to the catalogue's ranges: finds the leader, follows redirects, and
 /// retries until the deadline. Commands carry an id, so a retry is harmless.
-package final class CatalogueClient: Sendable {
+package final class LeaderClient: Sendable {
     private let pool: WirePool
     private let clocks: any Clocks
     private let coordinators: @Sendable () -> [NodeID]
@@ -38,7 +38,7 @@ package final class CatalogueClient: Sendable {
     package func propose<Result: CatalogueResult>(
         _ command: some CatalogueCommand, to range: RangeID, deadline: NIODeadline,
         as result: Result.Type = Result.self
-    ) async throws(CatalogueClientError) -> Result {
+    ) async throws(LeaderClientError) -> Result {
         let (result, mayHaveRun): (Result, Bool) = try await proposeOnce(
             command, to: range, deadline: deadline)
         guard !mayHaveRun, let renewed = command.renewed(after: result) else { return result }
@@ -49,7 +49,7 @@ package final class CatalogueClient: Sendable {
     ///   applied.
     private func proposeOnce<Result: SwiftProtobuf.Message>(
         _ command: some SwiftProtobuf.Message, to range: RangeID, deadline: NIODeadline
-    ) async throws(CatalogueClientError) -> (Result, mayHaveRun: Bool) {
+    ) async throws(LeaderClientError) -> (Result, mayHaveRun: Bool) {
         let bytes: ProtoProposeRequest
         do {
             bytes = try .with {
@@ -70,7 +70,7 @@ package final class CatalogueClient: Sendable {
     package func query<Answer: SwiftProtobuf.Message>(
         _ query: some SwiftProtobuf.Message, of range: RangeID, deadline: NIODeadline,
         isLongPoll: Bool = false, isConfirmed: Bool = false, as answer: Answer.Type = Answer.self
-    ) async throws(CatalogueClientError) -> Answer {
+    ) async throws(LeaderClientError) -> Answer {
         let request: ProtoQueryRequest
         do {
             request = try .with {
@@ -108,7 +108,7 @@ package final class CatalogueClient: Sendable {
     /// Asks the leader of one range which of the chunks are unreferenced there.
     package func sweep(
         _ request: ProtoSweepRequest, deadline: NIODeadline
-    ) async throws(CatalogueClientError) -> ProtoSweepReply {
+    ) async throws(LeaderClientError) -> ProtoSweepReply {
         let range = RangeID(rawValue: request.range)
         var request = request
         request.seenIndex = mark?.index(of: range) ?? 0
@@ -119,13 +119,13 @@ package final class CatalogueClient: Sendable {
     package func call<Reply: CatalogueReply>(
         _ method: Method, _ request: some SwiftProtobuf.Message, leaderOf range: RangeID,
         deadline: NIODeadline
-    ) async throws(CatalogueClientError) -> Reply {
+    ) async throws(LeaderClientError) -> Reply {
         try await ask(method, request, range, deadline: deadline, isIdempotent: true).0
     }
 
     private func decode<Value: SwiftProtobuf.Message>(
         _ bytes: Data
-    ) throws(CatalogueClientError) -> Value {
+    ) throws(LeaderClientError) -> Value {
         do {
             return try Value(serializedBytes: bytes)
         } catch {
@@ -139,7 +139,7 @@ package final class CatalogueClient: Sendable {
     private func ask<Reply: CatalogueReply>(
         _ method: Method, _ request: some SwiftProtobuf.Message, _ range: RangeID,
         deadline: NIODeadline, isIdempotent: Bool, monitor: LeaderMonitor? = nil
-    ) async throws(CatalogueClientError) -> (Reply, mayHaveRun: Bool) {
+    ) async throws(LeaderClientError) -> (Reply, mayHaveRun: Bool) {
         var search = LeaderSearch(hint: hints[range])
         var mayHaveRun = false
         var reason = "no coordinator is known"
@@ -189,8 +189,8 @@ package final class CatalogueClient: Sendable {
                 mayHaveRun = mayHaveRun || error.mayHaveRun && !isIdempotent
                 reason = "\(error)"
                 if case .remote(let failure) = error, failure.code == .overloaded, !mayHaveRun {
-                    if isFull { throw CatalogueClientError.full }
-                    throw CatalogueClientError.overloaded(failure.text)
+                    if isFull { throw LeaderClientError.full }
+                    throw LeaderClientError.overloaded(failure.text)
                 }
             }
         }
@@ -200,7 +200,7 @@ package final class CatalogueClient: Sendable {
 
     private func pause(
         _ search: inout LeaderSearch, _ deadline: NIODeadline, _ mayHaveRun: Bool, _ reason: String
-    ) async throws(CatalogueClientError) {
+    ) async throws(LeaderClientError) {
         var random = Randomness.system
         let milliseconds = search.roundEnded(using: &random)
         do {
@@ -212,7 +212,7 @@ package final class CatalogueClient: Sendable {
 }
 
 /// Why a request to the catalogue got no result.
-package enum CatalogueClientError: Error, Equatable {
+package enum LeaderClientError: Error, Equatable {
     /// The request was not applied, and will not be. The caller responds with `SlowDown`.
     case unavailable(String)
     /// The request was not applied, because a queue is full. The caller responds with `SlowDown`.
@@ -225,7 +225,7 @@ package enum CatalogueClientError: Error, Equatable {
     case malformed(String)
 }
 
-extension CatalogueClientError: CustomStringConvertible {
+extension LeaderClientError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .unavailable(let reason): "the catalogue is unavailable: \(reason)"

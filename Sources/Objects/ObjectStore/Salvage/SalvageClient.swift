@@ -2,7 +2,7 @@ import Core
 
 /// The cluster calls that ``Salvage`` needs in addition to ``ObjectService``. ``Conversion`` also
 /// uses it to read owner records.
-package protocol SalvageDoor: Sendable {
+package protocol SalvageClient: Sendable {
     /// Returns one page of the ids of the chunks that a node stores, in ascending order.
     func chunks(
         on node: NodeID, after: ChunkID?

@@ -7,13 +7,13 @@ import ObjectStore
 import Synchronization
 import Wire
 
-/// Implements ``ChunkDoor`` over the node protocol. It uses callbacks, so that a small object needs
+/// Implements ``ChunkClient`` over the node protocol. It uses callbacks, so that a small object needs
 /// no task.
-package final class ChunksOverWire: ChunkDoor {
+package final class RemoteChunkClient: ChunkClient {
     private let pool: WirePool
     private let clocks: any Clocks
     private let logger: Logger
-    private let errands = Atomic<Int>(0)
+    private let backgroundRequestCount = Atomic<Int>(0)
     /// A repair waits for the node's repair budget, and is abandoned at its deadline.
     private static let repairDeadline = TimeAmount.minutes(10)
 
@@ -52,17 +52,17 @@ package final class ChunksOverWire: ChunkDoor {
         message.epoch = request.epoch.rawValue
         message.isChecksummed = request.isChecksummed
         if let fragment = request.fragment { message.fragment = fragment.message }
-        let answer = Answer(onReply)
+        let callback = OnceCallback(onReply)
         let stream = pool.open(
             .chunkWrite, to: node, ByteBuffer(message: message),
             deadline: nioDeadline(request.deadline)
         ) { event in
             switch event {
-            case .reply(let bytes): answer.give(ChunkWriteReply(bytes))
-            case .bytes: answer.give(.lost("the node sent bytes where none belong"))
-            case .end: answer.give(.lost("the node ended the call without an answer"))
-            case .failed(.cancelled): answer.give(.cancelled)
-            case .failed(let error): answer.give(ChunkWriteReply(error))
+            case .reply(let bytes): callback.deliver(ChunkWriteReply(bytes))
+            case .bytes: callback.deliver(.lost("the node sent bytes where none belong"))
+            case .end: callback.deliver(.lost("the node ended the call without an answer"))
+            case .failed(.cancelled): callback.deliver(.cancelled)
+            case .failed(let error): callback.deliver(ChunkWriteReply(error))
             }
         }
         return WriteStream(stream: stream)
@@ -78,14 +78,14 @@ package final class ChunksOverWire: ChunkDoor {
         message.blockCount = UInt32(request.blocks.count)
         if let slot = request.slot { message.slot = UInt32(slot) }
         message.verifiesTags = request.verifiesTags
-        let fetch = Fetch(receiver: request.receiver, onDone: onDone)
+        let fetch = RemoteChunkFetch(receiver: request.receiver, onDone: onDone)
         if request.verifiesTags, request.blocks.count > ClusterClientLimits.indirectBlocksMax,
             readsDirectly(), let direct = pool.directReceiver(from: node),
             let transfer = direct.expect({ [self] event in
                 if case .bytes(let bytes) = event {
                     directBytes.add(UInt64(bytes.readableBytes), ordering: .relaxed)
                 }
-                fetch.take(event)
+                fetch.handle(event)
             })
         {
             (message.directSession, message.directTransfer) = (direct.session, transfer)
@@ -96,7 +96,7 @@ package final class ChunksOverWire: ChunkDoor {
             deadline: nioDeadline(request.deadline),
             bodyBytesMax: request.blocks.count * Limits.encryptedBlockBytes,
             lendsBytes: request.receiver != nil
-        ) { fetch.take($0) }
+        ) { fetch.handle($0) }
         fetch.attach(stream)
         return fetch
     }
@@ -105,7 +105,7 @@ package final class ChunksOverWire: ChunkDoor {
         var message = ProtoDeleteChunksRequest()
         message.chunks = chunks.map { Data($0.bytes) }
         let bytes = ByteBuffer(message: message)
-        for node in nodes { errand(.chunkDelete, to: node, bytes) }
+        for node in nodes { sendInBackground(.chunkDelete, to: node, bytes) }
     }
 
     package func report(
@@ -118,23 +118,24 @@ package final class ChunksOverWire: ChunkDoor {
         var message = ProtoPullChunksRequest()
         message.chunks = [Data(chunk.bytes)]
         message.sources = sources.map { Data($0.bytes) }
-        errand(.chunkPull, to: node, ByteBuffer(message: message))
+        sendInBackground(.chunkPull, to: node, ByteBuffer(message: message))
     }
 
     /// Sends a background request whose response is ignored. It is dropped if too many are in
     /// flight.
-    private func errand(_ method: Method, to node: NodeID, _ message: ByteBuffer) {
+    private func sendInBackground(_ method: Method, to node: NodeID, _ message: ByteBuffer) {
         let isRepair = method == .chunkPull
         // Repairs are slow, so they may use only half of the limit; the rest is left to deletions.
-        let limit = ClusterClientLimits.chunkErrandsMax / (isRepair ? 2 : 1)
-        guard errands.add(1, ordering: .relaxed).newValue <= limit else {
-            errands.subtract(1, ordering: .relaxed)
+        let limit = ClusterClientLimits.backgroundRequestsMax / (isRepair ? 2 : 1)
+        guard backgroundRequestCount.add(1, ordering: .relaxed).newValue <= limit else {
+            backgroundRequestCount.subtract(1, ordering: .relaxed)
             return
         }
         let deadline =
-            pool.now + (isRepair ? Self.repairDeadline : ClusterClientLimits.chunkErrandDeadline)
+            pool.now
+            + (isRepair ? Self.repairDeadline : ClusterClientLimits.backgroundRequestTimeout)
         pool.call(method, to: node, message, deadline: deadline) { [self] result in
-            errands.subtract(1, ordering: .relaxed)
+            backgroundRequestCount.subtract(1, ordering: .relaxed)
             guard case .failure(let error) = result else { return }
             logger.debug(
                 "background request to a storage node failed",
@@ -144,14 +145,14 @@ package final class ChunksOverWire: ChunkDoor {
 }
 
 /// Calls the callback with the first reply only, however many events the stream delivers.
-private final class Answer: Sendable {
+private final class OnceCallback: Sendable {
     private let callback: Mutex<(@Sendable (ChunkWriteReply) -> Void)?>
 
     init(_ callback: @escaping @Sendable (ChunkWriteReply) -> Void) {
         self.callback = Mutex(callback)
     }
 
-    func give(_ reply: ChunkWriteReply) {
+    func deliver(_ reply: ChunkWriteReply) {
         let callback = callback.withLock { $0.take() }
         callback?(reply)
     }

@@ -8,22 +8,22 @@ import Placement
 
 /// Sends commands and linearizable queries to the catalogue. An implementation finds the range and
 /// its leader, and retries a command under the same id until the deadline.
-package protocol CatalogueDoor: Sendable {
+package protocol CatalogueClient: Sendable {
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult
+    ) async throws(CatalogueClientError) -> ProtoRangeResult
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult
+    ) async throws(CatalogueClientError) -> ProtoSystemResult
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer
 }
 
-package enum CatalogueDoorError: Error, Hashable, Sendable {
+package enum CatalogueClientError: Error, Hashable, Sendable {
     /// The command was not applied and never will be: no leader, no connection, or overload. It is
     /// safe to retry.
     case unavailable(SlowDownCause)
@@ -33,7 +33,7 @@ package enum CatalogueDoorError: Error, Hashable, Sendable {
 
 /// The gateway's cached view of the cluster, kept current by the watch (a long poll of the system
 /// range).
-package protocol ClusterDoor: Sendable {
+package protocol ClusterStateClient: Sendable {
     /// The latest state. Must be cheap: each operation reads it once or twice.
     var snapshot: ClusterSnapshot { get }
     /// The cached bucket, which may be stale. The bucket's range is authoritative.
@@ -122,7 +122,7 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
 ///
 /// It uses callbacks so that a small object needs no extra task. Each callback is called exactly
 /// once, on any thread, and never from within the call that registers it.
-package protocol ChunkDoor: Sendable {
+package protocol ChunkClient: Sendable {
     /// Starts writing one chunk to one node. The encrypted bytes follow on the returned stream.
     ///
     /// - Parameter onReply: Receives the node's response, or the reason why there is none.
@@ -151,7 +151,7 @@ package protocol ChunkDoor: Sendable {
     var roundTripMilliseconds: [NodeID: Int] { get }
 }
 
-extension ChunkDoor {
+extension ChunkClient {
     package var roundTripMilliseconds: [NodeID: Int] { [:] }
 }
 
@@ -278,6 +278,6 @@ package enum ChunkFetchFailure: Error, Hashable, Sendable, CustomStringConvertib
 
 /// A handle to a fetch in flight.
 package protocol ChunkFetch: Sendable {
-    /// Cancels the fetch. ``ChunkDoor/fetch(_:from:onDone:)`` still calls its callback.
+    /// Cancels the fetch. ``ChunkClient/fetch(_:from:onDone:)`` still calls its callback.
     func cancel()
 }

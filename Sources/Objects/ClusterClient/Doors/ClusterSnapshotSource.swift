@@ -7,7 +7,7 @@ import Synchronization
 
 /// Converts each ``ClusterState`` from the watch into the snapshot of the cluster that object
 /// operations use.
-package final class ClusterByWatch: CatalogueLoadDoor {
+package final class ClusterSnapshotSource: CatalogueLoadClient {
     private struct State: Sendable {
         var snapshot: ClusterSnapshot
         var partitionsRevision: UInt64 = 0
@@ -95,12 +95,12 @@ package final class ClusterByWatch: CatalogueLoadDoor {
                 case .suspect: .suspect
                 case .down, .stopped, .unknown, .UNRECOGNIZED, nil: .down
                 }
-            let takesWrites =
+            let acceptsWrites =
                 node.isMember && liveness.map { !$0.refusesWrites && $0.freeBytes > 0 } ?? false
             health[node.id] = ClusterSnapshot.Health(
-                state: state, acceptsWrites: takesWrites,
+                state: state, acceptsWrites: acceptsWrites,
                 isSameZone: !zone.isEmpty && node.zone == zone, hasLeft: node.membership == .left,
-                isFull: node.isMember && !takesWrites && liveness?.isReported == true
+                isFull: node.isMember && !acceptsWrites && liveness?.isReported == true
                     && liveness?.freeBytes ?? .max < PlacementLimits.refusalBytes)
             health[node.id]?.isLocal = node.address == address
             health[node.id]?.acceptsConversion = liveness?.disk.acceptsConversion ?? false

@@ -6,7 +6,7 @@ import ObjectStore
 import Wire
 
 /// The requests of salvage to storage nodes and range leaders, over the node protocol.
-package struct SalvageOverWire: SalvageDoor {
+package struct RemoteSalvageClient: SalvageClient {
     private struct Refusal: Error, CustomStringConvertible {
         let description: String
     }
@@ -15,7 +15,7 @@ package struct SalvageOverWire: SalvageDoor {
 
     private let pool: WirePool
     private let follower: ClusterFollower
-    private let client: CatalogueClient
+    private let client: LeaderClient
 
     package init(pool: WirePool, follower: ClusterFollower) {
         self.pool = pool
@@ -26,13 +26,14 @@ package struct SalvageOverWire: SalvageDoor {
     package func chunks(
         on node: NodeID, after: ChunkID?
     ) async throws -> (chunks: [ChunkID], isTruncated: Bool) {
-        let reply = try await ask(node, .with { if let after { $0.after = after.data } })
+        let reply = try await requestOwners(node, .with { if let after { $0.after = after.data } })
         return (reply.chunks.compactMap { ChunkID(bytes: $0.chunk) }, reply.isTruncated)
     }
 
     package func owners(of chunks: [ChunkID], on node: NodeID) async throws -> [ChunkID: [UInt8]] {
         var records: [ChunkID: [UInt8]] = [:]
-        for entry in try await ask(node, .with { $0.chunks = chunks.map(\.data) }).chunks {
+        for entry in try await requestOwners(node, .with { $0.chunks = chunks.map(\.data) }).chunks
+        {
             if let chunk = ChunkID(bytes: entry.chunk) { records[chunk] = Array(entry.owner) }
         }
         return records
@@ -56,7 +57,7 @@ package struct SalvageOverWire: SalvageDoor {
         return request.chunks.compactMap { ChunkID(bytes: $0) }
     }
 
-    private func ask(
+    private func requestOwners(
         _ node: NodeID, _ request: ProtoChunkOwnersRequest
     ) async throws -> ProtoChunkOwnersReply {
         let reply = try await pool.call(

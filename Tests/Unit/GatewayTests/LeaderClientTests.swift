@@ -9,7 +9,7 @@ import Testing
 import Wire
 
 /// What commands go through on their way to a range's leader.
-@Suite(.timeLimit(.minutes(2))) struct CatalogueClientTests {
+@Suite(.timeLimit(.minutes(2))) struct LeaderClientTests {
     private static let forgottenBefore: Int64 = 5_000
 
     /// Proposes a command of an older time to a leader whose ledger has forgotten that time.
@@ -54,7 +54,7 @@ import Wire
                 certificates: try StorageStub.certificates(NodeID(high: 0, low: 2), .gateway),
                 group: MultiThreadedEventLoopGroup.singleton, logger: .quiet,
                 cluster: { StorageStub.cluster }, addressOf: { _ in address }))
-        let client = CatalogueClient(pool: pool, clocks: SystemClocks()) { [leader] }
+        let client = LeaderClient(pool: pool, clocks: SystemClocks()) { [leader] }
         let result: ProtoSystemResult = try await client.propose(
             ProtoSystemCommand.with { $0.timeMs = 1_000 }, to: .system,
             deadline: .now() + .seconds(60))

@@ -5,10 +5,10 @@ import NIOCore
 import ObjectStore
 import SwiftProtobuf
 
-/// Implements ``CatalogueDoor`` over the node protocol: finds a bucket's range, and sends the
+/// Implements ``CatalogueClient`` over the node protocol: finds a bucket's range, and sends the
 /// request to its leader.
-package struct CatalogueOverWire: CatalogueDoor {
-    private let client: CatalogueClient
+package struct RemoteCatalogueClient: CatalogueClient {
+    private let client: LeaderClient
     private let follower: ClusterFollower
     private let clocks: any Clocks
 
@@ -20,13 +20,13 @@ package struct CatalogueOverWire: CatalogueDoor {
 
     package func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeResult {
+    ) async throws(CatalogueClientError) -> ProtoRangeResult {
         try await propose(command, to: try range(of: bucket), deadline)
     }
 
     package func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
         let range = try range(of: bucket)
         if case .getObject = query.kind, let local = client.localLookup(of: range),
             let answer = await client.lookUp(query, of: range, by: local)
@@ -35,23 +35,23 @@ package struct CatalogueOverWire: CatalogueDoor {
         }
         let isLongPoll =
             if case .listConsumers(let poll) = query.kind { poll.waitMs > 0 } else { false }
-        return try await ask(query, of: range, deadline, isLongPoll: isLongPoll)
+        return try await sendQuery(query, of: range, deadline, isLongPoll: isLongPoll)
     }
 
     package func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+    ) async throws(CatalogueClientError) -> ProtoSystemResult {
         try await propose(command, to: .system, deadline)
     }
 
     package func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
-        try await ask(query, of: .system, deadline)
+    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+        try await sendQuery(query, of: .system, deadline)
     }
 
     /// A bucket lies in one range as long as ranges do not split within buckets.
-    private func range(of bucket: BucketID) throws(CatalogueDoorError) -> RangeID {
+    private func range(of bucket: BucketID) throws(CatalogueClientError) -> RangeID {
         guard let range = follower.range(of: bucket) else {
             throw .unavailable("the cluster's ranges are not known yet")
         }
@@ -66,29 +66,29 @@ package struct CatalogueOverWire: CatalogueDoor {
 
     private func propose<Result: CatalogueResult>(
         _ command: some CatalogueCommand, to range: RangeID, _ deadline: MonotonicTime
-    ) async throws(CatalogueDoorError) -> Result {
-        do throws(CatalogueClientError) {
+    ) async throws(CatalogueClientError) -> Result {
+        do throws(LeaderClientError) {
             return try await client.propose(command, to: range, deadline: nioDeadline(deadline))
         } catch {
-            throw CatalogueDoorError(error, isCommand: true)
+            throw CatalogueClientError(error, isCommand: true)
         }
     }
 
-    private func ask<Answer: Message>(
+    private func sendQuery<Answer: Message>(
         _ query: some Message, of range: RangeID, _ deadline: MonotonicTime,
         isLongPoll: Bool = false
-    ) async throws(CatalogueDoorError) -> Answer {
-        do throws(CatalogueClientError) {
+    ) async throws(CatalogueClientError) -> Answer {
+        do throws(LeaderClientError) {
             return try await client.query(
                 query, of: range, deadline: nioDeadline(deadline), isLongPoll: isLongPoll)
         } catch {
-            throw CatalogueDoorError(error, isCommand: false)
+            throw CatalogueClientError(error, isCommand: false)
         }
     }
 }
 
-extension CatalogueDoorError {
-    fileprivate init(_ error: CatalogueClientError, isCommand: Bool) {
+extension CatalogueClientError {
+    fileprivate init(_ error: LeaderClientError, isCommand: Bool) {
         switch error {
         case .unavailable(let text), .overloaded(let text): self = .unavailable(.other(text))
         case .full: self = .unavailable(.coordinatorsFull)

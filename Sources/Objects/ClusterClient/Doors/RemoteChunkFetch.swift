@@ -5,11 +5,11 @@ import Synchronization
 import Wire
 
 /// Passes the bytes of one ``ChunkDoor/fetch(_:from:onDone:)`` to its receiver, or collects them.
-final class Fetch: ChunkFetch {
+final class RemoteChunkFetch: ChunkFetch {
     private struct State {
         var onDone: (@Sendable (ChunkFetchReply) -> Void)?
         var pieces: [ByteBuffer] = []
-        var hasHead = false
+        var hasReply = false
         var stream: ClientStream?
         var isCancelled = false
         /// Bytes that came before the stream was attached.
@@ -58,7 +58,7 @@ final class Fetch: ChunkFetch {
     }
 
     /// These events and those of the call come in any order.
-    func take(_ event: DirectEvent) {
+    func handle(_ event: DirectEvent) {
         let isDone = state.withLock { state in
             guard state.onDone != nil else { return false }
             guard case .bytes(let bytes) = event else {
@@ -73,19 +73,19 @@ final class Fetch: ChunkFetch {
         if isDone { finish(nil) }
     }
 
-    func take(_ event: StreamEvent) {
+    func handle(_ event: StreamEvent) {
         switch event {
-        case .reply(let bytes): head(bytes)
-        case .bytes(let bytes): piece(bytes)
+        case .reply(let bytes): handleReply(bytes)
+        case .bytes(let bytes): handleBytes(bytes)
         case .end:
-            let (hasHead, isDirect) = state.withLock { ($0.hasHead, $0.isDirect) }
+            let (hasReply, isDirect) = state.withLock { ($0.hasReply, $0.isDirect) }
             if isDirect { return }
-            finish(hasHead ? nil : .unreachable("the node ended the call without an answer"))
+            finish(hasReply ? nil : .unreachable("the node ended the call without an answer"))
         case .failed(let error): finish(.unreachable("\(error)"))
         }
     }
 
-    private func head(_ bytes: ByteBuffer) {
+    private func handleReply(_ bytes: ByteBuffer) {
         guard let reply = bytes.decoded(as: ProtoReadChunkReply.self)
         else { return finish(.unreachable("the node's answer could not be read")) }
         switch reply.status {
@@ -100,7 +100,7 @@ final class Fetch: ChunkFetch {
 
     private func begin(_ reply: ProtoReadChunkReply) {
         let (direct, isDone) = state.withLock { state in
-            state.hasHead = true
+            state.hasReply = true
             state.isUnchecked = state.isUnchecked || reply.isUnchecked
             state.isDirect = reply.isDirect && state.direct != nil
             return (state.isDirect ? state.direct : nil, state.hasDirectEnded || state.isCancelled)
@@ -110,7 +110,7 @@ final class Fetch: ChunkFetch {
         if isDone { finish(nil) }
     }
 
-    private func piece(_ bytes: ByteBuffer) {
+    private func handleBytes(_ bytes: ByteBuffer) {
         let stream: ClientStream? = state.withLock { state in
             guard state.onDone != nil else { return state.stream }
             // Under the lock, so that no bytes follow the reply.
