@@ -269,14 +269,14 @@ package final class Coordinator: Service {
             consensus: consensus, addresses: base.addresses, clocks: base.clocks,
             told: { [follower] in follower.state })
         let changed = ChangeSignal()
-        let keeper = NodeKeeper(
+        let nodeController = NodeController(
             consensus: consensus, mirror: mirror, changed: changed, clocks: base.clocks,
             logger: base.logger)
         let paced = PacedClocks(base.clocks, mode: configuration.isAllInOne ? .forming : .normal)
         let context = CoordinatorContext(
             me: configuration.me.node, directory: configuration.directory, consensus: consensus,
             mirror: mirror, follower: follower, pool: base.pool, clocks: paced, logger: base.logger)
-        let services = serveRequests(context, proposal, keeper, changed)
+        let services = serveRequests(context, proposal, nodeController, changed)
         let heartbeats = Heartbeats(
             node: .of(configuration), pool: base.pool, follower: follower, logger: base.logger,
             report: { [self] in report(of: services) })
@@ -300,7 +300,7 @@ package final class Coordinator: Service {
         }
         let duties = Duties(
             configuration: configuration, base: base, consensus: consensus, mirror: mirror,
-            keeper: keeper, probes: probes, proposal: proposal, changed: changed,
+            nodeController: nodeController, probes: probes, proposal: proposal, changed: changed,
             leadership: leadership, obstacles: obstacles, backlog: backlog, services: services,
             context: context, lifecycle: lifecycle, paced: paced)
         let stallChecks = configuration.eventLoops.flatMap {
@@ -369,11 +369,13 @@ package final class Coordinator: Service {
     }
 
     private func serveRequests(
-        _ context: CoordinatorContext, _ proposal: FormationProposal, _ keeper: NodeKeeper,
+        _ context: CoordinatorContext, _ proposal: FormationProposal,
+        _ nodeController: NodeController,
         _ changed: ChangeSignal
     ) -> CoordinatorServices {
         let services = CoordinatorServices(
-            context, configuration: configuration, proposal: proposal, keeper: keeper,
+            context, configuration: configuration, proposal: proposal,
+            nodeController: nodeController,
             changed: changed, obstacles: obstacles)
         var routes = formationRoutes
         context.consensus.addRoutes(to: &routes)

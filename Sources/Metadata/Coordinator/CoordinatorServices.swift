@@ -25,7 +25,7 @@ struct CoordinatorServices: Sendable {
 
     init(
         _ context: CoordinatorContext, configuration: Coordinator.Configuration,
-        proposal: FormationProposal, keeper: NodeKeeper, changed: ChangeSignal,
+        proposal: FormationProposal, nodeController: NodeController, changed: ChangeSignal,
         obstacles: MoveObstacles
     ) {
         let consensus = context.consensus
@@ -36,9 +36,9 @@ struct CoordinatorServices: Sendable {
         stalls =
             configuration.eventLoops == nil
             ? nil : StallMonitor(consensus: consensus, logger: logger)
-        heartbeats = HeartbeatService(context, nodes: keeper)
+        heartbeats = HeartbeatService(context, nodes: nodeController)
         upgrade = UpgradeController(
-            consensus: consensus, mirror: mirror, nodes: keeper, client: context.client,
+            consensus: consensus, mirror: mirror, nodes: nodeController, client: context.client,
             newest: configuration.supportedVersions.newest,
             waitMilliseconds: configuration.settings.milliseconds(.data.upgradeFinalizeAfter),
             clocks: clocks,
@@ -46,19 +46,20 @@ struct CoordinatorServices: Sendable {
         rollback = RollbackDetector(
             me: context.me, consensus: consensus, history: consensus, mirror: mirror,
             upgrade: upgrade, pool: context.pool, clocks: clocks, logger: logger)
-        backups = BackupService(context, nodes: keeper)
+        backups = BackupService(context, nodes: nodeController)
         let interval = configuration.settings.milliseconds(.data.fsckInterval)
         census = CensusService(context, intervalMilliseconds: interval)
         witnesses = Witnesses(context: context, checks: ReplicaChecks(context))
         comparison = CatalogueComparison(witnesses, intervalMilliseconds: interval)
         disk = CatalogueDiskReport(context)
-        repairStatus = RepairStatusService(context, nodes: keeper)
+        repairStatus = RepairStatusService(context, nodes: nodeController)
         watch = WatchService(
-            consensus: consensus, mirror: mirror, nodes: keeper, changed: changed, clocks: clocks,
+            consensus: consensus, mirror: mirror, nodes: nodeController, changed: changed,
+            clocks: clocks,
             review: { [rollback] in try await rollback.review($0, against: $1) })
         status = StatusService(
             me: context.me, proposal: proposal, consensus: consensus, mirror: mirror,
-            nodes: keeper, obstacles: obstacles, clocks: clocks)
+            nodes: nodeController, obstacles: obstacles, clocks: clocks)
         sweep = SweepService(
             consensus: consensus, witnesses: witnesses, clocks: clocks, logger: logger,
             ageMilliseconds: configuration.settings.milliseconds(.data.sweepAge))

@@ -14,7 +14,7 @@ struct Duties: Sendable {
     let base: Coordinator.Foundation
     let consensus: any Consensus
     let mirror: SystemMirror
-    let keeper: NodeKeeper
+    let nodeController: NodeController
     let probes: CoordinatorProbes
     let proposal: FormationProposal
     let changed: ChangeSignal
@@ -28,26 +28,26 @@ struct Duties: Sendable {
     let paced: PacedClocks
 
     static let tickPause = Duration.milliseconds(250)
-    /// Must be shorter than the gap between ticks that ``NodeKeeper`` treats as a process pause.
+    /// Must be shorter than the gap between ticks that ``NodeController`` treats as a process pause.
     private static let idleTickPause = Duration.seconds(1)
 
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
         let mover = PartitionMover(
-            consensus: consensus, mirror: mirror, nodes: keeper, obstacles: obstacles,
+            consensus: consensus, mirror: mirror, nodes: nodeController, obstacles: obstacles,
             backlog: backlog, pool: base.pool, clocks: paced, logger: base.logger,
             isStandalone: configuration.isAllInOne && proposal.members.count == 1,
             awaitsDisks: base.awaitsDisks)
-        let voters = VoterKeeper(
+        let voters = VoterController(
             consensus: consensus, mirror: mirror, probes: probes,
             expectedCount: configuration.policy.expectedCount, clocks: base.clocks, paced: paced,
             logger: base.logger)
-        let mirrorKeeper = MirrorKeeper(
-            mirror: mirror, nodes: keeper, changed: changed, leadership: leadership,
+        let mirrorController = MirrorController(
+            mirror: mirror, nodes: nodeController, changed: changed, leadership: leadership,
             clocks: base.clocks, logger: base.logger)
         services.repairStatus.report(on: backlog)
         leadership.onChange.set { [paced] _ in paced.noteChange() }
         let housekeeper = makeHousekeeper()
-        group.addTask { try await mirrorKeeper.run() }
+        group.addTask { try await mirrorController.run() }
         group.addTask { try await tick() }
         group.addTask { try await mover.run() }
         group.addTask { try await voters.run() }
@@ -98,7 +98,7 @@ struct Duties: Sendable {
             } else {
                 try await paced.tick(every: Self.tickPause)
             }
-            await keeper.tick()
+            await nodeController.tick()
             await initialize()
             await adjust(&pace)
         }
@@ -127,7 +127,8 @@ struct Duties: Sendable {
             guard consensus.isLeader(.system) else { return true }
             // A heartbeat counts as late well before its node becomes suspect, so that the idle
             // pace does not delay failure detection.
-            return await !keeper.hasLateHeartbeat && !backlog.isMoving.load(ordering: .relaxed)
+            return await !nodeController.hasLateHeartbeat
+                && !backlog.isMoving.load(ordering: .relaxed)
         }
     }
 
@@ -166,7 +167,7 @@ struct Duties: Sendable {
     }
 }
 
-/// Passes apply and leadership events from the Raft host to `MirrorKeeper`. Events are coalesced:
+/// Passes apply and leadership events from the Raft host to `MirrorController`. Events are coalesced:
 /// one wake-up covers everything that has happened since the last.
 final class LeadershipRelay: ConsensusObserver {
     private struct Pending {

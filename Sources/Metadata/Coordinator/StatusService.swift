@@ -11,7 +11,7 @@ struct StatusService: Sendable {
     let proposal: FormationProposal
     let consensus: any Consensus
     let mirror: SystemMirror
-    let nodes: NodeKeeper
+    let nodes: NodeController
     let obstacles: MoveObstacles
     let clocks: any Clocks
 

@@ -92,12 +92,12 @@ import Wire
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
             told: { ClusterState() })
         try await mirror.refresh()
-        let keeper = NodeKeeper(
+        let controller = NodeController(
             consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
-        await keeper.leads(term: 1)
+        await controller.leads(term: 1)
         for featureVersion in 0...4 as ClosedRange<UInt32> {
-            let reply = try await keeper.heard(
+            let reply = try await controller.heard(
                 .with {
                     $0.node = Self.message(2, featureVersion: featureVersion, role: role.message)
                 },

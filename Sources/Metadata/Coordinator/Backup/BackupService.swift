@@ -5,9 +5,9 @@ import Wire
 struct BackupService: Sendable {
     private let context: CoordinatorContext
     private let snapshots: BackupSnapshots
-    private let nodes: NodeKeeper
+    private let nodes: NodeController
 
-    init(_ context: CoordinatorContext, nodes: NodeKeeper) {
+    init(_ context: CoordinatorContext, nodes: NodeController) {
         self.nodes = nodes
         self.context = context
         snapshots = BackupSnapshots(context)

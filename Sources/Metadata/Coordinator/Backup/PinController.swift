@@ -12,12 +12,12 @@ struct PinController {
     static let pause = Duration.seconds(2)
 
     private let context: CoordinatorContext
-    private let nodes: NodeKeeper
+    private let nodes: NodeController
     private var plan = PinPlan()
 
     private var consensus: any RunningConsensus { context.consensus }
 
-    init(_ context: CoordinatorContext, nodes: NodeKeeper) {
+    init(_ context: CoordinatorContext, nodes: NodeController) {
         self.nodes = nodes
         self.context = context
     }

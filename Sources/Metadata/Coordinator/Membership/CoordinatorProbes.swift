@@ -5,7 +5,7 @@ import NIOCore
 import Synchronization
 import Wire
 
-/// A fast failure detector among coordinators, for `VoterKeeper` and `GroupReadiness`.
+/// A fast failure detector among coordinators, for `VoterController` and `GroupReadiness`.
 ///
 /// Every coordinator probes the others, whether it leads or not. A new leader therefore knows at
 /// once that its predecessor is down, and a standby knows when a voter is missing. Heartbeats would

@@ -2,7 +2,7 @@ import ClusterView
 import Core
 
 /// Decides what happens when a storage node first registers as a disk of a machine with
-/// `DATA_PATHS` (decision 50). `NodeKeeper` carries out the result. Pure.
+/// `DATA_PATHS` (decision 50). `NodeController` carries out the result. Pure.
 enum DiskClaim: Equatable {
     /// The disk is accepted. It replaces these disks, which are down and had the same path, so they
     /// are marked lost at once.

@@ -6,18 +6,18 @@ import Synchronization
 import Wire
 
 /// Serves `cluster.heartbeat`. It refuses clones (a second process with the same node identity) and
-/// passes all other heartbeats to ``NodeKeeper``. From an accepted heartbeat it also records the
+/// passes all other heartbeats to ``NodeController``. From an accepted heartbeat it also records the
 /// node's disk mark (see ``DiskMarks``) and encryption key ids.
 final class HeartbeatService: Sendable {
     private let context: CoordinatorContext
-    private let nodes: NodeKeeper
+    private let nodes: NodeController
     private let processes = Mutex(ProcessLedger())
     private let diskMarks: DiskMarks
     private let encryptionKeys: EncryptionKeyController
 
     private static let pause = Duration.seconds(2)
 
-    init(_ context: CoordinatorContext, nodes: NodeKeeper) {
+    init(_ context: CoordinatorContext, nodes: NodeController) {
         self.context = context
         self.nodes = nodes
         diskMarks = DiskMarks(context)

@@ -56,7 +56,7 @@ enum SystemProposal {
         do {
             let bytes: [UInt8] = try command.serializedBytes()
             let outcome = await consensus.propose(
-                range, bytes, deadline: consensus.commitDeadline(NodeKeeper.proposeDeadline))
+                range, bytes, deadline: consensus.commitDeadline(NodeController.proposeDeadline))
             if case .done(let result) = outcome { return try Result(serializedBytes: result) }
             logger.debug("a proposal did not get through", metadata: ["range": "\(range)"])
         } catch {

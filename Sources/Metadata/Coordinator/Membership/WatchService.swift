@@ -12,7 +12,7 @@ import Wire
 final class WatchService: Sendable {
     let consensus: any RunningConsensus
     let mirror: SystemMirror
-    let nodes: NodeKeeper
+    let nodes: NodeController
     let changed: ChangeSignal
     private let clocks: any Clocks
     /// Checks the caller's mark (the newest catalogue position that it has seen) against the state
@@ -29,7 +29,7 @@ final class WatchService: Sendable {
     private let progressed = ChangeSignal()
 
     init(
-        consensus: any RunningConsensus, mirror: SystemMirror, nodes: NodeKeeper,
+        consensus: any RunningConsensus, mirror: SystemMirror, nodes: NodeController,
         changed: ChangeSignal,
         clocks: any Clocks, review: @escaping Review
     ) {

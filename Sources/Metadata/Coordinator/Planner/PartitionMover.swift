@@ -17,7 +17,7 @@ import Wire
 struct PartitionMover: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
-    let nodes: NodeKeeper
+    let nodes: NodeController
     let obstacles: MoveObstacles
     let backlog: RepairBacklog
     let pool: WirePool

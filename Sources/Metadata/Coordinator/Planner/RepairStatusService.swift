@@ -9,11 +9,11 @@ import Wire
 /// lost.
 final class RepairStatusService: Sendable {
     private let context: CoordinatorContext
-    private let nodes: NodeKeeper
+    private let nodes: NodeController
     /// `nil` until the background jobs that fill it have started.
     private let backlog = Mutex<RepairBacklog?>(nil)
 
-    init(_ context: CoordinatorContext, nodes: NodeKeeper) {
+    init(_ context: CoordinatorContext, nodes: NodeController) {
         self.context = context
         self.nodes = nodes
     }

@@ -38,7 +38,7 @@ extension Duties {
         let watches = StallProbe.ping(
             "watch service", completed: { services.watch.reviewedCount },
             send: { done in
-                Task { await keeper.ping { Task { await services.rollback.ping(done) } } }
+                Task { await nodeController.ping { Task { await services.rollback.ping(done) } } }
             })
         let heartbeats = StallProbe.ping(
             "heartbeat service", range: .system, roundsMax: StallLimits.backgroundRounds,

@@ -13,7 +13,7 @@ import NIOCore
 struct UpgradeController: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
-    let nodes: NodeKeeper
+    let nodes: NodeController
     let client: LeaderClient
     /// The newest version that this binary supports.
     let newest: Int
@@ -122,7 +122,8 @@ struct UpgradeController: Sendable {
         }
         do {
             let result: ProtoRangeResult = try await client.propose(
-                command, to: range, deadline: consensus.commitDeadline(NodeKeeper.proposeDeadline))
+                command, to: range,
+                deadline: consensus.commitDeadline(NodeController.proposeDeadline))
             return result.failure == .none ? nil : result.failure.summary(result.detail)
         } catch {
             return "\(error)"

@@ -119,7 +119,7 @@ final class DiskRun: Sendable {
         try Task.checkCancellation()
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             defer { tasks.cancelAll() }
-            tasks.addTask { await parts.base.certificateKeeper?.run() }
+            tasks.addTask { await parts.base.certificateController?.run() }
             tasks.addTask { try await parts.catchUp.run() }
             tasks.addTask {
                 for await reason in self.departures.stream { parts.node.depart(reason) }

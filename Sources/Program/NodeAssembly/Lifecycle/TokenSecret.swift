@@ -39,7 +39,7 @@ struct TokenSecret: TokenStore {
     /// - Returns: `nil` without `JOIN_TOKEN_SOURCE`.
     static func source(
         _ configuration: NodeConfiguration, _ clouds: CloudClients
-    ) -> CertificateKeeper.TokenSource? {
+    ) -> CertificateController.TokenSource? {
         guard let reference = configuration.tokenStore.source else { return nil }
         return { [role = configuration.role] in
             guard let token = try await read(reference, clouds).flatMap({ JoinToken($0) }) else {

@@ -26,7 +26,7 @@ package struct NodeBase: Sendable {
     let certificates: NodeCertificates
     let enrolment: EnrolmentServer
     /// Obtains the certificate of a node that joins with a token; `nil` if it has CLUSTER_SECRET.
-    let certificateKeeper: CertificateKeeper?
+    let certificateController: CertificateController?
     /// The state that the roles of `NODE_TYPE=all` share; `nil` for a node with its own port.
     let shared: SharedProcess?
 
@@ -76,10 +76,10 @@ package struct NodeBase: Sendable {
         dialling.localNodes = shared?.localNodes
         pool = WirePool(dialling)
         server = WireServer(certificates: certificates, logger: logger, cluster: cluster)
-        certificateKeeper =
+        certificateController =
             configuration.clusterSecrets.isEmpty
-            ? CertificateKeeper(
-                CertificateKeeper.Configuration(
+            ? CertificateController(
+                CertificateController.Configuration(
                     label: configuration.label, token: configuration.joinToken?.value,
                     tokenSource: TokenSecret.source(configuration, host.clouds),
                     file: CredentialFile(path: directory.path(of: "certificate.json"))),
@@ -140,7 +140,7 @@ package struct NodeBase: Sendable {
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             tasks.addTask { await host.run(supervising: supervised) }
             if let disk = checks.disk { tasks.addTask { await disk.run() } }
-            if let certificateKeeper { tasks.addTask { await certificateKeeper.run() } }
+            if let certificateController { tasks.addTask { await certificateController.run() } }
             if let departing = checks.departing {
                 tasks.addTask { await DepartureAssembly.run(host, departing) }
             }

@@ -9,7 +9,7 @@ import Testing
 import Wire
 
 /// Certificate renewal by a node without the cluster secret, over real sockets.
-@Suite(.timeLimit(.minutes(2))) struct CertificateKeeperTests {
+@Suite(.timeLimit(.minutes(2))) struct CertificateControllerTests {
     private static let cluster = ClusterID(high: 1, low: 2)
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     private let clocks = AheadClocks()
@@ -37,12 +37,12 @@ import Wire
         #expect(certificates.isDue)
         let path = FileManager.default.temporaryDirectory.path + "/certificate-\(UUID()).json"
         defer { try? FileManager.default.removeItem(atPath: path) }
-        let keeper = CertificateKeeper(
+        let controller = CertificateController(
             .init(label: "s1", token: nil, file: CredentialFile(path: path)),
             certificates: certificates,
             client: EnrolmentClient(group: MultiThreadedEventLoopGroup.singleton, clocks: clocks),
             addresses: addresses, clocks: clocks, logger: logger, seeds: { ["127.0.0.1:1"] })
-        let running = Task { await keeper.run() }
+        let running = Task { await controller.run() }
         while certificates.isDue { try await Task.sleep(for: .milliseconds(5)) }
         running.cancel()
         await running.value
@@ -73,12 +73,12 @@ import Wire
         let listener = try await door(of: issuer) { asked.add(1, ordering: .relaxed) }
         let path = FileManager.default.temporaryDirectory.path + "/certificate-\(UUID()).json"
         let address = "127.0.0.1:\(listener.port)"
-        let keeper = CertificateKeeper(
+        let controller = CertificateController(
             .init(label: "s1", token: nil, file: CredentialFile(path: path)),
             certificates: certificates,
             client: EnrolmentClient(group: MultiThreadedEventLoopGroup.singleton, clocks: clocks),
             addresses: AddressBook(), clocks: clocks, logger: logger, seeds: { [address] })
-        let running = Task { await keeper.run() }
+        let running = Task { await controller.run() }
         // The second request shows that the first response has been processed.
         while asked.load(ordering: .relaxed) < 2 { try await Task.sleep(for: .milliseconds(5)) }
         running.cancel()

@@ -7,9 +7,9 @@ import Wire
 
 @testable import Coordinator
 
-@Suite struct NodeKeeperTests {
+@Suite struct NodeControllerTests {
     private let consensus = FakeConsensus()
-    private let keeper: NodeKeeper
+    private let controller: NodeController
 
     init() async throws {
         consensus.content.withLock { $0.changes.settings.replicationFactor = 3 }
@@ -17,7 +17,7 @@ import Wire
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
             told: { ClusterState() })
         try await mirror.refresh()
-        keeper = NodeKeeper(
+        controller = NodeController(
             consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
@@ -34,14 +34,14 @@ import Wire
     /// term, it would cancel moves and begin others.
     @Test func `liveness data from an earlier term as leader is not used`() async {
         set(term: 3, isLeader: true)
-        await keeper.leads(term: 3)
-        #expect(await keeper.currentEntries != nil)
+        await controller.leads(term: 3)
+        #expect(await controller.currentEntries != nil)
         set(term: 4, isLeader: false)
-        #expect(await keeper.currentEntries == nil)
+        #expect(await controller.currentEntries == nil)
         set(term: 5, isLeader: true)
-        #expect(await keeper.currentEntries == nil)
-        await keeper.leads(term: 5)
-        #expect(await keeper.currentEntries != nil)
+        #expect(await controller.currentEntries == nil)
+        await controller.leads(term: 5)
+        #expect(await controller.currentEntries != nil)
     }
 
     @Test func `a starting leader accepts a heartbeat only if it keeps the report`() async throws {
@@ -50,10 +50,10 @@ import Wire
             ($0.node.id, $0.node.role, $0.freeBytes) = (peer.node.data, .storage, 7)
         }
         set(term: 3, isLeader: true)
-        #expect(try await keeper.heard(heartbeat, from: peer).status == .notLeader)
-        await keeper.leads(term: 3)
-        #expect(try await keeper.heard(heartbeat, from: peer).status == .done)
-        #expect(await keeper.currentEntries?[peer.node]?.report.freeBytes == 7)
+        #expect(try await controller.heard(heartbeat, from: peer).status == .notLeader)
+        await controller.leads(term: 3)
+        #expect(try await controller.heard(heartbeat, from: peer).status == .done)
+        #expect(await controller.currentEntries?[peer.node]?.report.freeBytes == 7)
     }
 
     /// A leader that stops sends its shutdown notice to a successor that has only just been
@@ -67,11 +67,11 @@ import Wire
             $0.node.role = .coordinator
             $0.isLeaving = true
         }
-        await keeper.leads(term: 1)
+        await controller.leads(term: 1)
         set(term: 3, isLeader: true)
-        #expect(try await keeper.heard(goodbye, from: peer).status == .notLeader)
-        await keeper.leads(term: 3)
-        #expect(try await keeper.heard(goodbye, from: peer).status == .done)
-        #expect(await keeper.currentEntries?[peer.node]?.state == .stopped)
+        #expect(try await controller.heard(goodbye, from: peer).status == .notLeader)
+        await controller.leads(term: 3)
+        #expect(try await controller.heard(goodbye, from: peer).status == .done)
+        #expect(await controller.currentEntries?[peer.node]?.state == .stopped)
     }
 }

@@ -8,7 +8,7 @@ import Wire
 /// Obtains the certificate of a node without `CLUSTER_SECRET`, and renews it after half of its
 /// lifetime. The node authenticates with its current certificate, or with its join token. It runs
 /// until cancelled, and retries after failures.
-package struct CertificateKeeper: Sendable {
+package struct CertificateController: Sendable {
     package typealias TokenSource = @Sendable () async throws -> JoinToken
 
     package struct Configuration: Sendable {

@@ -5,7 +5,7 @@ import NIOCore
 
 /// Carries out the Raft membership changes that ``VoterPlan`` chooses, in each group that this node
 /// leads. Its loop also drives the probes of the other coordinators.
-struct VoterKeeper: Sendable {
+struct VoterController: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let probes: CoordinatorProbes

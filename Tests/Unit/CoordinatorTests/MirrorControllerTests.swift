@@ -6,7 +6,7 @@ import Testing
 
 @testable import Coordinator
 
-@Suite(.timeLimit(.minutes(1))) struct MirrorKeeperTests {
+@Suite(.timeLimit(.minutes(1))) struct MirrorControllerTests {
     private let consensus = FakeConsensus()
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
@@ -19,11 +19,11 @@ import Testing
             told: { [told] in told })
     }
 
-    private func keeper(of mirror: SystemMirror) -> MirrorKeeper {
+    private func controller(of mirror: SystemMirror) -> MirrorController {
         let changed = ChangeSignal()
-        return MirrorKeeper(
+        return MirrorController(
             mirror: mirror,
-            nodes: NodeKeeper(
+            nodes: NodeController(
                 consensus: consensus, mirror: mirror, changed: changed, clocks: SystemClocks(),
                 logger: logger),
             changed: changed, leadership: LeadershipRelay(), clocks: SystemClocks(),
@@ -38,8 +38,8 @@ import Testing
             $0.failureCount = 2
         }
         let mirror = mirror(told: 0)
-        let keeper = keeper(of: mirror)
-        let running = Task { try await keeper.run() }
+        let mirrorController = controller(of: mirror)
+        let running = Task { try await mirrorController.run() }
         while mirror.state.revision < 7 { try await Task.sleep(for: .milliseconds(1)) }
         running.cancel()
         _ = await running.result

@@ -2,11 +2,11 @@ import Core
 import Logging
 
 /// Refreshes the ``SystemMirror`` whenever the local replica of the system range applies entries,
-/// and wakes the waiting watches. It also notifies ``NodeKeeper`` when this node becomes the
+/// and wakes the waiting watches. It also notifies ``NodeController`` when this node becomes the
 /// leader.
-struct MirrorKeeper: Sendable {
+struct MirrorController: Sendable {
     let mirror: SystemMirror
-    let nodes: NodeKeeper
+    let nodes: NodeController
     let changed: ChangeSignal
     let leadership: LeadershipRelay
     let clocks: any Clocks

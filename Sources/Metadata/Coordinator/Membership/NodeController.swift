@@ -14,7 +14,7 @@ import Wire
 /// the cluster rebuild its copies elsewhere.
 ///
 /// It acts only on the system range's leader. Liveness is kept in memory and reset in each term.
-actor NodeKeeper {
+actor NodeController {
     private let consensus: any Consensus
     private let mirror: SystemMirror
     private let clocks: any Clocks
