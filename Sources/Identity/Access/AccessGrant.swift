@@ -6,7 +6,7 @@ import Synchronization
 /// while it is in flight, so they are checked again as its bytes are transferred.
 package final class AccessGrant: Sendable {
     /// One action on one bucket or key.
-    package struct Question: Sendable {
+    package struct AccessRequest: Sendable {
         package var action: PolicyAction
         /// `nil` for an action on the requester's own account.
         var bucket: BucketAccess?
@@ -43,7 +43,7 @@ package final class AccessGrant: Sendable {
         var authorizer: Authorizer
         /// The permissions granted. At most two for each key of a DeleteObjects, which may be
         /// authorized twice.
-        var allowed: [Question] = []
+        var allowed: [AccessRequest] = []
         var outcome: Outcome?
         var hasCheckedObject = false
     }
@@ -78,35 +78,40 @@ package final class AccessGrant: Sendable {
     /// Evaluates the policies without recording the decision.
     ///
     /// - Returns: `nil` if the decision depends on an object that has not been read yet.
-    package func decide(_ question: Question) throws(S3Error) -> AccessDecision? {
+    package func decide(_ accessRequest: AccessRequest) throws(S3Error) -> AccessDecision? {
         var authorizer = authorizer
-        if let decision = authorizer.overridingDecision(for: question.action) { return decision }
-        authorizer.context.resourceOwner = question.bucket?.owner ?? identity?.user
-        authorizer.context.overrides = question.overrides
-        if let tags = question.tags { authorizer.context.requestTags = tags }
+        if let decision = authorizer.overridingDecision(for: accessRequest.action) {
+            return decision
+        }
+        authorizer.context.resourceOwner = accessRequest.bucket?.owner ?? identity?.user
+        authorizer.context.overrides = accessRequest.overrides
+        if let tags = accessRequest.tags { authorizer.context.requestTags = tags }
         return authorizer.decide(
-            question.action, on: question.resource, in: try question.bucket.map(BucketRules.init),
-            object: question.object)
+            accessRequest.action, on: accessRequest.resource,
+            in: try accessRequest.bucket.map(BucketRules.init),
+            object: accessRequest.object)
     }
 
     /// - Throws: `AccessDenied`.
-    package func require(_ question: Question) throws(S3Error) {
-        try enforce(try decide(question) ?? .noGrant, on: question)
+    package func require(_ accessRequest: AccessRequest) throws(S3Error) {
+        try enforce(try decide(accessRequest) ?? .noGrant, on: accessRequest)
     }
 
     /// Records the decision. A granted permission is rechecked by every later ``check()``.
     ///
     /// - Throws: `AccessDenied`.
-    package func enforce(_ decision: AccessDecision, on question: Question) throws(S3Error) {
-        record(decision, on: question)
-        guard decision.isAllowed else { throw decision.error(for: question.action) }
+    package func enforce(_ decision: AccessDecision, on accessRequest: AccessRequest)
+        throws(S3Error)
+    {
+        record(decision, on: accessRequest)
+        guard decision.isAllowed else { throw decision.error(for: accessRequest.action) }
     }
 
-    package func record(_ decision: AccessDecision, on question: Question) {
+    package func record(_ decision: AccessDecision, on accessRequest: AccessRequest) {
         state.withLock { state in
-            if decision.isAllowed { state.allowed.append(question) }
+            if decision.isAllowed { state.allowed.append(accessRequest) }
             if state.outcome == nil || !decision.isAllowed {
-                state.outcome = Outcome(action: question.action, decision: decision)
+                state.outcome = Outcome(action: accessRequest.action, decision: decision)
             }
         }
     }
@@ -114,34 +119,35 @@ package final class AccessGrant: Sendable {
     /// Whether the requester may learn that the key does not exist: only if it could list it.
     package func mayList(_ key: [UInt8], in bucket: BucketAccess) throws(S3Error) -> AccessDecision
     {
-        var question = Question(.listBucket, on: bucket)
-        question.overrides = [.prefix: String(decoding: key, as: UTF8.self)]
-        return try decide(question) ?? .noGrant
+        var accessRequest = AccessRequest(.listBucket, on: bucket)
+        accessRequest.overrides = [.prefix: String(decoding: key, as: UTF8.self)]
+        return try decide(accessRequest) ?? .noGrant
     }
 
     /// Whether the requester may also do this to the object that it has been allowed to read.
-    package func mayAlso(_ action: PolicyAction) -> Bool {
-        guard var question = state.withLock({ $0.allowed.first }) else { return false }
-        question.action = question.overrides[.versionID] == nil ? action : action.withVersion
-        return (try? decide(question))?.isAllowed == true
+    package func alsoAllows(_ action: PolicyAction) -> Bool {
+        guard var accessRequest = state.withLock({ $0.allowed.first }) else { return false }
+        accessRequest.action =
+            accessRequest.overrides[.versionID] == nil ? action : action.withVersion
+        return (try? decide(accessRequest))?.isAllowed == true
     }
 
     /// Records the permission if it is given. A denial does not end the request.
-    package func allows(_ question: Question) throws(S3Error) -> Bool {
-        guard let decision = try decide(question), decision.isAllowed else { return false }
-        record(decision, on: question)
+    package func allows(_ accessRequest: AccessRequest) throws(S3Error) -> Bool {
+        guard let decision = try decide(accessRequest), decision.isAllowed else { return false }
+        record(decision, on: accessRequest)
         return true
     }
 
     /// Returns the check that the object store runs on the object head that it is about to use.
     ///
     /// - Parameters:
-    ///   - open: The permissions that could not be decided without the object.
+    ///   - undecided: The permissions that could not be decided without the object.
     ///   - revealsAbsence: Whether a missing key is reported even without `s3:ListBucket`.
     ///   - ifTagged: The permissions needed only if the object has tags, which a copy inherits.
     package func objectCheck(
-        _ open: [Question], key: [UInt8], in bucket: BucketAccess, revealsAbsence: Bool,
-        ifTagged: [Question]
+        _ undecided: [AccessRequest], key: [UInt8], in bucket: BucketAccess, revealsAbsence: Bool,
+        ifTagged: [AccessRequest]
     ) -> ObjectAuthorizer {
         { [self] object in
             state.withLock { state in
@@ -154,15 +160,15 @@ package final class AccessGrant: Sendable {
             // The documents were parsed for the first decision, so any error here is a denial.
             do throws(S3Error) {
                 if let object {
-                    for var question in open {
-                        question.object = ObjectFacts(object)
-                        try require(question)
+                    for var accessRequest in undecided {
+                        accessRequest.object = ObjectFacts(object)
+                        try require(accessRequest)
                     }
                     if object.tagCount > 0 { try require(ifTagged, copying: ObjectFacts(object)) }
-                } else if !revealsAbsence, !open.isEmpty || !isMinIOUser {
+                } else if !revealsAbsence, !undecided.isEmpty || !isMinIOUser {
                     let decision = try mayList(key, in: bucket)
                     if !decision.isAllowed {
-                        try enforce(decision, on: Question(.listBucket, on: bucket))
+                        try enforce(decision, on: AccessRequest(.listBucket, on: bucket))
                     }
                 }
                 return true
@@ -177,17 +183,19 @@ package final class AccessGrant: Sendable {
     }
 
     /// The copy's conditions see the source's tags as those that the request sets.
-    private func require(_ questions: [Question], copying source: ObjectFacts) throws(S3Error) {
-        for var question in questions {
+    private func require(_ accessRequests: [AccessRequest], copying source: ObjectFacts)
+        throws(S3Error)
+    {
+        for var accessRequest in accessRequests {
             guard case .stored(_, let tags?) = source else {
-                return try enforce(.noGrant, on: question)
+                return try enforce(.noGrant, on: accessRequest)
             }
-            if question.object == .unknown {
-                question.object = source
+            if accessRequest.object == .unknown {
+                accessRequest.object = source
             } else {
-                question.tags = tags
+                accessRequest.tags = tags
             }
-            try require(question)
+            try require(accessRequest)
         }
     }
 
@@ -203,21 +211,21 @@ package final class AccessGrant: Sendable {
         guard hasNewRights || blocks != didBlock || allowed.contains(where: isOutdated) else {
             return
         }
-        var renewed: [Question] = []
-        for var question in allowed {
-            if isOutdated(question), let known = question.bucket,
+        var renewed: [AccessRequest] = []
+        for var accessRequest in allowed {
+            if isOutdated(accessRequest), let known = accessRequest.bucket,
                 let current = try await gate.access.bucket(named: known.info.name),
                 current.info.id == known.info.id
             {
-                question.bucket = current
+                accessRequest.bucket = current
             }
-            renewed.append(question)
+            renewed.append(accessRequest)
         }
         state.withLock { [renewed] in
             $0.authorizer.blocksPublicAccess = blocks
             $0.allowed = renewed
         }
-        for question in renewed { try confirm(question) }
+        for accessRequest in renewed { try confirm(accessRequest) }
     }
 
     /// - Returns: Whether the policies of the IAM principal may have changed.
@@ -242,24 +250,24 @@ package final class AccessGrant: Sendable {
     /// Rechecks the granted permissions against the bucket settings that a change is about to
     /// replace.
     package func check(against current: BucketAccess) throws(S3Error) {
-        for var question in state.withLock({ $0.allowed }) {
-            question.bucket = current
-            try confirm(question)
+        for var accessRequest in state.withLock({ $0.allowed }) {
+            accessRequest.bucket = current
+            try confirm(accessRequest)
         }
     }
 
-    private func confirm(_ question: Question) throws(S3Error) {
-        let decision = try decide(question) ?? .noGrant
-        if !decision.isAllowed { try enforce(decision, on: question) }
+    private func confirm(_ accessRequest: AccessRequest) throws(S3Error) {
+        let decision = try decide(accessRequest) ?? .noGrant
+        if !decision.isAllowed { try enforce(decision, on: accessRequest) }
     }
 
-    private func isOutdated(_ question: Question) -> Bool {
-        guard let bucket = question.bucket else { return false }
+    private func isOutdated(_ accessRequest: AccessRequest) -> Bool {
+        guard let bucket = accessRequest.bucket else { return false }
         return gate.access.watchedRevision(of: bucket.info) ?? 0 > bucket.revision
     }
 }
 
-extension AccessGrant.Question {
+extension AccessGrant.AccessRequest {
     package init(_ action: PolicyAction, on bucket: BucketAccess) {
         self.init(action: action, bucket: bucket, resource: .init(bucket: bucket.info.name))
     }

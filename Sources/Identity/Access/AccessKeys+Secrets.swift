@@ -8,7 +8,7 @@ import S3
 extension AccessKeys {
     package func encrypt(_ secret: String, context: String) throws(S3Error) -> Data {
         let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
-        guard let encrypted = seal(secret: secret, id: context, nonce: nonce) else {
+        guard let encrypted = encrypt(secret: secret, id: context, nonce: nonce) else {
             throw S3Error(
                 .serviceUnavailable, "The gateway has no key to encrypt secrets with yet.")
         }
@@ -18,12 +18,13 @@ extension AccessKeys {
     /// - Returns: `nil` if it is empty, or if no cluster secret of this gateway decrypts it.
     package func decrypt(_ encrypted: Data, context: String) -> String? {
         Self.secret(
-            of: .with { ($0.id, $0.encryptedSecret) = (context, encrypted) }, by: sealKeys())
+            of: .with { ($0.id, $0.encryptedSecret) = (context, encrypted) },
+            by: secretEncryptionKeys())
     }
 
     /// Whether the current cluster secret decrypts it.
     package func isCurrent(_ encrypted: Data, context: String) -> Bool {
         let key = ProtoAccessKey.with { ($0.id, $0.encryptedSecret) = (context, encrypted) }
-        return Self.secret(of: key, by: sealKeys().prefix(1)) != nil
+        return Self.secret(of: key, by: secretEncryptionKeys().prefix(1)) != nil
     }
 }

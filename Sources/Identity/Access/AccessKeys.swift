@@ -35,7 +35,7 @@ package final class AccessKeys: Sendable {
 
     private struct State {
         var entries: [String: Entry] = [:]
-        var sealed: [String: ProtoAccessKey] = [:]
+        var stored: [String: ProtoAccessKey] = [:]
         var uses: [String: LastUse] = [:]
         var users: [String: ProtoUser] = [:]
 
@@ -46,20 +46,21 @@ package final class AccessKeys: Sendable {
     }
 
     private let root: (id: String, entry: Entry)?
-    package let sealKeys: @Sendable () -> [[UInt8]]
+    package let secretEncryptionKeys: @Sendable () -> [[UInt8]]
     private let state = Mutex(State())
 
     /// - Parameters:
     ///   - root: The root key, if there is one.
-    ///   - sealKeys: The keys that encrypt secrets, the current one first (`AccessKeyEncryption`). A node
+    ///   - secretEncryptionKeys: The keys that encrypt secrets, the current one first (`AccessKeyEncryption`). A node
     ///     that joins by a token gets them with its certificate, and changed ones with the next.
     package init(
-        root: (id: String, secret: String)?, sealKeys: @escaping @Sendable () -> [[UInt8]]
+        root: (id: String, secret: String)?,
+        secretEncryptionKeys: @escaping @Sendable () -> [[UInt8]]
     ) {
         self.root = root.map {
             ($0.id, Entry(secret: $0.secret, isEnabled: true, isRoot: true))
         }
-        self.sealKeys = sealKeys
+        self.secretEncryptionKeys = secretEncryptionKeys
     }
 
     package func entry(_ id: String) -> Entry? {
@@ -67,7 +68,7 @@ package final class AccessKeys: Sendable {
         if let entry = state.withLock({ $0.entries[id] }) { return entry }
         // Retry a secret that could not be decrypted on arrival: its encryption key may be new.
         let state = state.withLock { $0 }
-        return state.sealed[id].flatMap { unsealed($0, in: state) }
+        return state.stored[id].flatMap { decryptedEntry($0, in: state) }
     }
 
     /// It rises when the account is disabled; `nil` while that is disabled or deleted.
@@ -81,9 +82,9 @@ package final class AccessKeys: Sendable {
     /// For the status: enabled keys whose secrets this gateway cannot decrypt.
     package var problem: String? {
         let state = state.withLock { $0 }
-        guard state.entries.count < state.sealed.count else { return nil }
-        let known = sealKeys()
-        let unreadable = state.sealed.values.first {
+        guard state.entries.count < state.stored.count else { return nil }
+        let known = secretEncryptionKeys()
+        let unreadable = state.stored.values.first {
             $0.isEnabled && state.entries[$0.id] == nil && Self.secret(of: $0, by: known) == nil
         }
         return unreadable.map {
@@ -103,22 +104,22 @@ package final class AccessKeys: Sendable {
     /// cluster's state, so unchanged keys are not decrypted again.
     package func update(_ keys: [String: ProtoAccessKey], users: [String: ProtoUser] = [:]) {
         let old = state.withLock { $0 }
-        if old.sealed == keys, old.users == users { return }
-        var new = State(entries: [:], sealed: keys, users: users)
+        if old.stored == keys, old.users == users { return }
+        var new = State(entries: [:], stored: keys, users: users)
         for (id, key) in keys.prefix(AccessLimits.accessKeysMax) {
             new.uses[id] = old.uses[id] ?? LastUse()
             let isSame =
-                old.sealed[id] == key && old.users[key.user] == new.users[key.user]
-            let entry = isSame ? old.entries[id] : unsealed(key, in: new)
+                old.stored[id] == key && old.users[key.user] == new.users[key.user]
+            let entry = isSame ? old.entries[id] : decryptedEntry(key, in: new)
             new.entries[id] = entry
         }
         state.withLock { [new] in $0 = new }
     }
 
-    private func unsealed(_ key: ProtoAccessKey, in state: State) -> Entry? {
+    private func decryptedEntry(_ key: ProtoAccessKey, in state: State) -> Entry? {
         let isUserEnabled = state.isUserEnabled(of: key)
         let userGeneration = state.users[key.user]?.sessionGeneration ?? 0
-        return Self.secret(of: key, by: sealKeys()).map {
+        return Self.secret(of: key, by: secretEncryptionKeys()).map {
             Entry(
                 secret: $0, isEnabled: key.isEnabled && isUserEnabled, isRoot: false,
                 expiresMilliseconds: key.expiresMs, lastUse: state.uses[key.id],
@@ -133,8 +134,8 @@ package final class AccessKeys: Sendable {
 
     /// - Parameter nonce: 12 random bytes.
     /// - Returns: `nil` until the encryption keys are known.
-    package func seal(secret: String, id: String, nonce: [UInt8]) -> Data? {
-        guard let key = sealKeys().first else { return nil }
+    package func encrypt(secret: String, id: String, nonce: [UInt8]) -> Data? {
+        guard let key = secretEncryptionKeys().first else { return nil }
         var cipher = BlockCipher(key: key)
         let encrypted = cipher.encrypt(
             Array(secret.utf8), nonce: nonce, authenticating: Array(id.utf8))
@@ -145,14 +146,14 @@ package final class AccessKeys: Sendable {
     ///
     /// - Returns: Those keys, and the ids of the keys that no cluster secret decrypts.
     package func resealed() -> (keys: [ProtoAccessKey], unreadable: [String]) {
-        let known = sealKeys()
+        let known = secretEncryptionKeys()
         var resealed: [ProtoAccessKey] = []
         var unreadable: [String] = []
-        for var key in state.withLock({ $0.sealed }).values {
+        for var key in state.withLock({ $0.stored }).values {
             if Self.secret(of: key, by: known.prefix(1)) != nil { continue }
             let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
             if let secret = Self.secret(of: key, by: known.dropFirst()),
-                let encrypted = seal(secret: secret, id: key.id, nonce: nonce)
+                let encrypted = encrypt(secret: secret, id: key.id, nonce: nonce)
             {
                 key.encryptedSecret = encrypted
                 resealed.append(key)
@@ -164,11 +165,11 @@ package final class AccessKeys: Sendable {
     }
 
     static func secret(
-        of key: ProtoAccessKey, by sealKeys: some Sequence<[UInt8]>
+        of key: ProtoAccessKey, by secretEncryptionKeys: some Sequence<[UInt8]>
     ) -> String? {
         let bytes = Array(key.encryptedSecret)
         guard bytes.count > BlockCipher.nonceBytes + BlockCipher.tagBytes else { return nil }
-        for secretEncryptionKey in sealKeys {
+        for secretEncryptionKey in secretEncryptionKeys {
             var cipher = BlockCipher(key: secretEncryptionKey)
             let plain = cipher.decrypt(
                 Array(bytes[BlockCipher.nonceBytes...]),

@@ -272,7 +272,7 @@ package final class AccessStore: Sendable {
         _ bucket: BucketAccess, plan: (BucketAccess) async throws -> DocumentChange
     ) async throws {
         try await require("Changing a bucket's access settings")
-        let gone = S3Error(.noSuchBucket, details: [("BucketName", bucket.info.name)])
+        let noSuchBucket = S3Error(.noSuchBucket, details: [("BucketName", bucket.info.name)])
         var bucket = bucket
         var conflict: UInt64?
         for attempt in 0..<AccessLimits.documentChangeAttemptsMax {
@@ -283,7 +283,7 @@ package final class AccessStore: Sendable {
             }
             let command = change.command(on: bucket)
             let result = try await loader.system.result(of: .changeBucketDocuments(command))
-            if result.failure == .noSuchBucket { throw gone }
+            if result.failure == .noSuchBucket { throw noSuchBucket }
             guard result.failure == .preconditionFailed else {
                 try AdminCatalogue.check(result.failure, result.detail)
                 return try await barrier(result.revision)
@@ -292,7 +292,7 @@ package final class AccessStore: Sendable {
             let pause = Int.random(in: 0...attempt * AccessLimits.documentChangePauseMilliseconds)
             try await loader.system.clocks.sleep(for: .milliseconds(pause))
             guard let current = try await loader.documents(ofBucket: command.bucket) else {
-                throw gone
+                throw noSuchBucket
             }
             bucket = current.value
         }

@@ -23,14 +23,14 @@ struct DocumentLoader: Sendable {
     let unreadableDocuments = UnreadableDocuments()
 
     func bucket(named name: String) async throws(S3Error) -> ProtoBucket? {
-        try await ask(.getBucket(.with { $0.name = name }), absence: .noSuchBucket)?.bucket
+        try await runQuery(.getBucket(.with { $0.name = name }), absence: .noSuchBucket)?.bucket
     }
 
     func documents(
         ofBucket id: UInt64
     ) async throws(S3Error) -> DocumentCache<UInt64, BucketAccess>.Loaded? {
         let query = ProtoGetDocuments.with { $0.bucket = id }
-        guard let list = try await ask(.getDocuments(query), absence: .noSuchBucket)?.documents
+        guard let list = try await runQuery(.getDocuments(query), absence: .noSuchBucket)?.documents
         else { return nil }
         let documents = BucketDocuments(of: list.bucket.name, list.documents) { kind, error in
             unreadableDocuments.add(kind, of: .bucket(list.bucket.name), at: Self.version(list))
@@ -47,7 +47,9 @@ struct DocumentLoader: Sendable {
         ofKey id: String, user: IAMEntity?
     ) async throws(S3Error) -> DocumentCache<String, KeyPolicy>.Loaded? {
         let query = ProtoGetDocuments.with { $0.accessKey = id }
-        guard let list = try await ask(.getDocuments(query), absence: .noSuchAccessKey)?.documents
+        guard
+            let list = try await runQuery(.getDocuments(query), absence: .noSuchAccessKey)?
+                .documents
         else { return nil }
         // A missing document is empty, and so does not parse.
         let text = Array(list.documents.first { $0.kind == .policy }?.content ?? .init())
@@ -69,7 +71,8 @@ struct DocumentLoader: Sendable {
         var update = IAMDirectoryUpdate(from: base)
         for _ in 0..<AccessLimits.iamPagesMax {
             let query = ProtoGetIAMChanges.with { $0.since = update.since }
-            guard let page = try await ask(.getIamChanges(query), absence: nil)?.iamChanges else {
+            guard let page = try await runQuery(.getIamChanges(query), absence: nil)?.iamChanges
+            else {
                 break
             }
             if let directory = update.add(page) { return directory }
@@ -85,7 +88,7 @@ struct DocumentLoader: Sendable {
         }
     }
 
-    private func ask(
+    private func runQuery(
         _ query: ProtoSystemQuery.OneOf_Kind, absence: ProtoCatalogueFailure?
     ) async throws(S3Error) -> ProtoSystemAnswer? {
         let reason: String

@@ -32,14 +32,14 @@ final class SessionCache: Sendable {
     ) throws(S3Error) -> (Entry, AccessKeys.Entry?) {
         if let entry = state.withLock({ $0.entries[text] }), entry.accessKey == accessKey,
             case let parent = keys.entry(entry.parentKey), parent?.secret == entry.parentSecret,
-            entry.clusterKey.map({ keys.sealKeys().contains($0) }) != false
+            entry.clusterKey.map({ keys.secretEncryptionKeys().contains($0) }) != false
         {
             return (entry, parent)
         }
         let (entry, parent): (Entry, AccessKeys.Entry?)
         if let token = SessionToken(text), token.accessKey == accessKey {
             let key = try Self.parent(token.parentKey, of: accessKey, in: keys)
-            (entry, parent) = (try Self.open(token, parentSecret: key.secret), key)
+            (entry, parent) = (try Self.decrypt(token, parentSecret: key.secret), key)
         } else if let token = RoleToken(text), token.accessKey == accessKey {
             (entry, parent) = try Self.decrypt(token, with: keys)
         } else {
@@ -68,7 +68,7 @@ final class SessionCache: Sendable {
     private static func decrypt(
         _ token: RoleToken, with keys: AccessKeys
     ) throws(S3Error) -> (Entry, AccessKeys.Entry?) {
-        for clusterKey in keys.sealKeys() {
+        for clusterKey in keys.secretEncryptionKeys() {
             guard let role = token.decrypt(clusterKey: clusterKey) else { continue }
             let source =
                 role.sourceKey.isEmpty
@@ -99,7 +99,9 @@ final class SessionCache: Sendable {
         }
     }
 
-    private static func open(_ token: SessionToken, parentSecret: String) throws(S3Error) -> Entry {
+    private static func decrypt(_ token: SessionToken, parentSecret: String) throws(S3Error)
+        -> Entry
+    {
         guard let content = token.decrypt(parentSecret: parentSecret) else {
             throw S3Error(.invalidToken)
         }

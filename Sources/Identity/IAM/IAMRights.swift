@@ -52,8 +52,8 @@ extension IAMDirectory {
         switch subject {
         case .user(_, let id):
             guard let user = documents.account[id: id], user.kind == .user else { return nil }
-            documents.add(holder: id)
-            for group in user.groups { documents.add(holder: group) }
+            documents.add(policyOwner: id)
+            for group in user.groups { documents.add(policyOwner: group) }
             return IAMPrincipal(.user, user)
         case .session(let session): return principal(of: session, adding: &documents)
         }
@@ -77,7 +77,7 @@ extension IAMDirectory {
                 id: "\(provider.id):\(session.subject)", name: session.name, path: "/")
         } else {
             guard let role = documents.account[id: session.role] else { return nil }
-            documents.add(holder: role.id)
+            documents.add(policyOwner: role.id)
             principal = IAMPrincipal(.role, role)
         }
         principal.sessionName = session.name
@@ -110,13 +110,13 @@ private struct PolicyDocuments {
     init(account: IAMAccount) { self.account = account }
 
     /// - Parameter id: Of a user, a group or a role.
-    mutating func add(holder id: String) {
-        guard let holder = account[id: id], seen.insert(id).inserted else { return }
-        let origin = "\(holder.kind.arnType) \(holder.name)"
-        for policy in holder.inlinePolicies {
+    mutating func add(policyOwner id: String) {
+        guard let policyOwner = account[id: id], seen.insert(id).inserted else { return }
+        let origin = "\(policyOwner.kind.arnType) \(policyOwner.name)"
+        for policy in policyOwner.inlinePolicies {
             list.append(("inline policy \(policy.name) of \(origin)", policy.document))
         }
-        for policy in holder.attachedPolicies { add(account[id: policy], of: origin) }
+        for policy in policyOwner.attachedPolicies { add(account[id: policy], of: origin) }
     }
 
     mutating func add(
@@ -132,7 +132,7 @@ private struct PolicyDocuments {
             for policy in mapping.policies {
                 add(account[id: policy], of: "claim \(mapping.claim)")
             }
-            for group in mapping.groups { add(holder: group) }
+            for group in mapping.groups { add(policyOwner: group) }
         }
         guard !provider.policyClaim.isEmpty else { return }
         for name in claims[provider.policyClaim] ?? [] {

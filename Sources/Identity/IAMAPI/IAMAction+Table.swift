@@ -5,7 +5,7 @@ extension IAMAction {
         let taggable: [ProtoEntityKind] = [.user, .role, .policy, .provider]
         let groups: [[IAMAction]] = [
             identities, keys, policies, providers, account, absent,
-            ProtoEntityKind.holders.flatMap(ofHolder), taggable.flatMap(tagging),
+            ProtoEntityKind.policyOwners.flatMap(ofPolicyOwner), taggable.flatMap(tagging),
         ]
         return Dictionary(uniqueKeysWithValues: groups.joined().map { ($0.name, $0) })
     }()
@@ -33,7 +33,7 @@ extension IAMAction {
         Self("UpdateAssumeRolePolicy", .update, .role, ["RoleName", "PolicyDocument"]),
     ]
 
-    private static func ofHolder(_ kind: ProtoEntityKind) -> [IAMAction] {
+    private static func ofPolicyOwner(_ kind: ProtoEntityKind) -> [IAMAction] {
         let (noun, name) = (kind.noun, kind.selector)
         return [
             Self("List\(noun)s", .list, kind, optional: paged("PathPrefix")),
@@ -84,7 +84,7 @@ extension IAMAction {
         Self("SetDefaultPolicyVersion", .setDefaultVersion, .policy, ["PolicyArn", "VersionId"]),
         Self("DeletePolicyVersion", .deleteVersion, .policy, ["PolicyArn", "VersionId"]),
         Self(
-            "ListEntitiesForPolicy", .listHolders, .policy, ["PolicyArn"],
+            "ListEntitiesForPolicy", .listPolicyOwners, .policy, ["PolicyArn"],
             optional: paged("EntityFilter", "PathPrefix", "PolicyUsageFilter")),
     ]
 

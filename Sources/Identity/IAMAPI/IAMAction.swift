@@ -6,7 +6,7 @@ package struct IAMAction: Sendable {
         case create, get, list, update, delete
         case tag, untag, listTags
         case putInline, getInline, listInline, deleteInline
-        case attach, detach, listAttached, listHolders
+        case attach, detach, listAttached, listPolicyOwners
         case addMember, removeMember, listMemberships
         case createVersion, getVersion, listVersions, setDefaultVersion, deleteVersion
         case addClient, removeClient, getSettings
@@ -63,5 +63,5 @@ extension ProtoEntityKind {
     var selector: String { noun + (isSelectedByARN ? "Arn" : "Name") }
 
     /// The kinds of entity that have inline and attached policies.
-    static let holders: [Self] = [.user, .group, .role]
+    static let policyOwners: [Self] = [.user, .group, .role]
 }

@@ -100,7 +100,7 @@ package struct IAMCall {
         case .deleteInline: .put(try deleteInline())
         case .attach, .detach: .put(try changeAttachment())
         case .listAttached: IAMOutcome(result: try listAttached())
-        case .listHolders: IAMOutcome(result: try listHolders())
+        case .listPolicyOwners: IAMOutcome(result: try listPolicyOwners())
         case .addMember, .removeMember: .put(try changeMembership())
         case .listMemberships: IAMOutcome(result: try listMemberships())
         case .createVersion: try createVersion()

@@ -1,10 +1,10 @@
 package struct PolicyRoutes: Sendable {
-    package let explain = AdminRoute<PolicyQuestion, PolicyExplanation>(
+    package let explain = AdminRoute<PolicyExplainRequest, PolicyExplanation>(
         "POST /policy/explain", .explainPolicy, "Explain an access decision")
 }
 
 /// An action to decide without performing it. Without a caller, it is anonymous.
-package struct PolicyQuestion: Codable, Sendable, Equatable {
+package struct PolicyExplainRequest: Codable, Sendable, Equatable {
     /// Such as `s3:GetObject`.
     package var action: String
     /// `BUCKET`, `BUCKET/KEY` or an ARN; `nil` for `s3:ListAllMyBuckets` and admin actions.

@@ -81,7 +81,7 @@ package struct SigV2Claim: Sendable {
         }
         let date = expires ?? (head.headers.has("x-amz-date") ? "" : head.headers["date"] ?? "")
         let dialects: [Dialect] = expires == nil ? [.amazon, .minIO] : [.amazon]
-        let isRight = Self.paths(head).contains { path in
+        let isValid = Self.paths(head).contains { path in
             dialects.contains { dialect in
                 let text = Self.stringToSign(
                     head, path: path, bucketOfHost: bucketOfHost, date: date, dialect)
@@ -89,7 +89,7 @@ package struct SigV2Claim: Sendable {
                 return isEqualInConstantTime(Array(expected.utf8), Array(signature.utf8))
             }
         }
-        guard isRight else {
+        guard isValid else {
             throw S3Error(.signatureDoesNotMatch, details: [("AWSAccessKeyId", accessKey)])
         }
         return SigV4Proof(unsignedPayloadOf: accessKey)

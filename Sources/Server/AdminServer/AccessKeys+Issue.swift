@@ -19,7 +19,7 @@ extension AccessKeys {
             created.expiresMilliseconds = try Self.expiry(inSeconds: seconds, from: now)
         }
         let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
-        guard let encrypted = seal(secret: created.secret, id: created.id, nonce: nonce) else {
+        guard let encrypted = encrypt(secret: created.secret, id: created.id, nonce: nonce) else {
             throw S3Error(
                 .notImplemented, "This gateway has no cluster secret, so it cannot create keys.")
         }

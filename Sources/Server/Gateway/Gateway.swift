@@ -37,7 +37,7 @@ package final class Gateway: Service {
         package var rootKey: (id: String, secret: String)?
         /// The keys that encrypt the secrets of access keys, the current one first; see
         /// `AccessKeyEncryption`.
-        package var sealKeys: @Sendable () -> [[UInt8]] = { [] }
+        package var secretEncryptionKeys: @Sendable () -> [[UInt8]] = { [] }
         /// `ENCRYPTION_KEY`, 32 bytes each, the current one first. May be empty with a transit key.
         package var encryptionKeys: [[UInt8]]
         /// `nil` without `KMS_VAULT_URL`.
@@ -161,7 +161,8 @@ package final class Gateway: Service {
         let cluster = ClusterSnapshotSource(
             zone: configuration.node.zone, address: configuration.node.address,
             inlineBytesMax: configuration.settings[.data.inlineLimit])
-        let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
+        let keys = AccessKeys(
+            root: configuration.rootKey, secretEncryptionKeys: configuration.secretEncryptionKeys)
         let access = AccessStore(
             follower: follower, catalogue: catalogue, logger: base.logger,
             rootKeyID: configuration.rootKey?.id,

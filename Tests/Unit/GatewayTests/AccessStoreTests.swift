@@ -225,7 +225,7 @@ struct AccessStoreTests {
 
     @Test func `a key works only while its user exists and is enabled`() throws {
         let encrypts = AccessKeyEncryption.keys(of: [[UInt8](repeating: 9, count: 32)])
-        let keys = AccessKeys(root: nil, sealKeys: { encrypts })
+        let keys = AccessKeys(root: nil, secretEncryptionKeys: { encrypts })
         var key = try keys.issue(.init(label: ""), now: SystemClocks().wall).stored
         key.user = "alice"
         for isEnabled in [true, false, true, nil] {

@@ -14,20 +14,22 @@ import Testing
 @Suite struct AdminTests {
     @Test func `an access key's secret is encrypted for the cluster and decrypted again`() throws {
         let secrets = [[UInt8](repeating: 1, count: 32), [UInt8](repeating: 2, count: 32)]
-        let old = AccessKeys(root: nil, sealKeys: { AccessKeyEncryption.keys(of: [secrets[1]]) })
-        let new = AccessKeys(root: nil, sealKeys: { AccessKeyEncryption.keys(of: secrets) })
+        let old = AccessKeys(
+            root: nil, secretEncryptionKeys: { AccessKeyEncryption.keys(of: [secrets[1]]) })
+        let new = AccessKeys(
+            root: nil, secretEncryptionKeys: { AccessKeyEncryption.keys(of: secrets) })
         var key = ProtoAccessKey()
         key.id = "A"
         key.isEnabled = true
         key.encryptedSecret = try #require(
-            old.seal(secret: "word", id: "A", nonce: [UInt8](repeating: 3, count: 12)))
+            old.encrypt(secret: "word", id: "A", nonce: [UInt8](repeating: 3, count: 12)))
         new.update(["A": key])
         #expect(new.entry("A")?.secret == "word")
         // Under another name the seal does not open.
         key.id = "B"
         new.update(["B": key])
         #expect(new.entry("B") == nil && new.entry("A") == nil)
-        AccessKeys(root: nil, sealKeys: { [] }).update(["A": key])
+        AccessKeys(root: nil, secretEncryptionKeys: { [] }).update(["A": key])
     }
 
     @Test func `an access key is re-encrypted so that the older cluster secret can be retired`()
@@ -35,16 +37,17 @@ import Testing
     {
         let (old, new) = ([UInt8](repeating: 1, count: 32), [UInt8](repeating: 2, count: 32))
         func keys(_ secrets: [UInt8]...) -> AccessKeys {
-            AccessKeys(root: nil, sealKeys: { AccessKeyEncryption.keys(of: secrets) })
+            AccessKeys(root: nil, secretEncryptionKeys: { AccessKeyEncryption.keys(of: secrets) })
         }
         let nonce = [UInt8](repeating: 3, count: 12)
         var key = ProtoAccessKey()
         key.id = "A"
         key.label = "backup"
-        key.encryptedSecret = try #require(keys(old).seal(secret: "word", id: "A", nonce: nonce))
+        key.encryptedSecret = try #require(keys(old).encrypt(secret: "word", id: "A", nonce: nonce))
         var recent = key
         recent.id = "B"
-        recent.encryptedSecret = try #require(keys(new).seal(secret: "ward", id: "B", nonce: nonce))
+        recent.encryptedSecret = try #require(
+            keys(new).encrypt(secret: "ward", id: "B", nonce: nonce))
         let both = keys(new, old)
         both.update(["A": key, "B": recent])
         let (resealed, unreadable) = both.resealed()
@@ -61,11 +64,11 @@ import Testing
     @Test func `an access key is usable as soon as its decryption key is available`() throws {
         let encrypts = AccessKeyEncryption.keys(of: [[UInt8](repeating: 1, count: 32)])
         let known = Mutex<[[UInt8]]>([])
-        let keys = AccessKeys(root: nil, sealKeys: { known.withLock { $0 } })
+        let keys = AccessKeys(root: nil, secretEncryptionKeys: { known.withLock { $0 } })
         var key = ProtoAccessKey()
         key.id = "A"
         key.encryptedSecret = try #require(
-            AccessKeys(root: nil, sealKeys: { encrypts }).seal(
+            AccessKeys(root: nil, secretEncryptionKeys: { encrypts }).encrypt(
                 secret: "word", id: "A", nonce: [UInt8](repeating: 3, count: 12)))
         keys.update(["A": key])
         #expect(keys.entry("A") == nil)
@@ -83,7 +86,7 @@ import Testing
             key.id = "USERKEY"
             key.isEnabled = true
             key.encryptedSecret = try #require(
-                world.keys.seal(
+                world.keys.encrypt(
                     secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
             world.keys.update([key.id: key])
             let user = SigV4Signer(accessKey: key.id, secret: "word", region: "eu-test-1")

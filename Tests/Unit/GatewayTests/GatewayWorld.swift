@@ -64,7 +64,9 @@ final class GatewayWorld: Sendable {
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32)), clocks: clocks)
         keys = AccessKeys(
             root: Self.rootKey,
-            sealKeys: { AccessKeyEncryption.keys(of: [[UInt8](repeating: 9, count: 32)]) })
+            secretEncryptionKeys: {
+                AccessKeyEncryption.keys(of: [[UInt8](repeating: 9, count: 32)])
+            })
         access = AccessStore(
             catalogue: catalogue, clocks: clocks, logger: logger, waitUntil: { _ in false },
             barrier: { _ in })

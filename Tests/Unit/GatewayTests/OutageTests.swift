@@ -118,7 +118,7 @@ import Testing
             key.id = "USERKEY"
             key.isEnabled = true
             key.encryptedSecret = try #require(
-                world.keys.seal(
+                world.keys.encrypt(
                     secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
             world.keys.update([key.id: key])
             world.setFresh(false)

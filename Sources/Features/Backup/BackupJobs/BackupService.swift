@@ -97,7 +97,7 @@ package final class BackupService: Sendable {
     package func producer(_ id: BackupID, _ record: ProtoBackupRecord) -> BackupProducer {
         BackupProducer(
             id: id, record: record, records: records, key: BackupKey(context.ring.currentKey),
-            version: version, secretEncryptionKeys: keys.sealKeys())
+            version: version, secretEncryptionKeys: keys.secretEncryptionKeys())
     }
 
     /// The job by which this gateway writes a backup to its own target.

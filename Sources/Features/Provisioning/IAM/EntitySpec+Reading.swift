@@ -39,18 +39,18 @@ extension EntitySpec {
     }
 
     private static func fields(of kind: ProtoEntityKind) -> [String] {
-        let holder = ["name", "account", "path", "policies", "inline_policies"]
+        let commonFields = ["name", "account", "path", "policies", "inline_policies"]
         return switch kind {
         case .policy: ["name", "account", "path", "document", "description", "tags"]
-        case .user: holder + ["groups", "tags"]
-        case .role: holder + ["trust", "max_session", "description", "tags"]
+        case .user: commonFields + ["groups", "tags"]
+        case .role: commonFields + ["trust", "max_session", "description", "tags"]
         case .provider:
             [
                 "url", "account", "client_ids", "policy_claim", "mappings", "console",
                 "ca_certificates", "ca_certificates_file", "ca_certificates_env", "jwks_url",
                 "tags",
             ]
-        default: holder
+        default: commonFields
         }
     }
 

@@ -12,7 +12,7 @@ extension Authenticator {
     package func issue(
         _ session: ProtoRoleSession, from source: Identity?
     ) throws(S3Error) -> TemporaryCredentials {
-        guard let clusterKey = keys.sealKeys().first else {
+        guard let clusterKey = keys.secretEncryptionKeys().first else {
             throw S3Error(.serviceUnavailable, "The gateway has no key to issue sessions with yet.")
         }
         var session = session

@@ -48,13 +48,13 @@ extension IAMAccount {
         let shared = deleted.filter { $0.kind == .group || $0.kind == .policy }
         guard !shared.isEmpty else { return }
         let byID = Dictionary(shared.map { ($0.id, $0) }) { first, _ in first }
-        for holder in ProtoEntityKind.allCases.flatMap(all) {
-            guard let used = holder.references.compactMap({ byID[$0] }).first else { continue }
+        for policyOwner in ProtoEntityKind.allCases.flatMap(all) {
+            guard let used = policyOwner.references.compactMap({ byID[$0] }).first else { continue }
             let remedy =
-                switch (holder.kind, used.kind) {
-                case (.provider, _): "remove it from the claim mappings of \(holder.title)"
-                case (_, .group): "remove \(holder.title) from it"
-                default: "detach it from \(holder.title)"
+                switch (policyOwner.kind, used.kind) {
+                case (.provider, _): "remove it from the claim mappings of \(policyOwner.title)"
+                case (_, .group): "remove \(policyOwner.title) from it"
+                default: "detach it from \(policyOwner.title)"
                 }
             throw S3Error(.deleteConflict, "Cannot delete \(used.title): first \(remedy).")
         }

@@ -18,7 +18,7 @@ extension IAMCall {
             "Providers": account.all(.provider).count,
             "VersionsPerPolicyQuota": IAMLimits.versionsMax,
         ]
-        for kind in ProtoEntityKind.holders {
+        for kind in ProtoEntityKind.policyOwners {
             counts["\(kind.noun)s"] = account.all(kind).count
             counts["\(kind.noun)sQuota"] = IAMLimits.countMax(of: kind)
             counts["\(kind.noun)PolicySizeQuota"] = IAMLimits.inlinePoliciesSizeMax
@@ -32,7 +32,7 @@ extension IAMCall {
 
     func details() throws(S3Error) -> [IAMField] {
         let types = try request.choices("Filter", of: IAMEntity.filterTypes)
-        var entities = (ProtoEntityKind.holders + [.policy]).flatMap(account.all)
+        var entities = (ProtoEntityKind.policyOwners + [.policy]).flatMap(account.all)
         entities += BuiltInPolicies.all
         if !types.isEmpty { entities.removeAll { !types.contains($0.filterType) } }
         let counts = attachments
@@ -45,24 +45,27 @@ extension IAMCall {
                 IAMField("PolicyVersionList", members: versions)
             ]
         }
-        var lists = ProtoEntityKind.holders.map { kind in
+        var lists = ProtoEntityKind.policyOwners.map { kind in
             page.list("\(kind.noun)DetailList") { $0.kind == kind }
         }
         lists.append(page.list("Policies") { $0.kind == .policy })
         return lists + page.continuation
     }
 
-    private func details(of holder: IAMEntity) -> [IAMField] {
-        let attached = holder.attachedPolicies.compactMap { account[id: $0]?.attachmentFields }
-        var fields = holder.fields + holder.tagFields
+    private func details(of policyOwner: IAMEntity) -> [IAMField] {
+        let attached = policyOwner.attachedPolicies.compactMap { account[id: $0]?.attachmentFields }
+        var fields = policyOwner.fields + policyOwner.tagFields
         fields.append(
-            IAMField("\(holder.kind.noun)PolicyList", members: holder.inlinePolicies.map(\.fields)))
+            IAMField(
+                "\(policyOwner.kind.noun)PolicyList",
+                members: policyOwner.inlinePolicies.map(\.fields)))
         fields.append(IAMField("AttachedManagedPolicies", members: attached))
-        if holder.kind == .user {
+        if policyOwner.kind == .user {
             fields.append(
-                IAMField("GroupList", texts: holder.groups.compactMap { account[id: $0]?.name }))
+                IAMField(
+                    "GroupList", texts: policyOwner.groups.compactMap { account[id: $0]?.name }))
         }
-        if holder.kind == .role { fields.append(IAMField("InstanceProfileList", of: [])) }
+        if policyOwner.kind == .role { fields.append(IAMField("InstanceProfileList", of: [])) }
         return fields
     }
 

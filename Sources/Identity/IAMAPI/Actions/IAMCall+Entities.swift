@@ -86,14 +86,14 @@ extension IAMCall {
     /// Validation finds the references that other entities have to it.
     func delete() throws(S3Error) -> IAMOutcome {
         let entity = try target()
-        let obstacles: [(count: Int, remedy: String)] = [
+        let blockers: [(count: Int, remedy: String)] = [
             (keys(of: entity).count, "delete its access keys"),
             (entity.groups.count, "remove it from its groups"),
             (entity.attachedPolicies.count, "detach its policies"),
             (entity.inlinePolicies.count, "delete its inline policies"),
             (entity.versions.count - 1, "delete its versions other than the default"),
         ]
-        let remedies = obstacles.filter { $0.count > 0 }.map { "\($0.remedy) (\($0.count))" }
+        let remedies = blockers.filter { $0.count > 0 }.map { "\($0.remedy) (\($0.count))" }
         guard remedies.isEmpty else {
             throw S3Error(
                 .deleteConflict,

@@ -7,9 +7,9 @@ import S3
 extension IAMCall {
     // MARK: Inline policies
 
-    private func inlineIndex(in holder: IAMEntity) -> Int? {
+    private func inlineIndex(in policyOwner: IAMEntity) -> Int? {
         let name = request.text("PolicyName").lowercased()
-        return holder.inlinePolicies.firstIndex { $0.name.lowercased() == name }
+        return policyOwner.inlinePolicies.firstIndex { $0.name.lowercased() == name }
     }
 
     private var noInlinePolicy: S3Error {
@@ -17,23 +17,24 @@ extension IAMCall {
     }
 
     func putInline() throws(S3Error) -> IAMEntity {
-        var holder = try target()
+        var policyOwner = try target()
         var policy = ProtoInlinePolicy()
         (policy.name, policy.document) = (
             request.text("PolicyName"), request.text("PolicyDocument")
         )
-        if let index = inlineIndex(in: holder) {
-            holder.inlinePolicies[index] = policy
+        if let index = inlineIndex(in: policyOwner) {
+            policyOwner.inlinePolicies[index] = policy
         } else {
-            holder.inlinePolicies.append(policy)
+            policyOwner.inlinePolicies.append(policy)
         }
-        return holder
+        return policyOwner
     }
 
     func getInline() throws(S3Error) -> [IAMField] {
-        let holder = try target()
-        guard let index = inlineIndex(in: holder) else { throw noInlinePolicy }
-        return [IAMField(holder.kind.selector, holder.name)] + holder.inlinePolicies[index].fields
+        let policyOwner = try target()
+        guard let index = inlineIndex(in: policyOwner) else { throw noInlinePolicy }
+        return [IAMField(policyOwner.kind.selector, policyOwner.name)]
+            + policyOwner.inlinePolicies[index].fields
     }
 
     func listInline() throws(S3Error) -> [IAMField] {
@@ -44,29 +45,30 @@ extension IAMCall {
     }
 
     func deleteInline() throws(S3Error) -> IAMEntity {
-        var holder = try target()
-        guard let index = inlineIndex(in: holder) else { throw noInlinePolicy }
-        holder.inlinePolicies.remove(at: index)
-        return holder
+        var policyOwner = try target()
+        guard let index = inlineIndex(in: policyOwner) else { throw noInlinePolicy }
+        policyOwner.inlinePolicies.remove(at: index)
+        return policyOwner
     }
 
     // MARK: Attachments
 
-    private var holders: [IAMEntity] { ProtoEntityKind.holders.flatMap(account.all) }
+    private var policyOwners: [IAMEntity] { ProtoEntityKind.policyOwners.flatMap(account.all) }
 
     /// The number of attachments, by the id of the policy.
     var attachments: [String: Int] {
-        Dictionary(holders.flatMap(\.attachedPolicies).map { ($0, 1) }, uniquingKeysWith: +)
+        Dictionary(policyOwners.flatMap(\.attachedPolicies).map { ($0, 1) }, uniquingKeysWith: +)
     }
 
     func changeAttachment() throws(S3Error) -> IAMEntity {
-        var holder = try target()
+        var policyOwner = try target()
         let policy = try selected(.policy)
-        guard action.verb == .attach || holder.attachedPolicies.contains(policy.id) else {
-            throw S3Error(.noSuchEntity, "The \(policy.title) is not attached to \(holder.title).")
+        guard action.verb == .attach || policyOwner.attachedPolicies.contains(policy.id) else {
+            throw S3Error(
+                .noSuchEntity, "The \(policy.title) is not attached to \(policyOwner.title).")
         }
-        holder.attachedPolicies.set(policy.id, action.verb == .attach)
-        return holder
+        policyOwner.attachedPolicies.set(policy.id, action.verb == .attach)
+        return policyOwner
     }
 
     func listAttached() throws(S3Error) -> [IAMField] {
@@ -82,14 +84,14 @@ extension IAMCall {
             == boundary
     }
 
-    func listHolders() throws(S3Error) -> [IAMField] {
+    func listPolicyOwners() throws(S3Error) -> [IAMField] {
         let policy = try target()
         let type = try request.choice("EntityFilter", of: IAMEntity.filterTypes)
-        let found = (try listsBoundaries() ? [] : holders).filter {
+        let found = (try listsBoundaries() ? [] : policyOwners).filter {
             $0.attachedPolicies.contains(policy.id) && (type == nil || type == $0.filterType)
         }
         let page = try IAMPage(entities: found, for: request) { $0.nameAndID }
-        let lists = ProtoEntityKind.holders.map { kind in
+        let lists = ProtoEntityKind.policyOwners.map { kind in
             page.list("Policy\(kind.noun)s") { $0.kind == kind }
         }
         return lists + page.continuation

@@ -70,7 +70,7 @@ struct PolicyCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            var question = PolicyQuestion(action: action, resource: resource)
+            var question = PolicyExplainRequest(action: action, resource: resource)
             question.user = user
             (question.iamUser, question.role, question.sessionName) = (iamUser, role, sessionName)
             question.accessKey = key

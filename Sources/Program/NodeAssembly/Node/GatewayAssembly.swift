@@ -21,7 +21,7 @@ enum GatewayAssembly {
             encryptionKeys: configuration.encryptionKeys.map(\.value))
         settings.vault = try configuration.vault.map { try VaultClient($0, clocks: base.clocks) }
         settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
-        settings.sealKeys = base.secretEncryptionKeys
+        settings.secretEncryptionKeys = base.secretEncryptionKeys
         settings.provisioning = configuration.provisioning.value
         settings.targets = configuration.minio.targets.value
         settings.bucketDrives = bucketDrives(base)

@@ -38,8 +38,8 @@ struct MinIOPolicies: AdminHandlers {
             else {
                 throw MinIOError.invalidArgument("The request needs policyName and isGroup.")
             }
-            let body = AttachmentBody(policies: names, holder: call.name, isGroup: isGroup)
-            try await call.record(body.holder, related: body.policies.joined(separator: " "))
+            let body = AttachmentBody(policies: names, policyOwner: call.name, isGroup: isGroup)
+            try await call.record(body.policyOwner, related: body.policies.joined(separator: " "))
             try await store.change(call) { try $0.setPolicies(body) }
             return Reply(200)
         }
@@ -47,7 +47,8 @@ struct MinIOPolicies: AdminHandlers {
             router.minIO("POST /idp/builtin/policy/\(verb)", .administer) { call in
                 let (bytes, key) = try await call.decrypted(store.context)
                 let body = try AttachmentBody(bytes)
-                try await call.record(body.holder, related: body.policies.joined(separator: " "))
+                try await call.record(
+                    body.policyOwner, related: body.policies.joined(separator: " "))
                 var response = ""
                 try await store.change(call) {
                     response = try $0.changePolicies(body, attaches: verb == "attach")

@@ -89,7 +89,7 @@ struct ProvisionWriter {
 
     private func encryptedSecret(of key: ProvisionSpec.Key) throws -> Data {
         let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
-        guard let encrypted = keys.seal(secret: key.secret, id: key.id, nonce: nonce) else {
+        guard let encrypted = keys.encrypt(secret: key.secret, id: key.id, nonce: nonce) else {
             throw S3Error(.serviceUnavailable, "This gateway cannot encrypt access keys yet.")
         }
         return encrypted

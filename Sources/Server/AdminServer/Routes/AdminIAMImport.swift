@@ -149,7 +149,7 @@ struct AdminIAMImport: AdminHandlers {
 
     private func creation(of key: ImportKey) throws -> ProtoSystemCommand.OneOf_Kind {
         let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
-        guard let secret = keys.seal(secret: key.secret, id: key.record.id, nonce: nonce) else {
+        guard let secret = keys.encrypt(secret: key.secret, id: key.record.id, nonce: nonce) else {
             throw S3Error(.serviceUnavailable, "This gateway cannot encrypt access keys yet.")
         }
         var command = ProtoCreateAccessKey()

@@ -52,23 +52,23 @@ extension AdminPolicy {
             blocksPublicAccess: context.access.blocksPublicAccess)
     }
 
-    func caller(of question: PolicyQuestion) async throws -> Caller {
-        guard question.role == nil ? question.sessionName == nil : question.iamUser == nil else {
+    func caller(of query: PolicyExplainRequest) async throws -> Caller {
+        guard query.role == nil ? query.sessionName == nil : query.iamUser == nil else {
             throw S3Error(
                 .invalidRequest, "Give either an IAM user or a role; a session name needs a role.")
         }
         var caller: Caller
-        switch (question.user ?? question.iamUser ?? question.role, question.accessKey) {
+        switch (query.user ?? query.iamUser ?? query.role, query.accessKey) {
         case (nil, nil):
-            guard question.sessionPolicy == nil else {
+            guard query.sessionPolicy == nil else {
                 throw S3Error(.invalidRequest, "An anonymous request has no session policy.")
             }
             return Caller()
-        case (_, nil): caller = try await namedCaller(of: question)
+        case (_, nil): caller = try await namedCaller(of: query)
         case (nil, let id?): caller = try await self.caller(withKey: id)
         default: throw S3Error(.invalidRequest, "Give either a user or an access key.")
         }
-        if let text = question.sessionPolicy {
+        if let text = query.sessionPolicy {
             caller.requester.sessionPolicy = try Policy(Array(text.utf8), kind: .session)
             (caller.requester.isRoot, caller.isUnrestrictedKey) = (false, false)
         }
@@ -79,12 +79,12 @@ extension AdminPolicy {
         return caller
     }
 
-    private func namedCaller(of question: PolicyQuestion) async throws -> Caller {
-        guard let account = context.access.account(nameOrID: question.user ?? UserName.builtIn)
+    private func namedCaller(of query: PolicyExplainRequest) async throws -> Caller {
+        guard let account = context.access.account(nameOrID: query.user ?? UserName.builtIn)
         else { throw S3Error(.noSuchUser) }
         var subject: IAMSubject?
-        if let name = question.iamUser ?? question.role {
-            let kind: ProtoEntityKind = question.role == nil ? .user : .role
+        if let name = query.iamUser ?? query.role {
+            let kind: ProtoEntityKind = query.role == nil ? .user : .role
             guard
                 let entity = try await context.access.directory()[account: account].entity(
                     kind, named: name)
@@ -96,7 +96,7 @@ extension AdminPolicy {
             }
             let session = ProtoRoleSession.with {
                 ($0.account, $0.role, $0.name) = (
-                    account, entity.id, question.sessionName ?? "explain"
+                    account, entity.id, query.sessionName ?? "explain"
                 )
             }
             guard (1...64).contains(session.name.utf8.count) else {
@@ -105,7 +105,7 @@ extension AdminPolicy {
             subject = kind == .user ? .user(account: account, id: entity.id) : .session(session)
         }
         var caller = try await caller(in: account, subject, keyID: "")
-        caller.isUnrestrictedKey = question.role == nil
+        caller.isUnrestrictedKey = query.role == nil
         if !context.access.isEnabled(account: account) {
             caller.refusal = "denied: the user is disabled"
         }
@@ -145,7 +145,7 @@ extension AdminPolicy {
     }
 
     /// - Parameter action: `nil` for one of another service.
-    func facts(of question: PolicyQuestion, _ action: PolicyAction?, by caller: Caller)
+    func facts(of query: PolicyExplainRequest, _ action: PolicyAction?, by caller: Caller)
         throws(S3Error) -> PolicyContext
     {
         var facts = PolicyContext(principal: caller.principal, now: context.clocks.wall)
@@ -153,12 +153,12 @@ extension AdminPolicy {
         if caller.principal != .anonymous {
             facts.signature = .init(place: .header, isVersion4: true, signedAt: facts.requestTime)
         }
-        if (question.sessionPolicy ?? question.role) != nil {
+        if (query.sessionPolicy ?? query.role) != nil {
             facts.tokenIssueTime = facts.requestTime
         }
         if action == .putObject { facts.isObjectCreation = true }
-        for (name, value) in question.conditions ?? [:] {
-            if question.role != nil, let (provider, claim) = Self.claim(in: name),
+        for (name, value) in query.conditions ?? [:] {
+            if query.role != nil, let (provider, claim) = Self.claim(in: name),
                 case .iam(var session, let key) = facts.principal
             {
                 session.providerName = provider == "jwt" ? session.providerName ?? "" : provider

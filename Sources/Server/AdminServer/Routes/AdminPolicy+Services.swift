@@ -8,11 +8,11 @@ import S3
 
 /// Explains the actions that are not S3's.
 extension AdminPolicy {
-    func explainService(_ question: PolicyQuestion) async throws -> PolicyExplanation {
-        let name = question.action.lowercased()
-        let caller = try await caller(of: question)
-        let facts = try facts(of: question, nil, by: caller)
-        let resource = question.resource ?? "*"
+    func explainService(_ query: PolicyExplainRequest) async throws -> PolicyExplanation {
+        let name = query.action.lowercased()
+        let caller = try await caller(of: query)
+        let facts = try facts(of: query, nil, by: caller)
+        let resource = query.resource ?? "*"
         if let action = AdminAction.allCases.first(where: { $0.name.lowercased() == name }) {
             guard resource == "*" else {
                 throw S3Error(.invalidRequest, "\(action.name) takes no resource.")
@@ -131,8 +131,8 @@ extension AdminPolicy {
         guard fields.count == 6, resource.hasPrefix("arn:aws:iam::") else {
             throw S3Error(.invalidRequest, "Give an ARN such as arn:aws:iam::ACCOUNT:role/NAME.")
         }
-        let named = ["", "aws"].contains(fields[4]) ? own : String(fields[4])
-        guard let account = context.access.account(nameOrID: named) else {
+        let accountName = ["", "aws"].contains(fields[4]) ? own : String(fields[4])
+        guard let account = context.access.account(nameOrID: accountName) else {
             throw S3Error(.noSuchUser)
         }
         let entities = try await context.access.directory()[account: account]

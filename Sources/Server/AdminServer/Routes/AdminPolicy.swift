@@ -12,21 +12,21 @@ struct AdminPolicy: AdminHandlers {
 
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.policy.explain) {
-            let question = try $0.body()
+            let query = try $0.body()
             try await context.require(FeatureVersion.recovery, for: "Explaining a policy")
-            return try await explain(question)
+            return try await explain(query)
         }
     }
 
-    private func explain(_ question: PolicyQuestion) async throws -> PolicyExplanation {
-        guard let action = PolicyAction(name: question.action) else {
-            return try await explainService(question)
+    private func explain(_ query: PolicyExplainRequest) async throws -> PolicyExplanation {
+        guard let action = PolicyAction(name: query.action) else {
+            return try await explainService(query)
         }
-        let (name, key) = try Self.target(question.resource, of: action)
+        let (name, key) = try Self.target(query.resource, of: action)
         let resource =
             key.map { PolicyResource(bucket: name, key: $0) } ?? PolicyResource(bucket: name)
-        let caller = try await caller(of: question)
-        var facts = try facts(of: question, action, by: caller)
+        let caller = try await caller(of: query)
+        var facts = try facts(of: query, action, by: caller)
         var rules: BucketRules?
         var object: ObjectInfo?
         if action.scope != .service && action != .createBucket {

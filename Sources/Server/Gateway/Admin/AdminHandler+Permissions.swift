@@ -63,26 +63,26 @@ extension AdminHandler {
             throw S3Error(.invalidRequest, "The versionId of a check is invalid.")
         }
         let writes: [PolicyAction] = [.putObject, .deleteObject, .deleteObjectVersion]
-        var question = AccessGrant.Question(
+        var accessRequest = AccessGrant.AccessRequest(
             action, on: key, version: check.versionId, in: bucket,
             writes.contains(action) ? .new : .unknown)
         // As in a real request, only a caller that may list can distinguish a missing object from a
         // denial.
         let hidesAbsence = try !writes.contains(action) && !grant.mayList(key, in: bucket).isAllowed
-        if let decision = try grant.decide(question), !(decision.isAllowed && hidesAbsence) {
+        if let decision = try grant.decide(accessRequest), !(decision.isAllowed && hidesAbsence) {
             return decision.isAllowed
         }
         let address = ObjectAddress(
             bucket: bucket.info, key: try ObjectKey(key),
             version: version)
         do {
-            question.object = ObjectFacts(
+            accessRequest.object = ObjectFacts(
                 try await context.objects.info(of: address, authorize: nil))
         } catch {
             guard error.isAbsence else { throw error }
             if hidesAbsence { return false }
-            question.object = .stored(nil)
+            accessRequest.object = .stored(nil)
         }
-        return try grant.allows(question)
+        return try grant.allows(accessRequest)
     }
 }

@@ -20,8 +20,8 @@ struct ReplicaPermissions {
 
     func require(for action: ReplicaAction) throws(S3Error) {
         switch action {
-        case .marker: try request.grant.require(question(.deleteObject, namesVersion: false))
-        case .delete: try request.grant.require(question(.deleteObject, namesVersion: true))
+        case .marker: try request.grant.require(accessRequest(.deleteObject, namesVersion: false))
+        case .delete: try request.grant.require(accessRequest(.deleteObject, namesVersion: true))
         case .put, .open, .complete:
             request.grant.changeContext(describe)
             try requireCreation()
@@ -33,7 +33,7 @@ struct ReplicaPermissions {
     }
 
     func allowsBypass() throws(S3Error) -> Bool {
-        try request.grant.allows(question(.bypassGovernanceRetention, namesVersion: true))
+        try request.grant.allows(accessRequest(.bypassGovernanceRetention, namesVersion: true))
     }
 
     private func requireCreation() throws(S3Error) {
@@ -41,7 +41,9 @@ struct ReplicaPermissions {
         if !tags.isEmpty { actions += [.replicateTags, .putObjectTagging] }
         if head.hasRetention { actions.append(.putObjectRetention) }
         if head.legalHold != .none { actions.append(.putObjectLegalHold) }
-        for action in actions { try request.grant.require(question(action, namesVersion: false)) }
+        for action in actions {
+            try request.grant.require(accessRequest(action, namesVersion: false))
+        }
     }
 
     /// Only a value with a timestamp can change a stored version. That version is not read, so a
@@ -52,14 +54,14 @@ struct ReplicaPermissions {
         if head.replication.retentionMs > 0 { actions.append(.putObjectRetention) }
         if head.replication.legalHoldMs > 0 { actions.append(.putObjectLegalHold) }
         for action in actions {
-            try request.grant.require(question(action, namesVersion: true, .unknown))
+            try request.grant.require(accessRequest(action, namesVersion: true, .unknown))
         }
     }
 
-    private func question(
+    private func accessRequest(
         _ action: PolicyAction, namesVersion: Bool, _ object: ObjectFacts = .new
-    ) -> AccessGrant.Question {
-        AccessGrant.Question(
+    ) -> AccessGrant.AccessRequest {
+        AccessGrant.AccessRequest(
             action, on: request.target.key ?? [], version: namesVersion ? request.versionText : nil,
             in: bucket, object)
     }

@@ -45,7 +45,7 @@ extension S3Handler {
             if rules.sharesWritersObject(stored, as: acl) {
                 request.grant.changeContext { $0.existingTags = object.tags.map { TagSet($0) } }
                 try request.grant.require(
-                    AccessGrant.Question(
+                    AccessGrant.AccessRequest(
                         .putObjectAcl, on: address.key.bytes, version: request.versionText,
                         in: try request.bucketAccess(), .new))
             }

@@ -25,7 +25,7 @@ struct S3Call {
 /// Authorizes S3 requests. This is the only way to get an ``S3Request``, and so to run an
 /// operation.
 extension S3Handler {
-    private typealias Question = AccessGrant.Question
+    private typealias AccessRequest = AccessGrant.AccessRequest
 
     /// Runs `body` if the caller may perform the operation.
     ///
@@ -136,7 +136,7 @@ extension S3Handler {
         if operation.takesVersion { request.versionText = call.query["versionId"] }
         if call.identity == nil, access.blocksPublicAccess {
             // Before the look-up, so that the response does not reveal which buckets exist.
-            try grant.require(Question(action: requirement.action, resource: .service))
+            try grant.require(AccessRequest(action: requirement.action, resource: .service))
         }
         guard requirement.subject != .account else { return request }
         // Read settings linearizably. An object's own look-up in the pinned bucket is linearizable
@@ -195,29 +195,30 @@ extension S3Handler {
         case .bucket where operation == .listenBucketNotification:
             try authorizeListening(request, to: bucket)
         case .account, .bucket, .listing:
-            try authorizeBucket(operation, Question(action, on: bucket), grant)
+            try authorizeBucket(operation, AccessRequest(action, on: bucket), grant)
         case .key:
             for action in actions {
-                try grant.require(Question(action, on: key, version: version, in: bucket, .new))
+                try grant.require(
+                    AccessRequest(action, on: key, version: version, in: bucket, .new))
             }
         case .object:
             try await authorizeObject(operation, actions, request, isWebsite: isWebsite)
         case .upload: try await authorizeUpload(operation, action, request, in: bucket)
         case .eachKey:
             if !grant.authorizer.mayDeleteAnyKey(in: try BucketRules(bucket)) {
-                try grant.enforce(.noGrant, on: Question(action, on: bucket))
+                try grant.enforce(.noGrant, on: AccessRequest(action, on: bucket))
             }
         }
         if operation.comparesETag(request.headers) {
-            let (decision, question) = try await decideETagComparison(
+            let (decision, accessRequest) = try await decideETagComparison(
                 key, version: version, in: bucket, grant)
-            if !decision.isAllowed { try grant.enforce(decision, on: question) }
+            if !decision.isAllowed { try grant.enforce(decision, on: accessRequest) }
         }
         if operation == .deleteObject || operation == .putObjectRetention {
             request.bypassesGovernance =
                 try asksToBypass(request)
                 && grant.allows(
-                    Question(
+                    AccessRequest(
                         .bypassGovernanceRetention, on: key, version: version, in: bucket, .new)
                 )
         }
@@ -268,15 +269,15 @@ extension S3Handler {
         throws(S3Error)
     {
         guard let (bucket, source) = request.source else { return }
-        var ifTagged: [Question] = []
+        var ifTagged: [AccessRequest] = []
         if operation.copiesTags(request.headers) {
             let (key, destination) = (request.target.key ?? [], try request.bucketAccess())
             ifTagged = [
-                Question(
+                AccessRequest(
                     .getObjectTagging, on: source.key, version: source.version, in: bucket, .unknown
                 ),
-                Question(.putObject, on: key, in: destination, .new),
-                Question(.putObjectTagging, on: key, in: destination, .new),
+                AccessRequest(.putObject, on: key, in: destination, .new),
+                AccessRequest(.putObjectTagging, on: key, in: destination, .new),
             ]
         }
         request.read(
@@ -304,13 +305,13 @@ extension S3Handler {
         }
         let additional = operation.additionalActions(request.headers, owner: request.user ?? "")
         for action in [action] + additional {
-            try grant.require(Question(action: action, resource: resource))
+            try grant.require(AccessRequest(action: action, resource: resource))
         }
         guard !request.newBucket.tags.isEmpty else { return }
         // Policies that predate s3:TagResource allow the same result in two requests.
-        let tagging = Question(action: .tagResource, resource: resource)
+        let tagging = AccessRequest(action: .tagResource, resource: resource)
         if case .notAllowed? = try grant.decide(tagging),
-            try grant.allows(Question(action: .putBucketTagging, resource: resource))
+            try grant.allows(AccessRequest(action: .putBucketTagging, resource: resource))
         {
             return
         }
@@ -318,64 +319,66 @@ extension S3Handler {
     }
 
     private func authorizeBucket(
-        _ operation: S3Operation, _ question: Question, _ grant: AccessGrant
+        _ operation: S3Operation, _ accessRequest: AccessRequest, _ grant: AccessGrant
     ) throws(S3Error) {
         // HeadBucket lists no key, which a key that is restricted to a prefix may do anywhere.
         if operation == .headBucket {
             let query = try S3Query("")
             grant.changeContext { $0.query = query }
-            if case .notAllowed? = try grant.decide(question), grant.importedUser == nil {
+            if case .notAllowed? = try grant.decide(accessRequest), grant.importedUser == nil {
                 let query = try S3Query("max-keys=0")
                 grant.changeContext { $0.query = query }
             }
         }
-        try grant.require(question)
+        try grant.require(accessRequest)
     }
 
     /// Decides what does not depend on the object, and leaves the rest to the returned check.
     private func authorizeRead(
         _ actions: [PolicyAction], _ key: [UInt8], version: String?, in bucket: BucketAccess,
-        _ grant: AccessGrant, isWebsite: Bool = false, ifTagged: [Question] = []
+        _ grant: AccessGrant, isWebsite: Bool = false, ifTagged: [AccessRequest] = []
     ) throws(S3Error) -> ObjectAuthorizer {
-        var open: [Question] = []
+        var undecided: [AccessRequest] = []
         var revealsAbsence = isWebsite
         for action in actions {
-            var question = Question(action, on: key, version: version, in: bucket, .unknown)
-            var decision = try grant.decide(question)
+            var accessRequest = AccessRequest(
+                action, on: key, version: version, in: bucket, .unknown)
+            var decision = try grant.decide(accessRequest)
             // A client that is denied the object may still learn that there is none.
             if decision == .noGrant, try grant.mayList(key, in: bucket).isAllowed { decision = nil }
             if let decision {
-                try grant.enforce(decision, on: question)
+                try grant.enforce(decision, on: accessRequest)
             } else {
-                open.append(question)
+                undecided.append(accessRequest)
             }
             guard revealsAbsence else { continue }
-            question.object = .stored(nil)
-            revealsAbsence = try grant.decide(question)?.isAllowed == true
+            accessRequest.object = .stored(nil)
+            revealsAbsence = try grant.decide(accessRequest)?.isAllowed == true
         }
         return grant.objectCheck(
-            open, key: key, in: bucket, revealsAbsence: revealsAbsence, ifTagged: ifTagged)
+            undecided, key: key, in: bucket, revealsAbsence: revealsAbsence, ifTagged: ifTagged)
     }
 
     /// Whether a write may compare the key's ETag.
     func decideETagComparison(
         _ key: [UInt8], version: String?, in bucket: BucketAccess, _ grant: AccessGrant
-    ) async throws -> (AccessDecision, AccessGrant.Question) {
-        var question = Question(.getObject, on: key, version: version, in: bucket, .unknown)
-        if let decision = try grant.decide(question) { return (decision, question) }
+    ) async throws -> (AccessDecision, AccessGrant.AccessRequest) {
+        var accessRequest = AccessRequest(
+            .getObject, on: key, version: version, in: bucket, .unknown)
+        if let decision = try grant.decide(accessRequest) { return (decision, accessRequest) }
         let address = ObjectAddress(
             bucket: bucket.info, key: try ObjectKey(key),
             version: try VersionID(requested: version, in: bucket.info))
         do {
-            question.object = ObjectFacts(
+            accessRequest.object = ObjectFacts(
                 try await context.objects.info(of: address, authorize: nil))
         } catch {
             guard error.isAbsence else { throw error }
             let listing = try grant.mayList(key, in: bucket)
-            if listing.isAllowed { return (listing, question) }
-            question.object = .stored(nil)
+            if listing.isAllowed { return (listing, accessRequest) }
+            accessRequest.object = .stored(nil)
         }
-        return (try grant.decide(question) ?? .noGrant, question)
+        return (try grant.decide(accessRequest) ?? .noGrant, accessRequest)
     }
 
     private func authorizeUpload(
@@ -384,15 +387,15 @@ extension S3Handler {
     ) async throws {
         let grant = request.grant
         let own = ObjectFacts.upload(initiator: request.initiator)
-        var question = Question(action, on: request.target.key ?? [], in: bucket, own)
+        var accessRequest = AccessRequest(action, on: request.target.key ?? [], in: bucket, own)
         let requester = grant.authorizer.requester
         if request.user == bucket.owner, try bucket.policy == nil, requester.keyPolicy == nil,
             requester.sessionPolicy == nil, requester.identityPolicies == nil
         {
-            return try grant.require(question)
+            return try grant.require(accessRequest)
         }
         if let upload = try await findUpload(request) {
-            question.object = .upload(initiator: upload.initiator)
+            accessRequest.object = .upload(initiator: upload.initiator)
             var headers = S3Headers(upload.policyHeaders.map { ($0.name, $0.value) })
             for (name, value) in request.headers where !S3Operation.isInheritedByParts(header: name)
             {
@@ -404,18 +407,18 @@ extension S3Handler {
             }
             if upload.isReplica, action == .putObject {
                 try grant.require(
-                    Question(.replicateObject, on: request.target.key ?? [], in: bucket, .new))
+                    AccessRequest(.replicateObject, on: request.target.key ?? [], in: bucket, .new))
             }
         } else {
             // The upload and its stored headers no longer exist, so nothing can be written. The
             // response is NoSuchUpload, or that of the completion which this request repeats.
             grant.changeContext { $0.unknownKeys = ConditionKey.inheritedByParts }
             // Only a client that could have initiated the upload learns that there is none.
-            var creation = question
+            var creation = accessRequest
             creation.action = .putObject
-            if try grant.decide(creation)?.isAllowed != true { question.object = .new }
+            if try grant.decide(creation)?.isAllowed != true { accessRequest.object = .new }
         }
-        try grant.require(question)
+        try grant.require(accessRequest)
     }
 
     func findUpload(_ request: S3Request) async throws -> UploadInfo? {

@@ -89,24 +89,24 @@ extension S3Handler {
     private func authorize(
         _ entry: DeleteDocument.Entry, bypasses: Bool, in bucket: BucketAccess, _ grant: AccessGrant
     ) async throws -> Permission {
-        var question = AccessGrant.Question(
+        var accessRequest = AccessGrant.AccessRequest(
             .deleteObject, on: entry.key, version: entry.version, in: bucket, .new)
-        question.overrides[.ifMatch] = entry.ifMatch
-        let decision = try grant.decide(question) ?? .noGrant
+        accessRequest.overrides[.ifMatch] = entry.ifMatch
+        let decision = try grant.decide(accessRequest) ?? .noGrant
         guard decision.isAllowed else {
-            return .denied(.init(action: question.action, decision: decision))
+            return .denied(.init(action: accessRequest.action, decision: decision))
         }
         if let etag = entry.ifMatch, etag != "*", (try? DeleteEntry(entry, in: bucket.info)) != nil
         {
-            let (read, asked) = try await decideETagComparison(
+            let (read, readRequest) = try await decideETagComparison(
                 entry.key, version: entry.version, in: bucket, grant)
             guard read.isAllowed else {
-                return .denied(.init(action: asked.action, decision: read))
+                return .denied(.init(action: readRequest.action, decision: read))
             }
         }
-        grant.record(decision, on: question)
-        question.action = .bypassGovernanceRetention
-        return .allowed(bypassesGovernance: try bypasses && grant.allows(question))
+        grant.record(decision, on: accessRequest)
+        accessRequest.action = .bypassGovernanceRetention
+        return .allowed(bypassesGovernance: try bypasses && grant.allows(accessRequest))
     }
 
     /// - Returns: The outcome of each entry.

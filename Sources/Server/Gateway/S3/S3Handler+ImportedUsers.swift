@@ -36,12 +36,12 @@ extension S3Handler {
         else { return nil }
         func isVisible(_ bucket: BucketInfo) throws -> Bool {
             try [PolicyAction.listBucket, .getBucketLocation].contains { action in
-                var question = AccessGrant.Question(
+                var accessRequest = AccessGrant.AccessRequest(
                     action: action, resource: PolicyResource(bucket: bucket.name))
-                question.overrides = [.prefix: "", .delimiter: "/"]
+                accessRequest.overrides = [.prefix: "", .delimiter: "/"]
                 // The first permission is recorded, for the audit log.
-                if grant.outcome == nil { return try grant.allows(question) }
-                return try grant.decide(question)?.isAllowed == true
+                if grant.outcome == nil { return try grant.allows(accessRequest) }
+                return try grant.decide(accessRequest)?.isAllowed == true
             }
         }
         var visible: [BucketInfo] = []

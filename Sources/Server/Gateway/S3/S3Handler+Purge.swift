@@ -91,16 +91,16 @@ extension S3Handler {
         var entries: [DeleteEntry] = []
         for listed in versions {
             let version = isVersioned || !listed.version.isNull ? listed.version : nil
-            func question(_ action: PolicyAction) -> AccessGrant.Question {
+            func accessRequest(_ action: PolicyAction) -> AccessGrant.AccessRequest {
                 .init(
                     action, on: listed.object.key.bytes, version: version?.description, in: bucket,
                     .new)
             }
-            let decision = try grant.decide(question(.deleteObject)) ?? .noGrant
-            if !decision.isAllowed { try grant.enforce(decision, on: question(.deleteObject)) }
+            let decision = try grant.decide(accessRequest(.deleteObject)) ?? .noGrant
+            if !decision.isAllowed { try grant.enforce(decision, on: accessRequest(.deleteObject)) }
             var entry = DeleteEntry(key: listed.object.key, version: version)
             if bypasses {
-                let bypass = try grant.decide(question(.bypassGovernanceRetention))
+                let bypass = try grant.decide(accessRequest(.bypassGovernanceRetention))
                 entry.bypassesGovernance = bypass?.isAllowed == true
             }
             entries.append(entry)

@@ -73,10 +73,10 @@ extension AccessGrant {
         let isCurrent: Bool = ProtoChangeKind.creations.contains(record.kind) && !record.isFromPeer
         let version: String? =
             isCurrent || !record.isVersioned ? nil : VersionID(bytes: record.version)?.description
-        let question = AccessGrant.Question(
+        let accessRequest = AccessGrant.AccessRequest(
             .getObject, on: Array(record.key), version: version,
             in: bucket, .unknown)
-        return try decide(question)?.isAllowed == true
+        return try decide(accessRequest)?.isAllowed == true
     }
 }
 

@@ -21,15 +21,16 @@ extension STSHandler {
         named text: String, for identity: Authenticator.Identity, _ authorizer: Authorizer,
         _ audit: RequestAudit?
     ) async throws(S3Error) -> IAMEntity? {
-        let place = locate(roleARN: text, own: identity.user)
-        if let place, place.arn.kind == .role,
-            let role = try await access.directory()[account: place.account].entity(at: place.arn)
+        let location = locate(roleARN: text, own: identity.user)
+        if let location, location.arn.kind == .role,
+            let role = try await access.directory()[account: location.account].entity(
+                at: location.arn)
         {
             return role
         }
         // Account keys could name any ARN before there were roles.
         guard identity.subject != nil else { return nil }
-        guard place == nil else {
+        guard location == nil else {
             audit?.names(entity: text)
             throw RoleRequest.untrusted
         }

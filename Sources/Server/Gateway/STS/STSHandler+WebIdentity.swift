@@ -22,15 +22,15 @@ extension STSHandler {
         return try await exchangingToken(operation, audit) {
             try Self.check(body, bytesMax: STSLimits.webIdentityBodyBytesMax)
             let request = try STSRequest(query: query, body: body)
-            let place = locate(roleARN: request.roleARN, own: UserName.builtIn)
-            if place != nil { audit?.names(entity: request.roleARN) }
-            let name = place?.account ?? UserName.builtIn
+            let location = locate(roleARN: request.roleARN, own: UserName.builtIn)
+            if location != nil { audit?.names(entity: request.roleARN) }
+            let name = location?.account ?? UserName.builtIn
             let (identity, provider, account) = try await verify(
                 request.webIdentityToken, for: name, exchange, audit)
             var session = ProtoRoleSession(
                 account: name, seconds: request.seconds, now: clocks.wall)
             session.policy = Data(request.policy)
-            if let arn = place?.arn, account.entity(at: arn)?.id != provider.id {
+            if let arn = location?.arn, account.entity(at: arn)?.id != provider.id {
                 guard arn.kind == .role, let role = account.entity(at: arn) else {
                     throw RoleRequest.untrusted
                 }
@@ -80,10 +80,12 @@ extension STSHandler {
         audit?.webIdentity(issuer: claimed, subject: nil, isVerified: false)
         let unknown = OIDCError.invalidToken(
             "the account has no OIDC provider for its issuer \(OIDCError.quoted(claimed))")
-        let named = try await access.directory().registrations.filter {
+        let matching = try await access.directory().registrations.filter {
             Issuer($0).isNamed(claimed)
         }
-        guard let registration = named.first(where: { $0.provider.url == claimed }) ?? named.first
+        guard
+            let registration = matching.first(where: { $0.provider.url == claimed })
+                ?? matching.first
         else { throw unknown }
         let signed = try await context.beforeAuthentication(exchange) {
             try await identityProviders[Issuer(registration)].verify(token)
@@ -112,11 +114,11 @@ extension STSHandler {
         let claims = identity.claims.merging(["app_id": identity.claims["aud"] ?? []]) { own, _ in
             own
         }
-        let named = claims.map { ("\(provider.name):\($0.key)", $0.value) }
+        let claimKeys = claims.map { ("\(provider.name):\($0.key)", $0.value) }
         return try wanted.authorize(now: clocks.wall, audit: audit) { action, trust, keys in
             trust.decide(
                 webIdentityOf: provider.name, account: provider.account,
-                keys: keys.merging(named) { own, _ in own }, context: context, action: action)
+                keys: keys.merging(claimKeys) { own, _ in own }, context: context, action: action)
         }
     }
 

@@ -71,24 +71,25 @@ package struct MembersBody: Sendable {
 /// Policies, and the user or group that is to get or to lose them.
 package struct AttachmentBody: Sendable {
     package private(set) var policies: [String] = []
-    package private(set) var holder = ""
+    package private(set) var policyOwner = ""
     private(set) var isGroup = false
 
     /// - Parameter policies: Separated by commas.
-    package init(policies: String, holder: String, isGroup: Bool) {
+    package init(policies: String, policyOwner: String, isGroup: Bool) {
         let names = policies.split(separator: ",").map { String($0.drop { $0 == " " }) }
         self.policies = Set(names).filter { !$0.isEmpty }.sorted()
-        (self.holder, self.isGroup) = (holder, isGroup)
+        (self.policyOwner, self.isGroup) = (policyOwner, isGroup)
     }
 
     package init(_ bytes: [UInt8]) throws {
         try Fields.read(bytes) {
             let names = try $0.take("policies")?.texts() ?? []
             let (user, group) = (try $0.text("user"), try $0.text("group"))
-            guard !names.isEmpty, let holder = user ?? group, user == nil || group == nil else {
+            guard !names.isEmpty, let policyOwner = user ?? group, user == nil || group == nil
+            else {
                 throw MinIOError.invalidArgument("Name policies, and either a user or a group.")
             }
-            (policies, self.holder, isGroup) = (Set(names).sorted(), holder, user == nil)
+            (policies, self.policyOwner, isGroup) = (Set(names).sorted(), policyOwner, user == nil)
         }
     }
 }

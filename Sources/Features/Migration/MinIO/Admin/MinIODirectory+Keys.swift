@@ -20,7 +20,7 @@ extension MinIODirectory {
         }
         let parent =
             try caller
-            ?? (body.parent ?? rootName == rootName ? rootHolder() : user(body.parent ?? ""))
+            ?? (body.parent ?? rootName == rootName ? rootKeyOwner() : user(body.parent ?? ""))
         guard id != rootName else {
             throw MinIOError(
                 403, "XMinioInvalidIAMCredentials", "The root user has this access key.")
@@ -119,7 +119,7 @@ extension MinIODirectory {
 
     /// The user that holds the root user's service accounts. An import has one of its own, which
     /// it may restrict or remove.
-    private mutating func rootHolder() throws -> IAMEntity {
+    private mutating func rootKeyOwner() throws -> IAMEntity {
         let digest = account.importedID(.user, named: rootName).digest
         var user = try newEntity(.user, "minio", variant: "-root-" + digest.prefix(10))
         if let existing = account[id: user.id] { return existing }

@@ -30,7 +30,7 @@ extension MinIODirectory {
 
     private func isBuiltInHeld(_ name: String) -> Bool {
         CannedPolicies.all[name] == nil && storedPolicy(name).isEmpty
-            && !holders(of: BuiltInPolicies.all.filter { $0.name == name }.map(\.id)).isEmpty
+            && !policyOwners(of: BuiltInPolicies.all.filter { $0.name == name }.map(\.id)).isEmpty
     }
 
     package mutating func putPolicy(_ name: String, document: [UInt8]) throws {
@@ -81,7 +81,7 @@ extension MinIODirectory {
         {
             throw MinIOError.invalidArgument("The built-in policy \(name) cannot be removed.")
         }
-        guard holders(of: parts.map(\.id)).isEmpty else {
+        guard policyOwners(of: parts.map(\.id)).isEmpty else {
             throw MinIOError(
                 400, "XMinioIAMPolicyInUse", "The policy cannot be removed, as it is in use")
         }
@@ -91,34 +91,34 @@ extension MinIODirectory {
 
     /// Replaces all attached policies.
     package mutating func setPolicies(_ body: AttachmentBody) throws {
-        var holder = try holder(body)
-        holder.attachedPolicies = try body.policies.flatMap { try idsToAttach($0, to: holder) }
-        put(holder)
+        var entity = try policyOwner(body)
+        entity.attachedPolicies = try body.policies.flatMap { try idsToAttach($0, to: entity) }
+        put(entity)
     }
 
     /// - Returns: The response.
     package mutating func changePolicies(_ body: AttachmentBody, attaches: Bool) throws -> String {
-        var holder = try holder(body)
-        if body.isGroup, holder.isDisabled {
+        var entity = try policyOwner(body)
+        if body.isGroup, entity.isDisabled {
             throw MinIOError(400, "XMinioAdminGroupDisabled", "The specified group is disabled.")
         }
         var changed: [String] = []
         for name in body.policies {
-            let old = holder.attachedPolicies
+            let old = entity.attachedPolicies
             if attaches {
-                holder.attachedPolicies += try idsToAttach(name, to: holder).filter {
+                entity.attachedPolicies += try idsToAttach(name, to: entity).filter {
                     !old.contains($0)
                 }
             } else {
                 let ids = (storedPolicy(name) + [builtInPolicy(name)].compactMap { $0 }).map(\.id)
-                holder.attachedPolicies.removeAll {
+                entity.attachedPolicies.removeAll {
                     ids.contains($0) || account[id: $0]?.minIOName == name
                 }
             }
-            if holder.attachedPolicies != old { changed.append(name) }
+            if entity.attachedPolicies != old { changed.append(name) }
         }
         guard !changed.isEmpty else { throw MinIOError.alreadyApplied }
-        put(holder)
+        put(entity)
         return JSONText.object([
             (attaches ? "policiesAttached" : "policiesDetached", JSONText.list(changed)),
             ("updatedAt", JSONText.time(now.milliseconds)),
@@ -142,10 +142,12 @@ extension MinIODirectory {
         losses += translation.losses.map(\.shortened)
     }
 
-    private func holder(_ body: AttachmentBody) throws -> IAMEntity {
-        if body.isGroup { return try group(body.holder) }
-        guard body.holder != rootName else { throw MinIOError.notAllowed("that is the root user") }
-        let user = try user(body.holder)
+    private func policyOwner(_ body: AttachmentBody) throws -> IAMEntity {
+        if body.isGroup { return try group(body.policyOwner) }
+        guard body.policyOwner != rootName else {
+            throw MinIOError.notAllowed("that is the root user")
+        }
+        let user = try user(body.policyOwner)
         // Detaching would leave these copies of its policies in force.
         guard
             user.hasMinio
@@ -159,21 +161,22 @@ extension MinIODirectory {
         return user
     }
 
-    private func holders(of ids: [String]) -> [IAMEntity] {
+    private func policyOwners(of ids: [String]) -> [IAMEntity] {
         ProtoEntityKind.allCases.flatMap(account.all).filter {
             $0.references.contains(where: ids.contains)
         }
     }
 
-    private mutating func idsToAttach(_ name: String, to holder: IAMEntity) throws -> [String] {
+    private mutating func idsToAttach(_ name: String, to policyOwner: IAMEntity) throws -> [String]
+    {
         if let source = CannedPolicies.all[name], canned(name) != nil {
             try accept(PolicyTranslation(source, for: .user))
         }
-        if let id = canned(name)?.id, holder.attachedPolicies.contains(id) { return [id] }
+        if let id = canned(name)?.id, policyOwner.attachedPolicies.contains(id) { return [id] }
         if storedPolicy(name).isEmpty {
             guard let canned = CannedPolicies.all[name] else {
                 let held = BuiltInPolicies.all.first {
-                    $0.name == name && holder.attachedPolicies.contains($0.id)
+                    $0.name == name && policyOwner.attachedPolicies.contains($0.id)
                 }
                 guard let builtIn = held ?? builtInPolicy(name) else {
                     throw MinIOError.noSuchPolicy
@@ -216,12 +219,12 @@ extension MinIODirectory {
                 ids = ids.filter { !oldIDs.contains($0) } + newIDs
             }
         }
-        for var holder in holders(of: oldIDs) {
-            update(&holder.attachedPolicies)
-            for index in holder.provider.mappings.indices {
-                update(&holder.provider.mappings[index].policies)
+        for var policyOwner in policyOwners(of: oldIDs) {
+            update(&policyOwner.attachedPolicies)
+            for index in policyOwner.provider.mappings.indices {
+                update(&policyOwner.provider.mappings[index].policies)
             }
-            put(holder)
+            put(policyOwner)
         }
         delete(oldIDs.filter { !newIDs.contains($0) })
     }

@@ -74,11 +74,11 @@ extension MinIODirectory {
     }
 
     /// All statements of a user or a role, and of its groups.
-    package static func policy(of holder: IAMEntity, in account: IAMAccount) -> String {
-        let holders = [holder] + holder.groups.compactMap { account[id: $0] }
-        let attached = Set(holders.flatMap(\.attachedPolicies)).compactMap { account[id: $0] }
+    package static func policy(of policyOwner: IAMEntity, in account: IAMAccount) -> String {
+        let policyOwners = [policyOwner] + policyOwner.groups.compactMap { account[id: $0] }
+        let attached = Set(policyOwners.flatMap(\.attachedPolicies)).compactMap { account[id: $0] }
         let texts = Dictionary(grouping: attached, by: \.minIOName).values.map(text).sorted()
-        return merged(texts + holders.flatMap(\.inlinePolicies).map(\.document))
+        return merged(texts + policyOwners.flatMap(\.inlinePolicies).map(\.document))
     }
 
     private func text(ofPolicy name: String) -> String? {
@@ -106,26 +106,29 @@ extension MinIODirectory {
     package func attachments(users: [String], groups: [String], policies: [String]) -> String {
         func array(_ values: [String]) -> String? { values.isEmpty ? nil : JSON.array(values) }
         func list(_ texts: [String]) -> String { texts.isEmpty ? "null" : JSON.list(texts) }
-        func mapping(_ holder: IAMEntity?) -> String? {
-            guard let holder else { return nil }
-            let inherited = array(holder.groups.compactMap { mapping(account[id: $0]) }.sorted())
-            guard inherited != nil || !holder.attachedPolicies.isEmpty else { return nil }
+        func mapping(_ policyOwner: IAMEntity?) -> String? {
+            guard let policyOwner else { return nil }
+            let inherited = array(
+                policyOwner.groups.compactMap { mapping(account[id: $0]) }.sorted())
+            guard inherited != nil || !policyOwner.attachedPolicies.isEmpty else { return nil }
             return JSON.object([
-                (holder.kind.arnType, JSON.string(holder.minIOName)),
-                ("policies", list(names(holder.attachedPolicies))), ("memberOfMappings", inherited),
+                (policyOwner.kind.arnType, JSON.string(policyOwner.minIOName)),
+                ("policies", list(names(policyOwner.attachedPolicies))),
+                ("memberOfMappings", inherited),
             ])
         }
         let isAll = (users + groups + policies).isEmpty
-        var holders: [String: [ProtoEntityKind: [String]]] = [:]
-        for holder in account.all(.user) + account.all(.group) {
-            for name in names(holder.attachedPolicies) where isAll || policies.contains(name) {
-                holders[name, default: [:]][holder.kind, default: []].append(holder.minIOName)
+        var policyOwners: [String: [ProtoEntityKind: [String]]] = [:]
+        for policyOwner in account.all(.user) + account.all(.group) {
+            for name in names(policyOwner.attachedPolicies) where isAll || policies.contains(name) {
+                policyOwners[name, default: [:]][policyOwner.kind, default: []].append(
+                    policyOwner.minIOName)
             }
         }
-        let byPolicy: [String] = holders.sorted { $0.key < $1.key }.map { name, holders in
+        let byPolicy: [String] = policyOwners.sorted { $0.key < $1.key }.map { name, policyOwners in
             JSON.object([
-                ("policy", JSON.string(name)), ("users", list(holders[.user] ?? [])),
-                ("groups", list(holders[.group] ?? [])),
+                ("policy", JSON.string(name)), ("users", list(policyOwners[.user] ?? [])),
+                ("groups", list(policyOwners[.group] ?? [])),
             ])
         }
         return JSON.object([
