@@ -98,7 +98,7 @@ package final class LeaderClient: Sendable {
         _ query: ProtoRangeQuery, of range: RangeID, by local: LocalLookup
     ) async -> ProtoRangeAnswer? {
         guard let bytes: [UInt8] = try? query.serializedBytes(),
-            let answer = await local.answer(
+            let answer = await local.lookUp(
                 bytes, of: range, seenIndex: mark?.index(of: range) ?? 0,
                 timeout: ClusterViewLimits.localLookupTimeout)
         else { return nil }

@@ -29,13 +29,13 @@ extension ConfigurationSources.Machine {
         address.sin_port = in_port_t(9).bigEndian
         inet_pton(AF_INET, "198.51.100.1", &address.sin_addr)
         var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let isPointed = withUnsafeMutablePointer(to: &address) { pointer in
+        let isConnected = withUnsafeMutablePointer(to: &address) { pointer in
             pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { generic in
                 connect(descriptor, generic, length) == 0
                     && getsockname(descriptor, generic, &length) == 0
             }
         }
-        guard isPointed else { return nil }
+        guard isConnected else { return nil }
         var text = [CChar](repeating: 0, count: Int(INET_ADDRSTRLEN))
         guard inet_ntop(AF_INET, &address.sin_addr, &text, socklen_t(text.count)) != nil else {
             return nil

@@ -29,7 +29,7 @@ package struct LocalLookup: Sendable {
     let loop: any EventLoop
 
     /// - Returns: `nil` if the handler declines the query or does not respond within the timeout.
-    package func answer(
+    package func lookUp(
         _ query: [UInt8], of range: RangeID, seenIndex: UInt64, timeout: TimeAmount
     ) async -> [UInt8]? {
         let waiter = Waiter()

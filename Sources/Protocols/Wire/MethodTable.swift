@@ -10,9 +10,9 @@ struct MethodTable<Value: Sendable>: Sendable, ExpressibleByDictionaryLiteral {
     subscript(method: Method) -> Value? {
         get { Int(method.rawValue) < values.count ? values[Int(method.rawValue)] : nil }
         set {
-            let place = Int(method.rawValue)
-            values += repeatElement(nil, count: max(0, place + 1 - values.count))
-            values[place] = newValue
+            let index = Int(method.rawValue)
+            values += repeatElement(nil, count: max(0, index + 1 - values.count))
+            values[index] = newValue
         }
     }
 }

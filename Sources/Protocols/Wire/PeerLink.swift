@@ -237,7 +237,7 @@ final class PeerLink: @unchecked Sendable {
 extension PeerLink {
     private func connect() {
         state = .connecting
-        let (address, expected) = whereTo()
+        let (address, expected) = resolveTarget()
         guard let address else {
             failed(.unreachable("no address is known for node \(targetText)"))
             return
@@ -245,14 +245,14 @@ extension PeerLink {
         if let local = pool.localNodes, local.address == address {
             return connectInProcess(to: local.server(expected), expected)
         }
-        guard let place = HostPort(address) else {
+        guard let endpoint = HostPort(address) else {
             failed(.unreachable("'\(address)' is not a valid host:port"))
             return
         }
         switch pool.dialer {
-        case .tcp: dial(place, address, expected)
+        case .tcp: dial(endpoint, address, expected)
         case .simulated(let dial):
-            dial(place, inbox.eventLoop).assumeIsolated().whenComplete { result in
+            dial(endpoint, inbox.eventLoop).assumeIsolated().whenComplete { result in
                 switch result {
                 case .success(let (channel, peer)):
                     self.begin(channel, CertificateCheck(identity: peer), expected)
@@ -277,7 +277,7 @@ extension PeerLink {
         begin(near, CertificateCheck(identity: server.certificates.identity), expected)
     }
 
-    private func dial(_ place: HostPort, _ address: String, _ expected: NodeID?) {
+    private func dial(_ endpoint: HostPort, _ address: String, _ expected: NodeID?) {
         let contexts: NodeCertificates.Contexts
         do throws(TrustError) {
             contexts = try pool.certificates.contexts()
@@ -291,7 +291,7 @@ extension PeerLink {
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.writeBufferWaterMark, value: .wire)
             .channelOption(.recvAllocator, value: .wire)
-            .connect(host: place.host, port: place.port)
+            .connect(host: endpoint.host, port: endpoint.port)
             .assumeIsolated()
             .whenComplete { result in
                 switch result {
@@ -303,7 +303,7 @@ extension PeerLink {
             }
     }
 
-    private func whereTo() -> (address: String?, expected: NodeID?) {
+    private func resolveTarget() -> (address: String?, expected: NodeID?) {
         switch target {
         case .node(let node): (pool.addressOf(node), node)
         case .address(let address): (address, nil)

@@ -84,7 +84,7 @@ package final class PortListener: Sendable {
         _ configuration: Configuration
     ) async throws(PortListenerError) -> PortListener {
         let address = configuration.address
-        guard let place = HostPort(address, mayBeAny: true) else { throw .badAddress(address) }
+        guard let endpoint = HostPort(address, mayBeAny: true) else { throw .badAddress(address) }
         let counters = PortCounters()
         let open = OpenChannels(
             max: configuration.connectionsMax + WireLimits.nodeConnectionsMax
@@ -120,7 +120,7 @@ package final class PortListener: Sendable {
                 }
             }
         do {
-            let channel = try await bootstrap.bind(host: place.host, port: place.port).get()
+            let channel = try await bootstrap.bind(host: endpoint.host, port: endpoint.port).get()
             return PortListener(channel: channel, counters: counters, open: open)
         } catch {
             throw PortListenerError(error, address: address)

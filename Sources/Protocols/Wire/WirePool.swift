@@ -163,7 +163,7 @@ package final class WirePool: Sendable {
             let addsOwn = own != nil && links.bulk.count < configuration.bulkConnections
             if lane == .bulk, !addsOwn, let quiet = quietest(links.bulk) { return quiet }
             if case .address(let address) = target, state.links[target] == nil {
-                makeRoom(for: address, &state)
+                trackAddress(address, in: &state)
             }
             link = PeerLink(
                 target: target, lane: lane, pool: configuration, counters: counters,
@@ -224,7 +224,7 @@ package final class WirePool: Sendable {
 
     /// Records a new address. Above ``WireLimits/addressesMax``, it retires the links to the oldest
     /// one, because addresses change over time.
-    private func makeRoom(for address: String, _ state: inout State) {
+    private func trackAddress(_ address: String, in state: inout State) {
         state.addresses.append(address)
         guard state.addresses.count > WireLimits.addressesMax else { return }
         let oldest = PeerLink.Target.address(state.addresses.removeFirst())

@@ -13,7 +13,7 @@ import Testing
 
     /// What a node `s1` does where the ways to its two coordinators are these.
     private func refusal(
-        _ first: MissingNetwork.Way, _ second: MissingNetwork.Way, address: String? = nil,
+        _ first: MissingNetwork.Route, _ second: MissingNetwork.Route, address: String? = nil,
         _ settings: [String: String] = [:]
     ) throws -> MissingNetwork? {
         let loaded = try NodeConfiguration.load(
@@ -31,26 +31,26 @@ import Testing
     @Test func `a node without a network exits with code 75 instead of advertising its name`()
         throws
     {
-        let error = try #require(try refusal(.closed, .closed))
+        let error = try #require(try refusal(.unreachable, .unreachable))
         #expect(error.advertised == HostPort(host: "s1", port: 9000))
         #expect(ExitReason(error).exitCode.rawValue == 75)
         // A coordinator finds itself by its own name.
-        #expect(try refusal(.here, .closed) != nil)
+        #expect(try refusal(.local, .unreachable) != nil)
     }
 
     @Test func `a node that can reach a peer continues to start`() throws {
-        #expect(try refusal(.here, .here) == nil)
-        #expect(try refusal(.closed, .open) == nil)
+        #expect(try refusal(.local, .local) == nil)
+        #expect(try refusal(.unreachable, .reachable) == nil)
     }
 
     @Test func `a node that knows its address continues to start`() throws {
-        #expect(try refusal(.closed, .closed, address: "10.0.0.21") == nil)
+        #expect(try refusal(.unreachable, .unreachable, address: "10.0.0.21") == nil)
         for name in ["ADVERTISE_ADDRESS", "LISTEN_ADDRESS"] {
-            #expect(try refusal(.closed, .closed, [name: "10.0.0.21:9000"]) == nil)
+            #expect(try refusal(.unreachable, .unreachable, [name: "10.0.0.21:9000"]) == nil)
         }
     }
 
     @Test func `the loopback address is recognized as local`() {
-        #expect(MissingNetwork.way(to: HostPort(host: "127.0.0.1", port: 9000)) == .here)
+        #expect(MissingNetwork.route(to: HostPort(host: "127.0.0.1", port: 9000)) == .local)
     }
 }

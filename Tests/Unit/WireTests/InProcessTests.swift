@@ -68,9 +68,9 @@ import Testing
         try await withPair(routes: routes, serverRole: .coordinator) { server, client in
             let (pool, range) = (pool(of: client, beside: server), RangeID(rawValue: 1))
             let lookup = try #require(pool.localLookup(on: server.id))
-            #expect(await lookup.answer([7], of: range, seenIndex: 0, timeout: .seconds(60)) == [7])
+            #expect(await lookup.lookUp([7], of: range, seenIndex: 0, timeout: .seconds(60)) == [7])
             #expect(
-                await lookup.answer([], of: range, seenIndex: 0, timeout: .milliseconds(1)) == nil)
+                await lookup.lookUp([], of: range, seenIndex: 0, timeout: .milliseconds(1)) == nil)
             #expect(pool.localLookup(on: NodeID(high: 9, low: 9)) == nil)
             server.server.setExpelled([client.id])
             #expect(pool.localLookup(on: server.id) == nil)

@@ -15,38 +15,38 @@ struct MissingNetwork: Error, Equatable, CustomStringConvertible {
     }
 
     /// Whether a seed is on this machine, has a route, or has none.
-    enum Way: Sendable {
-        case here, open, closed
+    enum Route: Sendable {
+        case local, reachable, unreachable
     }
 
     /// Refuses to start only if the node would advertise its host name for lack of an address, and
     /// has no route to any remote seed. A cluster on one machine therefore starts without a
     /// network, and one on a network without a default route starts with host names.
     static func check(
-        _ loaded: LoadedConfiguration, way: (HostPort) -> Way = MissingNetwork.way(to:)
+        _ loaded: LoadedConfiguration, route: (HostPort) -> Route = MissingNetwork.route(to:)
     ) throws(MissingNetwork) {
         let configuration = loaded.configuration
         guard loaded.advertisesHostName, configuration.discovery.methods == [.static] else {
             return
         }
-        let ways = configuration.seeds.map(way)
-        if ways.contains(.closed), !ways.contains(.open) {
+        let routes = configuration.seeds.map(route)
+        if routes.contains(.unreachable), !routes.contains(.reachable) {
             throw MissingNetwork(advertised: configuration.advertiseAddress)
         }
     }
 
     /// Tests for a route by connecting a UDP socket, which sends nothing. Blocks on the name
     /// lookup.
-    static func way(to place: HostPort) -> Way {
+    static func route(to place: HostPort) -> Route {
         guard
             let address = try? SocketAddress.makeAddressResolvingHost(place.host, port: place.port),
             let text = address.ipAddress
-        else { return .closed }
-        if text.hasPrefix("127.") || text == "::1" { return .here }
+        else { return .unreachable }
+        if text.hasPrefix("127.") || text == "::1" { return .local }
         let descriptor = socket(address.protocol.rawValue, Int32(SOCK_DGRAM.rawValue), 0)
-        guard descriptor >= 0 else { return .closed }
+        guard descriptor >= 0 else { return .unreachable }
         defer { close(descriptor) }
-        let isPointed = address.withSockAddr { connect(descriptor, $0, socklen_t($1)) == 0 }
-        return isPointed ? .open : .closed
+        let isConnected = address.withSockAddr { connect(descriptor, $0, socklen_t($1)) == 0 }
+        return isConnected ? .reachable : .unreachable
     }
 }

@@ -51,7 +51,7 @@ package final class DirectLinks: Sendable {
     private func requestOffer(from node: NodeID, _ pool: WirePool) {
         let configuration = pool.configuration
         // A node in this process needs no direct connection: it passes buffers by reference.
-        guard let address = configuration.addressOf(node), let place = HostPort(address),
+        guard let address = configuration.addressOf(node), let endpoint = HostPort(address),
             address != configuration.localNodes?.address
         else { return wait(for: node, pool) }
         let deadline = pool.now + WireLimits.directTokenLifetime
@@ -60,7 +60,7 @@ package final class DirectLinks: Sendable {
                 guard let offer = try result.get().decoded(as: ProtoDirectOffer.self) else {
                     throw WireError.malformedReply("the message cannot be decoded")
                 }
-                connect(to: node, at: place, offer, pool)
+                connect(to: node, at: endpoint, offer, pool)
             } catch {
                 failed(node, "\(error)", pool)
             }
@@ -68,7 +68,7 @@ package final class DirectLinks: Sendable {
     }
 
     private func connect(
-        to node: NodeID, at place: HostPort, _ offer: ProtoDirectOffer, _ pool: WirePool
+        to node: NodeID, at endpoint: HostPort, _ offer: ProtoDirectOffer, _ pool: WirePool
     ) {
         let loop = pool.configuration.group.next()
         let buffers = FixedSizeRecvByteBufferAllocator(capacity: WireLimits.directBufferBytes)
@@ -76,7 +76,7 @@ package final class DirectLinks: Sendable {
             .connectTimeout(pool.configuration.settings.connectTimeout)
             .resolver(NameResolver(loop: loop))
             .channelOption(.recvAllocator, value: buffers)
-            .connect(host: place.host, port: place.port)
+            .connect(host: endpoint.host, port: endpoint.port)
             .flatMapThrowing { [self] channel in
                 let receiver = DirectReceiver(channel: channel, session: offer.session)
                 try channel.pipeline.syncOperations.addHandler(receiver)

@@ -25,7 +25,7 @@ package struct EnrolmentClient: Sendable {
     package func ask(
         _ address: String, _ request: ProtoCertificateRequest, trusted: Set<String>
     ) async throws(EnrolmentError) -> ProtoCertificateReply {
-        guard let place = HostPort(address) else {
+        guard let endpoint = HostPort(address) else {
             throw .unreachable("'\(address)' is not a valid address")
         }
         let check = CoordinatorCheck(trusted: trusted, clocks: clocks)
@@ -48,7 +48,7 @@ package struct EnrolmentClient: Sendable {
                         ])
                     }
                 }
-                .connect(host: place.host, port: place.port).get()
+                .connect(host: endpoint.host, port: endpoint.port).get()
         } catch {
             reply.fail(error)
             throw .unreachable("\(address): \(error)")

@@ -16,13 +16,13 @@ import Synchronization
 /// Each connection triggers a new lookup, because addresses change. A lookup can take many seconds
 /// if a name server is down or the name does not exist, so each name is resolved on its own thread.
 /// A caller that has waited ``WireLimits/lookupPatience`` gets the last known addresses.
-final class HostNames: Sendable {
+final class HostResolver: Sendable {
     /// Finds the addresses of a host, in order of preference. Blocks.
     typealias LookUp = @Sendable (String) throws -> [SocketAddress]
 
     /// The result of queueing a caller: it must start the lookup, it joins a lookup in progress, or
     /// a limit has been reached.
-    private enum Place { case first, next, full }
+    private enum QueueResult { case first, next, full }
 
     private struct State {
         /// The last addresses that each name resolved to.
@@ -32,7 +32,7 @@ final class HostNames: Sendable {
 
         mutating func queue(
             _ promise: EventLoopPromise<[SocketAddress]>, for host: String
-        ) -> Place {
+        ) -> QueueResult {
             if let count = waiting[host]?.count {
                 guard count < WireLimits.lookupWaitersMax else { return .full }
                 waiting[host]?.append(promise)
@@ -44,14 +44,14 @@ final class HostNames: Sendable {
         }
 
         /// Caches addresses. A full cache is cleared, which is safe because it is only a fallback.
-        mutating func keep(_ addresses: [SocketAddress], of host: String) {
+        mutating func cache(_ addresses: [SocketAddress], of host: String) {
             if known[host] == nil, known.count >= WireLimits.hostNamesMax { known = [:] }
             known[host] = addresses
         }
     }
 
     /// The process-wide instance, which uses the system resolver.
-    static let shared = HostNames { try HostNames.askSystem($0) }
+    static let shared = HostResolver { try HostResolver.resolveWithSystem($0) }
 
     private let lookUp: LookUp
     private let state = Mutex(State())
@@ -80,18 +80,18 @@ final class HostNames: Sendable {
         let (place, known) = state.withLock { state in
             (state.queue(promise, for: host), state.known[host])
         }
-        let standIn: Result<[SocketAddress], any Error> =
-            if let known { .success(known) } else { .failure(HostNameError.noAnswer(host)) }
+        let fallback: Result<[SocketAddress], any Error> =
+            if let known { .success(known) } else { .failure(HostNameError.timedOut(host)) }
         switch place {
         case .full:
-            promise.completeWith(standIn)
+            promise.completeWith(fallback)
             return promise.futureResult
         case .first: begin(host)
         case .next: break
         }
         // The lookup and the timer race to complete the promise, and the first one wins.
         let timer = loop.scheduleTask(in: WireLimits.lookupPatience) {
-            promise.completeWith(standIn)
+            promise.completeWith(fallback)
         }
         promise.futureResult.whenComplete { _ in timer.cancel() }
         return promise.futureResult
@@ -106,16 +106,16 @@ final class HostNames: Sendable {
 
     private func end(_ host: String, _ found: Result<[SocketAddress], any Error>) {
         let waiting = state.withLock { state in
-            if case .success(let addresses) = found { state.keep(addresses, of: host) }
+            if case .success(let addresses) = found { state.cache(addresses, of: host) }
             return state.waiting.removeValue(forKey: host) ?? []
         }
         for promise in waiting { promise.completeWith(found) }
     }
 }
 
-extension HostNames {
+extension HostResolver {
     /// Calls `getaddrinfo`, which consults `/etc/hosts` and then the name servers.
-    private static func askSystem(_ host: String) throws -> [SocketAddress] {
+    private static func resolveWithSystem(_ host: String) throws -> [SocketAddress] {
         var hints = addrinfo()
         hints.ai_protocol = CInt(IPPROTO_TCP)
         var list: UnsafeMutablePointer<addrinfo>?
@@ -146,24 +146,24 @@ enum HostNameError: Error, Equatable, CustomStringConvertible {
     /// The system resolver returned an error.
     case unknown(String, reason: String)
     /// The lookup timed out or could not be queued, and no addresses are cached.
-    case noAnswer(String)
+    case timedOut(String)
 
     var description: String {
         switch self {
         case .unknown(let host, let reason): "cannot resolve '\(host)': \(reason)"
-        case .noAnswer(let host):
+        case .timedOut(let host):
             "DNS lookup of '\(host)' timed out: check /etc/resolv.conf"
         }
     }
 }
 
-/// Adapts `HostNames` to NIO's `Resolver`, for one connection attempt.
+/// Adapts `HostResolver` to NIO's `Resolver`, for one connection attempt.
 struct NameResolver: Resolver, Sendable {
     let loop: any EventLoop
 
     /// Returns IPv6 addresses too, to preserve the system's order of preference.
     func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
-        HostNames.shared.find(host, port: port, on: loop)
+        HostResolver.shared.find(host, port: port, on: loop)
     }
 
     func initiateAAAAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {

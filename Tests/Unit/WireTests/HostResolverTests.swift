@@ -6,7 +6,7 @@ import Testing
 @testable import Wire
 
 /// Host name lookups, on an event loop whose clock the test advances.
-@Suite(.timeLimit(.minutes(2))) struct HostNamesTests {
+@Suite(.timeLimit(.minutes(2))) struct HostResolverTests {
     private let loop = NIOAsyncTestingEventLoop()
     private let mayEnd = DispatchSemaphore(value: 0)
 
@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test func `a slow lookup does not block other host names`() async throws {
-        let names = HostNames { [mayEnd] host in
+        let names = HostResolver { [mayEnd] host in
             if host == "slow" { mayEnd.wait() }
             return [try Self.address()]
         }
@@ -28,7 +28,7 @@ import Testing
 
     @Test func `a slow lookup falls back to the last known addresses`() async throws {
         let lookups = Tally()
-        let names = HostNames { [mayEnd] _ in
+        let names = HostResolver { [mayEnd] _ in
             lookups.add(1)
             if lookups.value > 1 { mayEnd.wait() }
             return [try Self.address()]
@@ -42,13 +42,13 @@ import Testing
     }
 
     @Test func `a slow lookup without known addresses times out`() async throws {
-        let names = HostNames { [mayEnd] _ in
+        let names = HostResolver { [mayEnd] _ in
             mayEnd.wait()
             return []
         }
         let found = names.find("host", port: 1, on: loop)
         await loop.advanceTime(by: WireLimits.lookupPatience)
-        await #expect(throws: HostNameError.noAnswer("host")) { try await found.get() }
+        await #expect(throws: HostNameError.timedOut("host")) { try await found.get() }
         mayEnd.signal()
         await loop.shutdownGracefully()
     }
