@@ -8,14 +8,14 @@ extension AccessKeys {
     /// Generates a key: the record for the catalogue, and the id and secret for the client. As in
     /// AWS, the id has 20 characters and the secret 40, which are about 80 and 236 random bits.
     package func issue(
-        _ wish: NewAccessKey, now: WallTime
+        _ request: NewAccessKey, now: WallTime
     ) throws(S3Error) -> (stored: ProtoAccessKey, created: CreatedAccessKey) {
-        try AdminLabel.check(wish.label)
+        try AdminLabel.check(request.label)
         let letters = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567")
         let all = letters + Array("abcdefghijklmnopqrstuvwxyz0189+/")
         var created = CreatedAccessKey(
             id: "DSTK" + Self.random(16, of: letters), secret: Self.random(40, of: all))
-        if let seconds = wish.expiresSeconds {
+        if let seconds = request.expiresSeconds {
             created.expiresMilliseconds = try Self.expiry(inSeconds: seconds, from: now)
         }
         let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
@@ -27,7 +27,7 @@ extension AccessKeys {
             $0.id = created.id
             $0.encryptedSecret = encrypted
             $0.isEnabled = true
-            $0.label = wish.label
+            $0.label = request.label
             $0.expiresMs = created.expiresMilliseconds ?? 0
         }
         return (stored, created)

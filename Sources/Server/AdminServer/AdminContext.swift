@@ -86,7 +86,8 @@ extension AdminRouter {
             context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey)
         self.init([
             AdminKeys(
-                door: context.system, keys: keys, clocks: context.clocks, logger: context.logger,
+                catalogue: context.system, keys: keys, clocks: context.clocks,
+                logger: context.logger,
                 cluster: { follower.state },
                 waitUntil: {
                     await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout, until: $0)
@@ -94,7 +95,7 @@ extension AdminRouter {
                 barrier: { try await follower.waitForGateways(toApply: $0) },
                 access: context.access, migration: jobs.migration, targets: targets),
             AdminTokens(
-                door: context.system, clocks: context.clocks, logger: context.logger,
+                catalogue: context.system, clocks: context.clocks, logger: context.logger,
                 fingerprint: { context.pool.authorityFingerprint }),
             AdminNodes(context: context),
             AdminHold(context: context), AdminUpgrade(context: context),
@@ -126,7 +127,7 @@ extension AdminRouter {
         minIOMetrics = MinIOMetrics(context)
         let changedPolicies = ChangedPolicies(context: context)
         on(adminAPI.cluster.status) { _ in
-            var report = await StatusReport.ask(context.pool, follower)
+            var report = await StatusReport.collect(context.pool, follower)
             StatusReport.add(localProblems(), of: traffic.current.id, to: &report)
             report.problems += AdminRestore.problems(in: follower.state)
             await jobs.backups.describe(in: &report)
@@ -137,7 +138,7 @@ extension AdminRouter {
             await monitor.describe(in: &report)
             jobs.migration.describe(in: &report)
             await changedPolicies.describe(in: &report)
-            let remedies = WriteObstacles.spaceRemedies(
+            let remedies = WriteBlockers.spaceRemedies(
                 in: follower.state, backup: report.backup)
             if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
             report.health = HealthReport(of: report)

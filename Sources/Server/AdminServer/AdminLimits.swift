@@ -7,7 +7,7 @@ enum AdminLimits {
     static let keyLabelCharactersMax = 64
     static let keyLabelBytesMax = 128
     /// How long ``DirectTokens`` searches for a cluster.
-    static let directFindTime = Duration.seconds(10)
+    static let directFindTimeout = Duration.seconds(10)
     /// The timeout of the status report's request to all coordinators.
     static let statusDeadline = TimeAmount.seconds(3)
     /// How long a migration's dry run waits for nodes that have just started to report their space.
@@ -25,7 +25,7 @@ enum AdminLimits {
     /// The largest definition of a target. The margin is for its revision and its paused flag.
     static let targetBytesMax = ChangeLogLimits.targetBytesMax - 1_024
     /// Replication destinations that are confirmed at once.
-    static let confirmationsAtOnce = 16
+    static let confirmationsInFlightMax = 16
     /// The most failed deliveries that one response lists.
     static let deliveryFailuresMax = 1_000
     /// Missing copies are normally repaired within seconds. The status reports a problem when one

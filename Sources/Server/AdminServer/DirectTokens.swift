@@ -18,14 +18,14 @@ package struct DirectTokens: Sendable {
         package let description: String
     }
 
-    private final class Known: Sendable {
+    private final class DiscoveryState: Sendable {
         let cluster = Mutex<ClusterID?>(nil)
         let reason = Mutex("no coordinator has answered yet")
     }
 
     private let pool: WirePool
     private let addresses: AddressBook
-    private let known: Known
+    private let discovery: DiscoveryState
     private let seeds: [String]
     private let clocks: any Clocks
     private let logger: Logger
@@ -41,15 +41,15 @@ package struct DirectTokens: Sendable {
         var random = SystemRandomNumberGenerator()
         let identity = PeerIdentity(node: NodeID.random(using: &random), role: .gateway)
         let addresses = AddressBook()
-        let known = Known()
+        let discovery = DiscoveryState()
         pool = WirePool(
             WirePool.Configuration(
                 certificates: try NodeCertificates(
                     identity: identity, secrets: secrets, clocks: clocks),
-                group: group, logger: logger, cluster: { known.cluster.withLock { $0 } },
+                group: group, logger: logger, cluster: { discovery.cluster.withLock { $0 } },
                 addressOf: { addresses.address(of: $0) }))
         self.addresses = addresses
-        self.known = known
+        self.discovery = discovery
         self.seeds = seeds
         self.clocks = clocks
         self.logger = logger
@@ -58,37 +58,37 @@ package struct DirectTokens: Sendable {
     /// Runs `body` once, and closes all connections after it.
     ///
     /// - Throws: ``NoCluster``, and the errors of `body`, which are `S3Error`s as in the admin API.
-    package func run<Answer: Sendable>(
-        _ body: @escaping @Sendable (AdminTokens) async throws -> Answer
-    ) async throws -> Answer {
-        let result: Result<Answer, any Error>
-        do { result = .success(try await answer(body)) } catch { result = .failure(error) }
+    package func run<Output: Sendable>(
+        _ body: @escaping @Sendable (AdminTokens) async throws -> Output
+    ) async throws -> Output {
+        let result: Result<Output, any Error>
+        do { result = .success(try await connectAndRun(body)) } catch { result = .failure(error) }
         await pool.shutdown()
         return try result.get()
     }
 
-    private func answer<Answer: Sendable>(
-        _ body: @escaping @Sendable (AdminTokens) async throws -> Answer
-    ) async throws -> Answer {
+    private func connectAndRun<Output: Sendable>(
+        _ body: @escaping @Sendable (AdminTokens) async throws -> Output
+    ) async throws -> Output {
         let cluster = try await findCluster()
-        known.cluster.withLock { $0 = cluster }
+        discovery.cluster.withLock { $0 = cluster }
         let follower = ClusterFollower(
             pool: pool, addresses: addresses, clocks: clocks, logger: logger,
             seeds: { [seeds] in seeds })
         let tokens = AdminTokens(
-            door: AdminCatalogue(
+            catalogue: AdminCatalogue(
                 catalogue: RemoteCatalogueClient(follower: follower, clocks: clocks), clocks: clocks
             ),
             clocks: clocks, logger: logger, fingerprint: { pool.authorityFingerprint })
-        return try await withThrowingTaskGroup(of: Answer?.self) { group in
+        return try await withThrowingTaskGroup(of: Output?.self) { group in
             group.addTask {
                 await follower.run()
                 return nil
             }
             group.addTask { try await body(tokens) }
             defer { group.cancelAll() }
-            while let answer = try await group.next() {
-                if let answer { return answer }
+            while let output = try await group.next() {
+                if let output { return output }
             }
             throw CancellationError()
         }
@@ -98,18 +98,18 @@ package struct DirectTokens: Sendable {
         let finder = ClusterFinder(
             pool: pool, addresses: addresses, clocks: clocks, logger: logger,
             seeds: { [seeds] in seeds },
-            waits: { [known] reason in known.reason.withLock { $0 = reason.text } })
+            waits: { [discovery] reason in discovery.reason.withLock { $0 = reason.text } })
         let clocks = clocks
         let found: ClusterID? = try await withThrowingTaskGroup(of: ClusterID?.self) { group in
             group.addTask { try await finder.findCluster() }
             group.addTask {
-                try await clocks.sleep(for: AdminLimits.directFindTime)
+                try await clocks.sleep(for: AdminLimits.directFindTimeout)
                 return nil
             }
             defer { group.cancelAll() }
             return try await group.next() ?? nil
         }
-        guard let found else { throw NoCluster(description: known.reason.withLock { $0 }) }
+        guard let found else { throw NoCluster(description: discovery.reason.withLock { $0 }) }
         return found
     }
 }

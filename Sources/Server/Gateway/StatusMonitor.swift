@@ -40,7 +40,7 @@ package final class StatusMonitor: Sendable {
         _ = await follower.wait(atMost: .seconds(Self.intervalSecondsMin)) { $0.cluster != nil }
         while !Task.isCancelled {
             let (polledAt, before) = (clocks.monotonic.milliseconds, activity)
-            var report = await StatusReport.ask(pool, follower)
+            var report = await StatusReport.collect(pool, follower)
             report.problems += gateway.backupStatus?.problems ?? []
             await targets.describe(in: &report)
             last.withLock { $0 = report }

@@ -72,7 +72,7 @@ final class GatewayWorld: Sendable {
             barrier: { _ in })
         var admin = AdminRouter([
             AdminKeys(
-                door: AdminCatalogue(catalogue: catalogue, clocks: clocks), keys: keys,
+                catalogue: AdminCatalogue(catalogue: catalogue, clocks: clocks), keys: keys,
                 clocks: clocks, logger: logger,
                 cluster: { ClusterState() }, waitUntil: { $0(ClusterState()) }, barrier: { _ in })
         ])

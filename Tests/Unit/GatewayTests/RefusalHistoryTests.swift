@@ -77,7 +77,7 @@ struct RefusalHistoryTests {
                     .with { ($0.objectCount, $0.fenceAheadS) = (0, ahead) }
                 }
             }
-            return WriteObstacles.problems(
+            return WriteBlockers.problems(
                 ClusterSurvey([reply], watched: ClusterState(), isFresh: true))
         }
         #expect(problems(590, 591).first?.contains("sweep fence 10 min in the future") == true)

@@ -47,7 +47,8 @@ struct MinIORemoteTargets: AdminHandlers {
 
     private func list(_ remotes: BucketRemotes, type: String) async throws -> Reply {
         let listed: [BucketRemotes.Remote] = ["", "replication"].contains(type) ? remotes.all : []
-        let responds: [Bool] = try await listed.concurrentMap(AdminLimits.confirmationsAtOnce) {
+        let responds: [Bool] = try await listed.concurrentMap(AdminLimits.confirmationsInFlightMax)
+        {
             guard let definition = try? directory.decrypt($0.target) else { return false }
             return try await targets.check(
                 definition, connects: true, within: AdminLimits.linkProbeTimeout) == nil

@@ -20,7 +20,7 @@ package final class DirectoryBuckets: Sendable {
     }
 
     /// The paths of the directories that earlier passes have seen.
-    private struct Memory {
+    private struct SeenDirectories {
         var adopted: Set<String>
         var recorded: Set<String>
         var ignored: Set<String> = []
@@ -78,15 +78,15 @@ package final class DirectoryBuckets: Sendable {
         while !mayCreate() { try await context.clocks.sleep(for: backoff.next()) }
         progress.withLock { $0.startedAt = now }
         let record = try await onDisk { $0.readRecord() }
-        var memory = Memory(adopted: record, recorded: record)
+        var seen = SeenDirectories(adopted: record, recorded: record)
         async let _: Void = tick()
         for await _ in wakeUps.stream {
             let deleted = progress.withLock { progress in
                 (progress.started, progress.startedAt) = (progress.started + 1, now)
                 return exchange(&progress.deleted, with: [])
             }
-            do { try await pass(&memory, deleted: deleted) } catch { try report(error, &memory) }
-            do { try await save(&memory) } catch { try report(error, &memory) }
+            do { try await pass(&seen, deleted: deleted) } catch { try report(error, &seen) }
+            do { try await save(&seen) } catch { try report(error, &seen) }
             progress.withLock { ($0.finished, $0.startedAt) = ($0.started, nil) }
             try await context.clocks.sleep(for: Self.pause)
         }
@@ -99,29 +99,29 @@ package final class DirectoryBuckets: Sendable {
         }
     }
 
-    private func pass(_ memory: inout Memory, deleted: Set<String>) async throws {
+    private func pass(_ seen: inout SeenDirectories, deleted: Set<String>) async throws {
         guard mayCreate() else { return }
-        let known = memory.adopted.union(memory.ignored)
+        let known = seen.adopted.union(seen.ignored)
         let (present, requests) = try await onDisk { $0.scan(known: known) }
-        memory.adopted.formIntersection(present)
-        memory.remains.formIntersection(present)
-        memory.ignored = present.subtracting(memory.adopted).subtracting(requests)
-        for path in memory.adopted.subtracting(memory.remains) {
+        seen.adopted.formIntersection(present)
+        seen.remains.formIntersection(present)
+        seen.ignored = present.subtracting(seen.adopted).subtracting(requests)
+        for path in seen.adopted.subtracting(seen.remains) {
             let name = BucketDrives.name(of: path)
             guard deleted.contains(name) || !context.access.isWatched(bucket: name),
                 try await context.access.bucket(named: name, isCurrent: true) == nil
             else { continue }
             if try await onDisk({ $0.remove(path) }) {
-                memory.adopted.remove(path)
+                seen.adopted.remove(path)
             } else {
-                memory.remains.insert(path)
+                seen.remains.insert(path)
             }
         }
         for path in requests {
             if try await adopt(path) {
-                memory.adopted.insert(path)
+                seen.adopted.insert(path)
             } else {
-                memory.ignored.insert(path)
+                seen.ignored.insert(path)
             }
         }
     }
@@ -148,17 +148,17 @@ package final class DirectoryBuckets: Sendable {
         return true
     }
 
-    private func save(_ memory: inout Memory) async throws {
-        let adopted = memory.adopted
-        guard adopted != memory.recorded else { return }
+    private func save(_ seen: inout SeenDirectories) async throws {
+        let adopted = seen.adopted
+        guard adopted != seen.recorded else { return }
         try await onDisk { try $0.writeRecord(adopted) }
-        memory.recorded = adopted
+        seen.recorded = adopted
     }
 
-    private func report(_ error: any Error, _ memory: inout Memory) throws {
+    private func report(_ error: any Error, _ seen: inout SeenDirectories) throws {
         try Task.checkCancellation()
         let text = Provisioner.s3Error(error).message
-        guard exchange(&memory.lastError, with: text) != text else { return }
+        guard exchange(&seen.lastError, with: text) != text else { return }
         context.logger.warning(
             "cannot create buckets from directories: retrying", metadata: ["error": "\(text)"])
     }

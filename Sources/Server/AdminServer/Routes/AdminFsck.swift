@@ -39,7 +39,7 @@ struct AdminFsck: AdminHandlers {
 
     private func damaged(_ request: FsckCursor) async throws -> DamagedPage {
         let (range, after): (RangeID, ProtoBodyAddress) = try await position(request)
-        let list = try await ask(.listDamaged(.with { $0.after = after }), of: range).damaged
+        let list = try await query(.listDamaged(.with { $0.after = after }), of: range).damaged
         let names = bucketNames
         var page = DamagedPage()
         page.objects = list.objects.map {
@@ -57,7 +57,7 @@ struct AdminFsck: AdminHandlers {
         var walk = ProtoWalkObjects()
         (walk.from, walk.withBodies) = (from, true)
         (walk.limit, walk.bytesMax) = (Self.deepChunksPerPage, Self.deepBytesPerPage)
-        let found = try await ask(.walk(walk), of: range).page
+        let found = try await query(.walk(walk), of: range).page
         let former = context.follower.state.nodes(of: .storage).filter { !$0.isMember }.map(\.id)
         let checks: [CopyCheck]
         do throws(ObjectStoreError) {
@@ -139,7 +139,7 @@ struct AdminFsck: AdminHandlers {
         context.pool.now + .milliseconds(Int64(ObjectStoreLimits.catalogue))
     }
 
-    private func ask(
+    private func query(
         _ kind: ProtoRangeQuery.OneOf_Kind, of range: RangeID
     ) async throws -> ProtoRangeAnswer {
         let answer: ProtoRangeAnswer

@@ -12,7 +12,7 @@ import S3
 
 /// Lists and changes access keys.
 struct AdminKeys: AdminHandlers {
-    let door: AdminCatalogue
+    let catalogue: AdminCatalogue
     let keys: AccessKeys
     let clocks: any Clocks
     let logger: Logger
@@ -45,7 +45,7 @@ struct AdminKeys: AdminHandlers {
         let (state, now) = (cluster(), clocks.wall.milliseconds)
         var uses = keys.lastUses
         if state.featureVersion >= FeatureVersion.recovery {
-            let recorded = try await door.query(.listAccessKeyUses(.init())).accessKeyUses.uses
+            let recorded = try await catalogue.query(.listAccessKeyUses(.init())).accessKeyUses.uses
             uses.merge(recorded.map { ($0.id, $0.timeMs) }, uniquingKeysWith: max)
         }
         let directory = try await access?.directory() ?? IAMDirectory()
@@ -71,7 +71,7 @@ struct AdminKeys: AdminHandlers {
             })
     }
 
-    private func create(_ wish: NewAccessKey, _ body: [UInt8]) async throws -> CreatedAccessKey {
+    private func create(_ request: NewAccessKey, _ body: [UInt8]) async throws -> CreatedAccessKey {
         // Release 0.1.0 ignores these on this route, so no client may come to rely on it.
         guard JSONShape.names(in: body).isDisjoint(with: ["user", "iamUser", "policy"]) else {
             throw S3Error(
@@ -79,8 +79,8 @@ struct AdminKeys: AdminHandlers {
                 "Create a key with a user or a policy by POST \(adminAPI.users.createKey["NAME"].target)."
             )
         }
-        if wish.expiresSeconds != nil { try await requireExpiry() }
-        let (key, created) = try keys.issue(wish, now: clocks.wall)
+        if request.expiresSeconds != nil { try await requireExpiry() }
+        let (key, created) = try keys.issue(request, now: clocks.wall)
         try await propose(.putAccessKey(.with { $0.key = key }))
         logger.notice("access key created", metadata: ["access.key": "\(created.id)"])
         return created
@@ -105,7 +105,7 @@ struct AdminKeys: AdminHandlers {
                 command = .createAccessKey(.with { ($0.key, $0.replaces) = (new, old) })
             }
             do {
-                revision = try await door.propose(command)
+                revision = try await catalogue.propose(command)
                 report.count += 1
             } catch let error as S3Error where error.code == .noSuchAccessKey {
                 // Another request has just deleted the key.
@@ -156,6 +156,6 @@ struct AdminKeys: AdminHandlers {
 
     /// Changes an access key, and returns when the change is in effect on every gateway.
     private func propose(_ kind: ProtoSystemCommand.OneOf_Kind) async throws {
-        try await barrier(try await door.propose(kind))
+        try await barrier(try await catalogue.propose(kind))
     }
 }

@@ -100,7 +100,7 @@ struct AdminMigrationChecks: AdminHandlers {
         }
         var capacity = ClusterCapacity(disks: disks, copies: state.targetReplicationFactor)
         capacity.coordinatorFreeBytes = state.coordinatorFreeBytes
-        capacity.rangeObjects = Array(CatalogueOutlook.objectCounts(survey).values)
+        capacity.rangeObjects = Array(CatalogueSizeWarnings.objectCounts(survey).values)
         capacity.largestRangeBytes = survey.replies.map(\.disk.largestRangeBytes).max() ?? 0
         let running = try await migration.current()
         let account = UserName.user(

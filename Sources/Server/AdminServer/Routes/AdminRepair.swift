@@ -12,12 +12,12 @@ struct AdminRepair: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.repair.show) { _ in
             let state = context.follower.state
-            return RepairSurvey(state, await ask(state)).report
+            return RepairSurvey(state, await queryNodes(state)).report
         }
     }
 
     /// Queries all nodes in parallel, except storage nodes that are known to be down.
-    private func ask(_ state: ClusterState) async -> [NodeID: RepairSurvey.Answer] {
+    private func queryNodes(_ state: ClusterState) async -> [NodeID: RepairSurvey.NodeResponse] {
         let pool = context.pool
         let deadline = pool.now + AdminLimits.statusDeadline
         let nodes = state.nodes.values.filter { node in
@@ -25,7 +25,7 @@ struct AdminRepair: AdminHandlers {
             return node.role != .gateway && (node.isMember || node.membership == .draining)
                 && (node.role == .coordinator || liveness != .down && liveness != .stopped)
         }
-        return await withTaskGroup(of: (NodeID, RepairSurvey.Answer).self) { group in
+        return await withTaskGroup(of: (NodeID, RepairSurvey.NodeResponse).self) { group in
             for node in nodes.map(\.id).sorted() {
                 group.addTask {
                     do throws(WireError) {

@@ -27,7 +27,7 @@ struct AdminScrub: AdminHandlers {
             await startCatalogueChecks(beside: name == nil ? nil : nodes)
         }
         let reports = await withTaskGroup(of: ScrubReport.Node.self) { group in
-            for node in nodes { group.addTask { await ask(node, request) } }
+            for node in nodes { group.addTask { await queryNode(node, request) } }
             return await group.reduce(into: []) { $0.append($1) }
         }
         return ScrubReport(nodes: reports.sorted { ($0.label, $0.id) < ($1.label, $1.id) })
@@ -42,7 +42,7 @@ struct AdminScrub: AdminHandlers {
             where node.isMember && storage?.contains(where: { $0.address == node.address }) != false
             {
                 group.addTask {
-                    guard let error = await ask(node, .with { $0.start = true }).error else {
+                    guard let error = await queryNode(node, .with { $0.start = true }).error else {
                         return
                     }
                     context.logger.warning(
@@ -67,7 +67,7 @@ struct AdminScrub: AdminHandlers {
         return named
     }
 
-    private func ask(
+    private func queryNode(
         _ node: ClusterState.Node, _ request: ProtoScrubRequest
     ) async -> ScrubReport.Node {
         var report = ScrubReport.Node(id: "\(node.id)", label: node.label, state: .down)

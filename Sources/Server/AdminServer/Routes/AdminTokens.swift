@@ -9,7 +9,7 @@ import Wire
 
 /// Lists, creates and revokes join tokens, for the admin API and for ``DirectTokens``.
 package struct AdminTokens: AdminHandlers, Sendable {
-    let door: AdminCatalogue
+    let catalogue: AdminCatalogue
     let clocks: any Clocks
     let logger: Logger
     /// The fingerprint of the cluster's certificate authority.
@@ -23,7 +23,8 @@ package struct AdminTokens: AdminHandlers, Sendable {
 
     package func list() async throws -> JoinTokenList {
         let now = clocks.wall.milliseconds
-        let tokens = try await door.query(.listJoinTokens(ProtoListJoinTokens())).joinTokens.tokens
+        let tokens = try await catalogue.query(.listJoinTokens(ProtoListJoinTokens())).joinTokens
+            .tokens
         return JoinTokenList(
             tokens: tokens.sorted { ($0.createdMs, $0.id.hex) < ($1.createdMs, $1.id.hex) }.map {
                 JoinTokenReport(
@@ -33,25 +34,25 @@ package struct AdminTokens: AdminHandlers, Sendable {
             })
     }
 
-    package func create(_ wish: NewJoinToken) async throws -> CreatedJoinToken {
-        guard let role = NodeRole(rawValue: wish.role), role != .coordinator,
-            NewJoinToken.secondsRange.contains(wish.expiresSeconds)
+    package func create(_ request: NewJoinToken) async throws -> CreatedJoinToken {
+        guard let role = NodeRole(rawValue: request.role), role != .coordinator,
+            NewJoinToken.secondsRange.contains(request.expiresSeconds)
         else { throw S3Error(.invalidRequest, NewJoinToken.rule) }
-        try AdminLabel.check(wish.label)
+        try AdminLabel.check(request.label)
         guard let fingerprint = fingerprint() else {
             throw S3Error(.serviceUnavailable, "This gateway has no certificate yet.")
         }
         var random = SystemRandomNumberGenerator()
         let token = JoinToken(role: role, fingerprint: fingerprint, using: &random)
-        let expiry = clocks.wall.milliseconds + Int64(wish.expiresSeconds) * 1000
+        let expiry = clocks.wall.milliseconds + Int64(request.expiresSeconds) * 1000
         let put = ProtoPutJoinToken.with {
             $0.token.id = Data(token.id)
             $0.token.secretHash = Data(JoinToken.hash(ofSecret: token.secret))
             $0.token.role = ProtoRole(role)
             $0.token.expiresMs = expiry
-            $0.token.label = wish.label
+            $0.token.label = request.label
         }
-        try await door.propose(.putJoinToken(put))
+        try await catalogue.propose(.putJoinToken(put))
         logger.notice(
             "join token created",
             metadata: ["token": "\(Hex.encode(token.id))", "role": "\(role.rawValue)"])
@@ -64,7 +65,7 @@ package struct AdminTokens: AdminHandlers, Sendable {
             throw S3Error(
                 .invalidRequest, "A join token's id is \(JoinToken.idBytes * 2) hex digits.")
         }
-        try await door.propose(.revokeJoinToken(.with { $0.id = Data(bytes) }))
+        try await catalogue.propose(.revokeJoinToken(.with { $0.id = Data(bytes) }))
         logger.notice("join token revoked", metadata: ["token": "\(id)"])
     }
 }

@@ -25,7 +25,7 @@ package struct AdminTraffic: AdminHandlers {
         let others = state.liveGateways.filter { "\($0.id)" != own.id }
         var report = TrafficReport(gateways: [own], missing: [])
         await withTaskGroup(of: (String, TrafficReport.Gateway?).self) { group in
-            for node in others { group.addTask { (node.label, await ask(node)) } }
+            for node in others { group.addTask { (node.label, await queryGateway(node)) } }
             for await (label, totals) in group {
                 if let totals {
                     report.gateways.append(totals)
@@ -40,7 +40,7 @@ package struct AdminTraffic: AdminHandlers {
     }
 
     /// - Returns: `nil` if it does not respond, or runs release 0.1.0.
-    private func ask(_ node: ClusterState.Node) async -> TrafficReport.Gateway? {
+    private func queryGateway(_ node: ClusterState.Node) async -> TrafficReport.Gateway? {
         do {
             let reply = try await context.pool.call(
                 .status, to: node.id, ByteBuffer(), deadline: context.pool.now + Self.deadline)

@@ -68,15 +68,15 @@ struct AdminUsers: AdminHandlers {
         return report
     }
 
-    private func create(_ wish: NewUser) async throws -> UserReport {
-        try Self.check(wish.name)
-        guard !UserName.isReserved(wish.name) else {
-            throw S3Error(.invalidRequest, "The name \(wish.name) is reserved.")
+    private func create(_ request: NewUser) async throws -> UserReport {
+        try Self.check(request.name)
+        guard !UserName.isReserved(request.name) else {
+            throw S3Error(.invalidRequest, "The name \(request.name) is reserved.")
         }
         var command = ProtoCreateUser()
-        command.name = wish.name
-        command.reusesName = wish.reuseName ?? false
-        if let email = wish.email {
+        command.name = request.name
+        command.reusesName = request.reuseName ?? false
+        if let email = request.email {
             guard let normalized = EmailAddress.normalized(email) else {
                 throw S3Error(
                     .invalidRequest,
@@ -86,8 +86,8 @@ struct AdminUsers: AdminHandlers {
             }
             command.email = normalized
         }
-        try await change(wish.name, .createUser(command), logging: "user created")
-        guard let user = context.follower.state.users[wish.name] else {
+        try await change(request.name, .createUser(command), logging: "user created")
+        guard let user = context.follower.state.users[request.name] else {
             throw S3Error(.noSuchUser, "The user was created, and has been deleted since.")
         }
         return Self.report(user)
@@ -126,17 +126,18 @@ struct AdminUsers: AdminHandlers {
         }
     }
 
-    private func createKey(_ user: String, _ wish: NewAccessKey) async throws -> CreatedAccessKey {
-        if let policy = wish.policy {
+    private func createKey(_ user: String, _ request: NewAccessKey) async throws -> CreatedAccessKey
+    {
+        if let policy = request.policy {
             try await context.access.admit(try Policy(Array(policy.utf8), kind: .key), keys: keys)
         }
         try await context.require(FeatureVersion.recovery, for: "A key with a user or a policy")
-        var (key, created) = try keys.issue(wish, now: context.clocks.wall)
-        if let name = wish.iamUser { key.iamUser = try await iamUser(name, of: user).id }
+        var (key, created) = try keys.issue(request, now: context.clocks.wall)
+        if let name = request.iamUser { key.iamUser = try await iamUser(name, of: user).id }
         let command = ProtoCreateAccessKey.with {
             $0.key = key
             $0.key.user = user == UserName.builtIn ? "" : user
-            $0.policy = Data((wish.policy ?? "").utf8)
+            $0.policy = Data((request.policy ?? "").utf8)
         }
         let revision = try await context.system.propose(.createAccessKey(command))
         context.logger.notice(

@@ -76,11 +76,11 @@ struct ClusterSurvey {
 
     /// Asks all coordinators at once; those that do not respond in time are left out.
     static func take(_ pool: WirePool, _ follower: ClusterFollower) async -> ClusterSurvey {
-        var asked = Set(follower.state.nodes(of: .coordinator).filter(\.isMember).map(\.id))
+        var queried = Set(follower.state.nodes(of: .coordinator).filter(\.isMember).map(\.id))
         let wasFresh = follower.isFresh
-        if !wasFresh { asked.formUnion(follower.coordinators) }
+        if !wasFresh { queried.formUnion(follower.coordinators) }
         var (replies, superseded) = await collect(
-            asked, pool, within: AdminLimits.statusDeadline, omitsMap: wasFresh)
+            queried, pool, within: AdminLimits.statusDeadline, omitsMap: wasFresh)
         let isFresh = follower.isFresh
         if wasFresh, !isFresh {
             // The watch has failed meanwhile, so the leader's map is needed after all.
@@ -96,7 +96,7 @@ struct ClusterSurvey {
         }
         // Discovery may find only some coordinators, whose replies list the others.
         let others = survey.state.nodes(of: .coordinator).filter {
-            $0.membership != .left && !asked.contains($0.id)
+            $0.membership != .left && !queried.contains($0.id)
         }
         if !survey.isFresh, !others.isEmpty {
             for node in others where follower.addresses.address(of: node.id) == nil {
@@ -109,7 +109,7 @@ struct ClusterSurvey {
         }
         survey.superseded = superseded
         survey.contactProblem = follower.contactProblem
-        for id in asked { survey.addresses[id] = follower.addresses.address(of: id) }
+        for id in queried { survey.addresses[id] = follower.addresses.address(of: id) }
         return survey
     }
 

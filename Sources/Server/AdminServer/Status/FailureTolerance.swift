@@ -8,20 +8,20 @@ import Placement
 /// that too many have failed already.
 struct FailureTolerance {
     /// The live nodes that hold one range, partition or chunk.
-    private struct Holders: Hashable {
+    private struct ReplicaSet: Hashable {
         let nodes: [NodeID]
         /// How many of them it can lose.
         let spare: Int
     }
 
-    private var sets: Set<Holders> = []
+    private var sets: Set<ReplicaSet> = []
 
     /// The failures tolerated before some range loses its quorum.
     init(of groups: [ProtoGroupStatus], live: Set<NodeID>) {
         for group in groups where !group.voters.isEmpty {
             let nodes = group.voters.compactMap { NodeID(bytes: $0) }.filter(live.contains)
             let spare = max(-1, nodes.count - (group.voters.count / 2 + 1))
-            sets.insert(Holders(nodes: nodes, spare: spare))
+            sets.insert(ReplicaSet(nodes: nodes, spare: spare))
         }
     }
 
@@ -38,7 +38,7 @@ struct FailureTolerance {
         for place in Set(map.allPlaces) where !place.nodes.isEmpty {
             let redundancy = place.redundancy(counting: live.contains)
             let spare = min(redundancy.lossesTolerated, limit(redundancy))
-            sets.insert(Holders(nodes: place.nodes.filter(live.contains).sorted(), spare: spare))
+            sets.insert(ReplicaSet(nodes: place.nodes.filter(live.contains).sorted(), spare: spare))
         }
         for shortfall in shortfalls {
             guard let id = PartitionID(rawValue: UInt16(clamping: shortfall.partition)),
@@ -48,7 +48,7 @@ struct FailureTolerance {
                 live.contains($0) && !shortfall.nodes.contains($0.data)
             }
             let spare = Redundancy(available: nodes.count, profile: id.profile).lossesTolerated
-            sets.insert(Holders(nodes: nodes.sorted(), spare: spare))
+            sets.insert(ReplicaSet(nodes: nodes.sorted(), spare: spare))
         }
     }
 
@@ -98,15 +98,15 @@ struct FailureTolerance {
     ///
     /// - Parameter domain: `nil` for a node that fails alone.
     private func count(by domain: (NodeID) -> String?) -> Int {
-        sets.map { holders in
-            guard holders.spare > 0 else { return holders.spare }
-            let sizes = Dictionary(grouping: holders.nodes, by: domain).flatMap { name, nodes in
+        sets.map { replicaSet in
+            guard replicaSet.spare > 0 else { return replicaSet.spare }
+            let sizes = Dictionary(grouping: replicaSet.nodes, by: domain).flatMap { name, nodes in
                 name == nil ? nodes.map { _ in 1 } : [nodes.count]
             }
             var lost = 0
             return sizes.sorted(by: >).count { size in
                 lost += size
-                return lost <= holders.spare
+                return lost <= replicaSet.spare
             }
         }.min() ?? 0
     }

@@ -97,10 +97,10 @@ struct QuorumReport {
             }
             return ["no coordinator answers: \(problem.brief)", start, restore]
         }
-        let named = survey.replies.compactMap {
+        let reportedLeaders = survey.replies.compactMap {
             $0.systemGroup.flatMap { NodeID(bytes: $0.leader) }
         }
-        if let leader = named.first(where: { !responding.contains($0) }) {
+        if let leader = reportedLeaders.first(where: { !responding.contains($0) }) {
             return [
                 "the system range's leader, \(names(of: [leader])), does not answer this gateway",
                 StatusAdvice.next("check the network between them"),

@@ -6,7 +6,7 @@ import Messages
 
 /// Sums the nodes' responses to `cluster.repair`. Pure.
 struct RepairSurvey {
-    enum Answer: Sendable {
+    enum NodeResponse: Sendable {
         case reply(ProtoRepairStatusReply)
         /// Why the node gave no reply, phrased to follow its name.
         case missing(String)
@@ -18,7 +18,7 @@ struct RepairSurvey {
     private var copies: [(node: ClusterState.Node, status: ProtoCopyStatus)] = []
     private var unknown: [String] = []
 
-    init(_ state: ClusterState, _ answers: [NodeID: Answer]) {
+    init(_ state: ClusterState, _ answers: [NodeID: NodeResponse]) {
         self.state = state
         for node in state.nodes.values.sorted(by: { ($0.label, $0.id) < ($1.label, $1.id) }) {
             switch answers[node.id] {
@@ -36,10 +36,10 @@ struct RepairSurvey {
         if moves == nil {
             unknown.append("moves are not counted: no system leader reported (\(advice))")
         }
-        let silent = state.ranges.count { queues[$0.range.rawValue] == nil }
-        if silent > 0 {
+        let unreportedCount = state.ranges.count { queues[$0.range.rawValue] == nil }
+        if unreportedCount > 0 {
             unknown.append(
-                "queued repairs of \(silent) ranges are not counted: no leader reported (\(advice))"
+                "queued repairs of \(unreportedCount) ranges are not counted: no leader reported (\(advice))"
             )
         }
     }
@@ -161,9 +161,10 @@ struct RepairSurvey {
 
     private var queueBlockers: [String] {
         var blockers: [String] = []
-        let unable = queues.values.flatMap(\.unable)
-        if !unable.isEmpty {
-            blockers.append("queued repairs wait for nodes that are down or full: \(names(unable))")
+        let blockedNodes = queues.values.flatMap(\.unable)
+        if !blockedNodes.isEmpty {
+            blockers.append(
+                "queued repairs wait for nodes that are down or full: \(names(blockedNodes))")
         }
         let noSource = queues.values.reduce(0) { $0 + $1.noSource }
         if noSource > 0 {

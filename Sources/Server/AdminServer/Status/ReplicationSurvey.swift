@@ -27,9 +27,9 @@ struct ReplicationSurvey {
                 + absent.joined(separator: ", ")
         }
         let places = state.partitions
-        let (product, isHuge) = DiskUse.partitionBytes(of: places, on: disks)
+        let (product, overflowed) = DiskUse.partitionBytes(of: places, on: disks)
             .multipliedReportingOverflow(by: UInt64(places.count))
-        let stored = isHuge ? .max : product
+        let stored = overflowed ? .max : product
         let fitting = RoomReport.usableBytes(free: space(for: factor, disks), copies: factor)
         guard stored >= fitting else { return nil }
         return "too little free space for \(factor) copies: one copy of all chunks takes about "

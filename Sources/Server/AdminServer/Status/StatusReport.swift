@@ -7,7 +7,9 @@ import Wire
 
 /// Builds the report of `dstnode status` from a ``ClusterSurvey``.
 package enum StatusReport {
-    package static func ask(_ pool: WirePool, _ follower: ClusterFollower) async -> ClusterReport {
+    package static func collect(_ pool: WirePool, _ follower: ClusterFollower) async
+        -> ClusterReport
+    {
         make(await ClusterSurvey.take(pool, follower))
     }
 
@@ -45,7 +47,7 @@ package enum StatusReport {
         let hold = HoldReport(state.hold)
         var general = (problems[nil] ?? []).map(\.text) + quorum.problems
         general += [RoomReport.problem(of: state), missing(in: groups)].compactMap { $0 }
-        general += WriteObstacles.problems(survey)
+        general += WriteBlockers.problems(survey)
         // The hold's advice does not apply while requests are refused.
         let isServing = !survey.isStale && survey.unresolvedRollback == nil
         general += hold?.explanation.prefix(isServing ? .max : 1) ?? []
@@ -85,7 +87,8 @@ package enum StatusReport {
         let ofNodes = survey.details.flatMap { id, detail in
             detail.notes.map { "\(survey.state.nodes[id]?.label ?? "\(id)"): \($0)" }
         }
-        let notes = WriteObstacles.notes(survey) + ofNodes.sorted() + CatalogueOutlook.notes(survey)
+        let notes =
+            WriteBlockers.notes(survey) + ofNodes.sorted() + CatalogueSizeWarnings.notes(survey)
         return notes.isEmpty ? nil : notes
     }
 

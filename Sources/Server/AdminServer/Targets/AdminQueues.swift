@@ -34,12 +34,12 @@ struct AdminQueues: AdminHandlers {
         guard kind == .replication else { return }
         router.on(adminAPI.replicas.resync) { call in
             try await control(call, "resync") { all in
-                let open = all.filter { !$0.progress.isClosed }
-                guard try call.request.resource ?? call.query()["target"] != nil, !open.isEmpty
+                let active = all.filter { !$0.progress.isClosed }
+                guard try call.request.resource ?? call.query()["target"] != nil, !active.isEmpty
                 else {
                     throw S3Error(.invalidRequest, "Name a replicated bucket, or a target in use.")
                 }
-                try await monitor.control(open, .resync)
+                try await monitor.control(active, .resync)
             }
         }
         router.on(adminAPI.replicas.confirm) {

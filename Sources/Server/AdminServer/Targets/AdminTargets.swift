@@ -230,11 +230,11 @@ struct AdminTargets: AdminHandlers {
     func remove(_ name: String, force: Bool) async throws {
         _ = try await stored(name)
         let users = try await monitor.survey().consumers.filter { $0.spec.target == name }
-        let open = users.filter { !$0.progress.isClosed }
-        if let first = open.first {
+        let active = users.filter { !$0.progress.isClosed }
+        if let first = active.first {
             throw InvalidTarget(
                 "The target is in use. First remove it from the \(first.deliveryKind.rawValue) "
-                    + "configuration of \(DeliverySurvey.list(open.map(\.spec.bucketName))).")
+                    + "configuration of \(DeliverySurvey.list(active.map(\.spec.bucketName))).")
         }
         guard users.isEmpty || force else {
             throw InvalidTarget(

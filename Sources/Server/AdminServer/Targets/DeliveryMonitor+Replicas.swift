@@ -14,7 +14,7 @@ extension DeliveryMonitor {
             defer { group.cancelAll() }
             for (index, consumer) in survey.consumers.filter({ !$0.progress.isClosed }).enumerated()
             {
-                if index >= AdminLimits.confirmationsAtOnce, let result = await group.next(),
+                if index >= AdminLimits.confirmationsInFlightMax, let result = await group.next(),
                     result.state != .confirmed
                 {
                     return result

@@ -5,7 +5,7 @@ import Messages
 import Placement
 
 /// States of the whole cluster that refuse writes, or that keep a refusal from ending. Pure.
-enum WriteObstacles {
+enum WriteBlockers {
     static func problems(_ survey: ClusterSurvey) -> [String] {
         guard !survey.isStale else { return [] }
         let state = survey.state

@@ -3,7 +3,7 @@ import Core
 import Messages
 
 /// Early warnings about the size of the catalogue. They leave the cluster healthy. Pure.
-enum CatalogueOutlook {
+enum CatalogueSizeWarnings {
     private static let daysMin: UInt64 = 14
 
     static func notes(_ survey: ClusterSurvey) -> [String] {

@@ -4,10 +4,10 @@ import Testing
 
 @testable import AdminServer
 
-@Suite struct CatalogueOutlookTests {
+@Suite struct CatalogueSizeWarningsTests {
     @Test func `a range is reported from four fifths of the supported size`() {
         let notes = [79_999_999, 80_000_000, 100_000_001].map {
-            CatalogueOutlook.note(on: RangeID(rawValue: 2), objects: $0)
+            CatalogueSizeWarnings.note(on: RangeID(rawValue: 2), objects: $0)
         }
         #expect(notes[0] == nil)
         #expect(notes[1]?.hasPrefix("range-2 has 80000000 objects, near the supported") == true)
@@ -16,7 +16,7 @@ import Testing
 
     @Test func `a disk is reported if a copy does not fit, or it fills within two weeks`() {
         func note(free: UInt64, largest: UInt64 = 10, loss: UInt64 = 0) -> String? {
-            CatalogueOutlook.note(
+            CatalogueSizeWarnings.note(
                 on: .with {
                     ($0.freeBytes, $0.reservedBytes) = (free << 30, 1 << 30)
                     ($0.largestRangeBytes, $0.lossPerDayBytes) = (largest << 30, loss << 30)
