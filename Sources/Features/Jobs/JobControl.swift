@@ -5,7 +5,7 @@ import Synchronization
 package final class JobControl<Progress: Sendable>: Sendable {
     private let clientTermMilliseconds: UInt64?
     private let clocks: any Clocks
-    private let obstacle: @Sendable () -> String?
+    private let blocker: @Sendable () -> String?
     private let observer: @Sendable (Progress) -> Void
     private let state = Mutex(JobState())
     private let current: Mutex<Progress>
@@ -13,17 +13,17 @@ package final class JobControl<Progress: Sendable>: Sendable {
     /// - Parameters:
     ///   - clientTermMilliseconds: For a lease that a client's polls renew. Without a call of
     ///     ``renewLease()`` for this long, the job stops at its next check.
-    ///   - obstacle: Returns a reason once the cluster's state forbids the job.
+    ///   - blocker: Returns a reason once the cluster's state forbids the job.
     ///   - observer: Receives the progress after each change.
     package init(
         _ progress: Progress, clientTermMilliseconds: UInt64? = nil, clocks: any Clocks,
-        obstacle: @escaping @Sendable () -> String? = { nil },
+        blocker: @escaping @Sendable () -> String? = { nil },
         observer: @escaping @Sendable (Progress) -> Void = { _ in }
     ) {
         current = Mutex(progress)
         self.clientTermMilliseconds = clientTermMilliseconds
         self.clocks = clocks
-        self.obstacle = obstacle
+        self.blocker = blocker
         self.observer = observer
         renewLease()
     }
@@ -70,7 +70,7 @@ package final class JobControl<Progress: Sendable>: Sendable {
     /// Never waits, so it may be called during a transfer that has a deadline.
     package func checkRunning() throws(JobStopped) {
         try state.withLock { $0 }.checkRunning(at: clocks.monotonic)
-        if let reason = obstacle() { throw JobStopped(description: reason) }
+        if let reason = blocker() { throw JobStopped(description: reason) }
     }
 
     /// Call between units of work. Waits while the job is paused or over its rate, and throws as

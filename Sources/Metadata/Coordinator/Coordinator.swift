@@ -11,7 +11,7 @@ import Wire
 
 /// The top-level service of a coordinator node. It forms or joins the cluster, runs the catalogue's
 /// Raft groups (one per range), serves requests (`CoordinatorServices`) and runs the background
-/// jobs of the ranges that it leads (`Duties`). It runs until its service group stops.
+/// jobs of the ranges that it leads (`CoordinatorJobs`). It runs until its service group stops.
 package final class Coordinator: Service {
     package struct Configuration: Sendable {
         package var me: FormationProposal.Member
@@ -298,13 +298,13 @@ package final class Coordinator: Service {
             consensus.setCramped(
                 state.liveness.filter(\.value.isShortOfRoom).mapValues(\.freeBytes))
         }
-        let duties = Duties(
+        let jobs = CoordinatorJobs(
             configuration: configuration, base: base, consensus: consensus, mirror: mirror,
             nodeController: nodeController, probes: probes, proposal: proposal, changed: changed,
             leadership: leadership, obstacles: obstacles, backlog: backlog, services: services,
             context: context, lifecycle: lifecycle, paced: paced)
         let stallChecks = configuration.eventLoops.flatMap {
-            services.stalls?.start(duties.stallProbes(eventLoops: $0))
+            services.stalls?.start(jobs.stallProbes(eventLoops: $0))
         }
         defer { stallChecks?.cancel() }
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -312,7 +312,7 @@ package final class Coordinator: Service {
             group.addTask { await self.follower.run() }
             group.addTask { try await heartbeats.run() }
             group.addTask { try await supersession.run() }
-            duties.start(in: &group)
+            jobs.start(in: &group)
             group.addTask {
                 // A graceful shutdown ends the task group from here. Hand over leadership first, so
                 // that the shutdown notice reaches the next leader.

@@ -34,7 +34,7 @@ import Wire
         let consensus = GarbageQueue(rows: rows, holder: away)
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror)
-        var place = GarbagePlace()
+        var place = GarbageCursor()
         let first = try await worker.round(range, &place)
         #expect(first == 0)
         let second = try await worker.round(range, &place)
@@ -58,7 +58,7 @@ import Wire
         let consensus = GarbageQueue(rows: [row], holder: NodeID(high: 0, low: 1))
         let mirror = try await mirror(of: consensus)
         consensus.isMoving.store(true, ordering: .relaxed)
-        var place = GarbagePlace()
+        var place = GarbageCursor()
         #expect(try await worker(consensus, mirror).round(range, &place) == 0)
         #expect(consensus.count == 1)
     }
@@ -68,22 +68,22 @@ import Wire
             rows: [.with { ($0.row, $0.isLastBatch) = (1, true) }], holder: NodeID(high: 0, low: 1))
         let worker = try await worker(
             consensus, mirror(of: consensus), witness: .init(isEmpty: true))
-        var place = GarbagePlace()
+        var place = GarbageCursor()
         await #expect(throws: Unconfirmed.disputed) { try await worker.round(range, &place) }
         #expect(consensus.count == 1)
     }
 
     /// The grace period is a minute, and the queue is sampled every 30 seconds.
     @Test func `a row is eligible once this node has had it for the grace period`() {
-        var place = GarbagePlace()
+        var place = GarbageCursor()
         var known: [UInt64] = []
         for (look, newest) in [5, 7, 9, 9, 0, 12].enumerated() {
             let time = MonotonicTime(milliseconds: 1000 + 30_000 * UInt64(look))
-            #expect(place.isLookDue(at: time, grace: 60_000))
-            place.saw(UInt64(newest), at: time)
+            #expect(place.isSampleDue(at: time, grace: 60_000))
+            place.recordSample(UInt64(newest), at: time)
             let sooner = MonotonicTime(milliseconds: time.milliseconds + 14_999)
-            #expect(!place.isLookDue(at: sooner, grace: 60_000))
-            known.append(place.known(at: time, grace: 60_000))
+            #expect(!place.isSampleDue(at: sooner, grace: 60_000))
+            known.append(place.lastAgedRow(at: time, grace: 60_000))
         }
         #expect(known == [0, 0, 5, 7, 9, 9])
     }
@@ -102,7 +102,7 @@ import Wire
         let consensus = GarbageQueue(rows: [row], holder: NodeID(high: 0, low: 1))
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror, clocks, graceMilliseconds: 60_000)
-        var place = GarbagePlace()
+        var place = GarbageCursor()
         consensus.isLeading.store(false, ordering: .relaxed)
         #expect(try await worker.round(range, &place) == 0)
         clocks.advance(milliseconds: 59_999)
@@ -135,13 +135,13 @@ import Wire
         let clocks = HandClocks()
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror, clocks, graceMilliseconds: grace)
-        var place = GarbagePlace()
+        var place = GarbageCursor()
         #expect(try await worker.round(range, &place) == 0)
         consensus.fence.store(UInt32(fence / 1000), ordering: .relaxed)
         // A fence in the future does not cut the grace period short.
         #expect(try await worker.round(range, &place) == 0)
         clocks.advance(milliseconds: 1_000_000_000)
-        place = GarbagePlace()
+        place = GarbageCursor()
         #expect(try await worker.round(range, &place) == 1)
         // A row behind one that is too young waits with it.
         #expect(try await worker.round(range, &place) == 0)

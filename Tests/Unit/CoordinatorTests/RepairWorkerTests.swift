@@ -182,7 +182,7 @@ private final class Holder: Sendable {
         queue.tellsMap.store(true, ordering: .relaxed)
         var worker = try worker(queue, map(holders, partition: 6 << 12, lost: isLost ? down : nil))
         worker.down = { [holders] in down.map { [holders[$0].node] } ?? [] }
-        var place = RepairPlace()
+        var place = RepairCursor()
         let count = try await worker.round(RangeID(rawValue: 1), &place)
         for holder in holders { await holder.stop() }
         return (holders.map { holder in holder.askCount.withLock { $0 } }, count == 1)
@@ -216,7 +216,7 @@ private final class Holder: Sendable {
                 $0.node = holders[0].node.data
             }
         ])
-        var place = RepairPlace()
+        var place = RepairCursor()
         // The newest map is unavailable here, so the row stays.
         _ = try? await worker(queue, map(holders)).round(RangeID(rawValue: 1), &place)
         #expect(holders.allSatisfy { $0.askCount.withLock { $0 } > 0 })
@@ -235,7 +235,7 @@ private final class Holder: Sendable {
                     $0.node = holders[0].node.data
                 }
             })
-        var place = RepairPlace()
+        var place = RepairCursor()
         let count = try await worker(queue, map(holders))
             .round(RangeID(rawValue: 1), &place)
         #expect(count == 0 && queue.count == 20)
@@ -257,7 +257,7 @@ private final class Holder: Sendable {
                 }
             })
         let worker = try worker(queue, map(holders))
-        var place = RepairPlace()
+        var place = RepairCursor()
         for round in 1...3 {
             #expect(try await worker.round(RangeID(rawValue: 1), &place) == 0)
             #expect(place.after == 0)
@@ -282,7 +282,7 @@ private final class Holder: Sendable {
             })
         let worker = try worker(queue)
         let range = RangeID(rawValue: 1)
-        var place = RepairPlace()
+        var place = RepairCursor()
         repeat { #expect(try await worker.round(range, &place) == 0) } while place.loadedAt != nil
         // The queue is not read again at once.
         let pageCount = queue.pages.withLock { $0.count }
@@ -310,7 +310,7 @@ private final class Holder: Sendable {
         queue.tellsMap.store(true, ordering: .relaxed)
         let worker = try worker(queue, map(holders))
         let range = RangeID(rawValue: 1)
-        var place = RepairPlace()
+        var place = RepairCursor()
         repeat { _ = try await worker.round(range, &place) } while place.loadedAt != nil
         #expect(queue.count == count / 10)
         #expect(worker.backlog.queue(of: range).noSource == count / 10)

@@ -152,7 +152,7 @@ private final class LoneRange: Consensus {
         let group = try threeUploads()
         let clock = WallClock(Self.start + 8 * Self.day)
         let worker = worker(group, clock)
-        var place = StaleUploadPlace()
+        var place = StaleUploadCursor()
         // A new leader has not read the sweep fence yet.
         #expect(try await worker.round(range, &place) == 0)
         #expect(try await worker.round(range, &place) == 1)
@@ -164,7 +164,7 @@ private final class LoneRange: Consensus {
         let group = try threeUploads()
         let worker = worker(
             group, WallClock(Self.start + 8 * Self.day), witness: .init(isEmpty: true))
-        var place = StaleUploadPlace()
+        var place = StaleUploadCursor()
         _ = try await worker.round(range, &place)
         await #expect(throws: Unconfirmed.disputed) { try await worker.round(range, &place) }
         #expect(try group.uploads().count == 3)
@@ -174,7 +174,7 @@ private final class LoneRange: Consensus {
         let group = try threeUploads()
         let clock = WallClock(Self.start + 100 * Self.day)
         let worker = worker(group, clock)
-        var place = StaleUploadPlace()
+        var place = StaleUploadCursor()
         for _ in 0..<3 { _ = try await worker.round(range, &place) }
         #expect(try group.uploads() == ["alive", "young"])
         // The sweep fence confirms that the time is right.
@@ -186,7 +186,7 @@ private final class LoneRange: Consensus {
     @Test func `without an expiry, all uploads are kept`() async throws {
         let group = try threeUploads()
         let worker = worker(group, WallClock(Self.start + 100 * Self.day), expiry: nil)
-        var place = StaleUploadPlace()
+        var place = StaleUploadCursor()
         for _ in 0..<3 { #expect(try await worker.round(range, &place) == 0) }
         #expect(try group.uploads() == ["abandoned", "alive", "young"])
     }
@@ -197,7 +197,7 @@ private final class LoneRange: Consensus {
         for number in 0..<count { _ = try group.begin("\(number)", at: Self.start) }
         try group.raiseFence(to: Self.start + 8 * Self.day, at: Self.start + 9 * Self.day)
         let worker = worker(group, WallClock(Self.start + 9 * Self.day))
-        var place = StaleUploadPlace()
+        var place = StaleUploadCursor()
         var aborted: [Int] = []
         for _ in 0..<3 { aborted.append(try await worker.round(range, &place)) }
         #expect(aborted == [0, 1, count - 1])

@@ -44,7 +44,7 @@ import Testing
     }
 
     private func reason(_ state: ClusterState) -> String {
-        ConversionObstacles(state: state).reason ?? ""
+        ConversionBlockers(state: state).reason ?? ""
     }
 
     @Test func `conversion waits for the hold, a node, free space and a rebuild`() {
@@ -82,7 +82,7 @@ import Testing
     }
 
     @Test func `a nearly full node blocks only a profile that cannot avoid it`() {
-        let aside = ConversionObstacles(state: state(last: { $0.usedBytes = 10 << 30 }))
+        let aside = ConversionBlockers(state: state(last: { $0.usedBytes = 10 << 30 }))
         #expect(aside.reason == nil && aside.canWrite(ErasureProfile("2+1")))
         let needed: ClusterState = state(
             { $0.partitions[1].nodes[0] = ids[3].data }, last: { $0.usedBytes = 10 << 30 })

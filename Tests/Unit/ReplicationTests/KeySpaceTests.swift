@@ -4,7 +4,8 @@ import Testing
 
 struct KeySpaceTests {
     private func takes(_ server: String, _ key: String, exact: Bool = false) -> Bool {
-        KeySpace(server: server, isDeclaredExact: exact).flaw(in: Array(key.utf8), size: 0) == nil
+        KeySpace(server: server, isDeclaredExact: exact).refusalReason(
+            for: Array(key.utf8), size: 0) == nil
     }
 
     @Test(arguments: ["/a", "/", "a//b", "a//", "a/./b", "..", "a/.."])

@@ -76,12 +76,12 @@ package struct ChangeLog: Sendable {
     func list(
         _ query: ProtoListConsumers, in range: BucketID
     ) async throws(ObjectStoreError) -> ProtoConsumerList {
-        var all = try await ask(.listConsumers(query), range, wait: query.waitMs).consumers
+        var all = try await runQuery(.listConsumers(query), range, wait: query.waitMs).consumers
         var next = query
         (next.waitMs, next.since) = (0, all.isFull ? 0 : query.since)
         while all.isTruncated, let last = all.consumers.last, last.created > next.afterCreated {
             next.afterCreated = last.created
-            let page = try await ask(.listConsumers(next), range).consumers
+            let page = try await runQuery(.listConsumers(next), range).consumers
             all.consumers += page.consumers
             all.isTruncated = page.isTruncated
         }
@@ -135,7 +135,7 @@ package struct ChangeLog: Sendable {
         var query = ProtoReadChanges()
         (query.consumer, query.after) = (consumer, sequence)
         (query.limit, query.readsFailed) = (UInt32(clamping: limit), failed)
-        return try await ask(.readChanges(query), consumer.bucketID).changes
+        return try await runQuery(.readChanges(query), consumer.bucketID).changes
     }
 
     package func acknowledge(
@@ -153,7 +153,7 @@ package struct ChangeLog: Sendable {
         var query = ProtoGetReplicationItem()
         (query.consumer, query.key, query.version) = (consumer, key, version)
         do {
-            return try await ask(.getReplicationItem(query), consumer.bucketID).replicationItem
+            return try await runQuery(.getReplicationItem(query), consumer.bucketID).replicationItem
         } catch {
             guard error == .noSuchVersion else { throw error }
             return nil
@@ -182,7 +182,7 @@ package struct ChangeLog: Sendable {
         return result
     }
 
-    private func ask(
+    private func runQuery(
         _ kind: ProtoRangeQuery.OneOf_Kind, _ bucket: BucketID, wait: UInt32 = 0
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
         let answer: ProtoRangeAnswer

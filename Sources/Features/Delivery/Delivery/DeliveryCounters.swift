@@ -9,7 +9,7 @@ package struct DeliveryCounters: Hashable, Sendable {
     ]
 
     /// Whether this gateway holds the target's lease.
-    package var isHolder = false
+    package var ownsLease = false
     package var delivered: UInt64 = 0
     package var refused: UInt64 = 0
     /// Attempts that are repeated.

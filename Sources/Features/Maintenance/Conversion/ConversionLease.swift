@@ -44,7 +44,7 @@ struct ConversionCandidate: LeaseCandidate {
         var lease = ProtoConversionLease()
         (lease.gateway, lease.expiredRenewals) = (service.gateway.data, survey.control.renewals)
         guard try await service.catalogue.change(.lease(lease)) else { return nil }
-        let control = JobControl((), clocks: clocks, obstacle: { [service] in service.obstacle })
+        let control = JobControl((), clocks: clocks, blocker: { [service] in service.blocker })
         control.throttle(to: survey.control.rateLimit)
         return ConversionLease(service: service, control: control)
     }

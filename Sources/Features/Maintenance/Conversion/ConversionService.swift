@@ -90,10 +90,10 @@ package final class ConversionService: Worker {
         shared.withLock { $0.failure = (reason, $0.status?.progress ?? 0) }
     }
 
-    var obstacle: String? {
+    var blocker: String? {
         guard context.follower.isFresh else { return "no contact with the coordinators" }
         guard keyCheck.refusal == nil else { return "this gateway lacks the encryption key" }
-        return ConversionObstacles(state: context.follower.state).reason
+        return ConversionBlockers(state: context.follower.state).reason
     }
 }
 

@@ -22,7 +22,7 @@ struct ConversionSurvey: Sendable {
             .map { bucket in .with { ($0.bucket, $0.profile) = (bucket.id, bucket.erasureProfile) }
             }
         blocked = Set(overrides.map(\.profile) + [UInt32(state.erasureProfile?.code ?? 0)]).sorted()
-            .filter { !ConversionObstacles(state: state).canWrite(ErasureProfile(code: $0)) }
+            .filter { !ConversionBlockers(state: state).canWrite(ErasureProfile(code: $0)) }
     }
 
     func query(at now: WallTime) -> ProtoGetConversionQueue {
@@ -58,7 +58,7 @@ struct ConversionSurvey: Sendable {
     }
 
     var canRun: Bool {
-        !control.isPaused && !dueTasks.isEmpty && ConversionObstacles(state: state).reason == nil
+        !control.isPaused && !dueTasks.isEmpty && ConversionBlockers(state: state).reason == nil
     }
 
     private func total(_ field: (ProtoConversionQueue) -> UInt64) -> UInt64 {
@@ -81,7 +81,7 @@ struct ConversionSurvey: Sendable {
             status.state = .paused
         } else if hasWork {
             status.reason =
-                ConversionObstacles(state: state).reason ?? (isReady ? failure : blockedReason)
+                ConversionBlockers(state: state).reason ?? (isReady ? failure : blockedReason)
             status.state = status.reason == nil ? .running : .waiting
         }
         status.gateway = NodeID(bytes: control.holder).flatMap { state.nodes[$0]?.label }
@@ -91,7 +91,7 @@ struct ConversionSurvey: Sendable {
 
     private var blockedReason: String {
         for profile in blocked.map({ ErasureProfile(code: $0) }) {
-            if let text = ConversionObstacles(state: state).spaceShortage(for: profile) {
+            if let text = ConversionBlockers(state: state).spaceShortage(for: profile) {
                 return text
             }
         }

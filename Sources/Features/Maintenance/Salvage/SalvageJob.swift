@@ -38,7 +38,7 @@ final class SalvageJob: SalvageObserver {
         self.clocks = clocks
         control = JobControl(
             summary, clientTermMilliseconds: Self.leaseMilliseconds, clocks: clocks,
-            obstacle: { [timeline = cluster().timeline] in
+            blocker: { [timeline = cluster().timeline] in
                 let now = cluster()
                 if now.timeline != timeline { return "the catalogue was restored" }
                 return now.hold.isSet ? nil : "the hold was released"

@@ -28,9 +28,9 @@ struct MigrationCandidate: LeaseCandidate {
         guard isActive else { return nil }
         let gateway = context.base.pool.identity.node
         let live = context.follower.state.liveGateways.map(\.id)
-        let holder = live.first { $0 == NodeID(bytes: state.lease.holder) }
+        let leaseOwner = live.first { $0 == NodeID(bytes: state.lease.holder) }
         let isAvailable = watch.isAvailable(
-            holder: holder, renewals: state.lease.renewals, to: gateway,
+            holder: leaseOwner, renewals: state.lease.renewals, to: gateway,
             at: context.clocks.monotonic)
         guard isAvailable, live.contains(gateway), runner.canWork else { return nil }
         var command = ProtoAcquireMigration()

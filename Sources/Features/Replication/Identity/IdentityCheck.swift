@@ -36,15 +36,15 @@ struct IdentityCheck {
         else { return }
         let stored = progress.binding
         var binding = stored
-        (binding.place, binding.timeline) = (facts.place, max(stored.timeline, cluster.timeline))
+        (binding.place, binding.timeline) = (facts.identity, max(stored.timeline, cluster.timeline))
         binding.placeTimeline = facts.timeline ?? stored.placeTimeline
         var isLost = Self.isReplaced(stored, by: binding)
         // At a dstorage destination each such probe is a write, and one of release 0.3.0 would get
         // back what its clients have deleted.
-        let asks =
+        let shouldProbe =
             facts.store != .dstorage
             || (occasion != .idle && (facts.timeline != nil || stored.place.isEmpty))
-        if !isLost, asks {
+        if !isLost, shouldProbe {
             let found = try await examine(progress, on: occasion)
             isLost = found.isLost
             if let witness = found.present, occasion != .delivery || !stored.hasAnchor {

@@ -24,8 +24,8 @@ final class KeyGuard: Sendable {
         _ version: OutgoingVersion, to bucket: StoreBucket, with keys: KeySpace,
         write: () async throws -> String
     ) async throws -> String {
-        if let flaw = keys.flaw(in: version.key.bytes, size: version.head.size) {
-            throw keys.refusal("the target would merge, hide or refuse a key with \(flaw)")
+        if let refusalReason = keys.refusalReason(for: version.key.bytes, size: version.head.size) {
+            throw keys.refusal("the target would merge, hide or refuse a key with \(refusalReason)")
         }
         guard keys.hidesNestedKeys else { return try await write() }
         let name = Name(bucket: bucket.name, key: version.key.bytes)

@@ -22,7 +22,7 @@ enum KeySpace: Sendable {
     var hidesNestedKeys: Bool { self == .minIO || self == .unknown }
 
     /// - Returns: Why the store would not keep this key apart from others.
-    func flaw(in key: [UInt8], size: UInt64) -> String? {
+    func refusalReason(for key: [UInt8], size: UInt64) -> String? {
         guard self != .exact else { return nil }
         let isFolder = key.last == Self.slash
         let segments = key.dropLast(isFolder ? 1 : 0)

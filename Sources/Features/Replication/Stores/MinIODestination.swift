@@ -52,7 +52,7 @@ struct MinIODestination: ReplicationDestination {
     /// Without the replication headers, with which MinIO would ignore the version's locks.
     func delete(_ version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws {
         // All null versions have one id, and MinIO would take this key for another.
-        if version.isNull, KeySpace.minIO.flaw(in: key.bytes, size: 0) != nil { return }
+        if version.isNull, KeySpace.minIO.refusalReason(for: key.bytes, size: 0) != nil { return }
         try await bucket.delete(MinIOVersion.id(of: version), of: key)
     }
 

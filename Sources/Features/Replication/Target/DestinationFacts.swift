@@ -11,7 +11,7 @@ struct DestinationFacts: Sendable {
     let store: Store
     let keys: KeySpace
     /// Changes with the bucket of a dstorage, and with the URL of another store.
-    let place: String
+    let identity: String
     /// Only a dstorage with feature version 5 reports it.
     let timeline: String?
 
@@ -35,7 +35,7 @@ struct DestinationFacts: Sendable {
             throw ReplicationError.notVersioned(bucket)
         }
         let url = "\(connection.settings.route.endpoint)"
-        place =
+        identity =
             response.headers[ReplicaProtocol.bucketHeader].map { String($0.prefix(64)) }
             ?? Hex.encode(Digest.of(url.utf8, .sha256).prefix(16))
         timeline = response.headers[ReplicaProtocol.timelineHeader].map { String($0.prefix(64)) }
@@ -60,7 +60,7 @@ struct DestinationFacts: Sendable {
     }
 
     func check(source: BucketID, _ options: DestinationOptions) throws(ReplicationError) {
-        guard place != source.description else {
+        guard identity != source.description else {
             throw .failed("the destination is the source bucket itself")
         }
         guard store == .dstorage, let name = options.storageClass else { return }

@@ -18,7 +18,7 @@ final class BackupSnapshots: Sendable {
     /// How long a request waits for an earlier snapshot, possibly an abandoned one, to end.
     private static let turnWait = Duration.seconds(60)
     /// Suffix of the file in which a snapshot's chunks are sorted.
-    private static let sorted = "-chunks"
+    private static let sortFileSuffix = "-chunks"
     private static let checkNiceness: Int32 = 10
     private static let pollInterval = Duration.milliseconds(10)
 
@@ -97,7 +97,7 @@ final class BackupSnapshots: Sendable {
         } catch {
             sent = .failure(error)
         }
-        for file in withChunks ? [path, path + Self.sorted] : [path] {
+        for file in withChunks ? [path, path + Self.sortFileSuffix] : [path] {
             try await thread.run {
                 try FileSync.removeGradually(file)
                 try RangeStore.remove(path: file)
@@ -108,7 +108,7 @@ final class BackupSnapshots: Sendable {
 
     private func sortChunks(of path: String, in directory: String) async throws -> SnapshotChunks {
         let chunks = try await thread.run {
-            try SnapshotChunks(of: path, sortingIn: path + Self.sorted)
+            try SnapshotChunks(of: path, sortingIn: path + Self.sortFileSuffix)
         }
         var hasMore = true
         while hasMore {

@@ -8,7 +8,7 @@ import Wire
 
 /// Deletes the chunks of overwritten and deleted objects, which each range lists in its garbage
 /// queue. It works on the ranges that this node leads. A row first waits for a grace period, so
-/// that reads of the old object can finish (``GarbagePlace``).
+/// that reads of the old object can finish (``GarbageCursor``).
 ///
 /// A row leaves the queue only when every replica node of its chunks has confirmed the deletion,
 /// and their partitions have not moved meanwhile. A row with a node that is down, or that was still
@@ -34,26 +34,26 @@ struct GarbageWorker: Sendable {
     /// confirm each page before any of its chunks is deleted.
     ///
     /// - Returns: The number of rows that left the queue.
-    func round(_ range: RangeID, _ place: inout GarbagePlace) async throws -> Int {
-        let known = try await knownRow(of: range, &place)
+    func round(_ range: RangeID, _ cursor: inout GarbageCursor) async throws -> Int {
+        let agedRow = try await lastAgedRow(of: range, &cursor)
         guard consensus.isLeader(range) else { return 0 }
         var silent: Set<NodeID> = []
         var removed = 0
         for _ in 0..<CoordinatorLimits.garbagePagesPerRound {
             let query = ProtoRangeQuery.with {
                 $0.listGarbage.knownRow = .max
-                $0.listGarbage.afterRow = place.after
+                $0.listGarbage.afterRow = cursor.after
                 $0.listGarbage.limit = UInt32(CoordinatorLimits.garbageRowsPerPage)
             }
             let list = try await consensus.ask(range, query)?.garbage ?? ProtoGarbageList()
-            let rows = list.rows.prefix { $0.row <= known || isOld($0, by: list.fenceS) }
+            let rows = list.rows.prefix { $0.row <= agedRow || isPastGrace($0, by: list.fenceS) }
             guard let last = rows.last else {
-                place.after = 0
+                cursor.after = 0
                 return removed
             }
             try await witnesses.confirm(query, of: range) { $0.garbage.rows.starts(with: rows) }
             removed += try await remove(Array(rows), of: range, &silent)
-            place.after = last.row
+            cursor.after = last.row
         }
         return removed
     }
@@ -65,7 +65,7 @@ struct GarbageWorker: Sendable {
     ///   earlier of two nodes' clocks. A gateway whose clock is that far behind cannot overwrite
     ///   anything. A fence in the future comes from clocks that have since been corrected, and
     ///   proves nothing.
-    private func isOld(_ row: ProtoGarbageRow, by fence: UInt32) -> Bool {
+    private func isPastGrace(_ row: ProtoGarbageRow, by fence: UInt32) -> Bool {
         let fence = Int64(fence) * 1000
         return fence <= clocks.wall.milliseconds && row.queuedMs < fence - graceMilliseconds
     }
@@ -73,17 +73,17 @@ struct GarbageWorker: Sendable {
     /// Samples the end of the queue in the local replica, if a sample is due.
     ///
     /// - Returns: The last row that this node has seen queued for the grace period; 0 if none.
-    private func knownRow(
-        of range: RangeID, _ place: inout GarbagePlace
+    private func lastAgedRow(
+        of range: RangeID, _ cursor: inout GarbageCursor
     ) async throws -> UInt64 {
-        if place.isLookDue(at: clocks.monotonic, grace: graceMilliseconds) {
+        if cursor.isSampleDue(at: clocks.monotonic, grace: graceMilliseconds) {
             let query = ProtoRangeQuery.with { $0.listGarbage.limit = 1 }
             let answer = try ProtoRangeAnswer(
                 serializedBytes: try await consensus.localAnswer(
                     range, try query.serializedBytes()))
-            place.saw(answer.garbage.newestRow, at: clocks.monotonic)
+            cursor.recordSample(answer.garbage.newestRow, at: clocks.monotonic)
         }
-        return place.known(at: clocks.monotonic, grace: graceMilliseconds)
+        return cursor.lastAgedRow(at: clocks.monotonic, grace: graceMilliseconds)
     }
 
     /// Deletes the rows' chunks on the storage nodes, then dequeues the rows that are complete.

@@ -12,7 +12,7 @@ struct Housekeeper: Sendable {
     let allowsDeletion: @Sendable () -> Bool
     let garbage: GarbageWorker
     let repairs: RepairWorker
-    let fences: FenceWorker
+    let fences: BucketFenceWorker
     let uploads: StaleUploadWorker
     let usage: UsageWorker
     let clocks: any Clocks
@@ -25,7 +25,7 @@ struct Housekeeper: Sendable {
     func run() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
-                try await work("garbage", from: GarbagePlace(), onlyLed: false) {
+                try await work("garbage", from: GarbageCursor(), onlyLed: false) {
                     allowsDeletion() ? try await garbage.round($0, &$1) : 0
                 }
             }
@@ -34,7 +34,7 @@ struct Housekeeper: Sendable {
                 try await work("fences", from: ()) { range, _ in try await fences.round(range) }
             }
             group.addTask {
-                try await work("stale uploads", from: StaleUploadPlace()) {
+                try await work("stale uploads", from: StaleUploadCursor()) {
                     allowsDeletion() ? try await uploads.round($0, &$1) : 0
                 }
             }
@@ -49,19 +49,19 @@ struct Housekeeper: Sendable {
 
     /// Does not pause while a pass is making progress, so the storage nodes set the pace.
     private func repair() async throws {
-        var places: [RangeID: RepairPlace] = [:]
+        var cursors: [RangeID: RepairCursor] = [:]
         while !Task.isCancelled {
             var count = 0
             for range in consensus.ranges where range != .system {
                 guard consensus.isLeader(range) else {
-                    places[range] = nil
+                    cursors[range] = nil
                     continue
                 }
                 count += await attempt("repair", range) {
-                    try await repairs.round($0, &places[range, default: RepairPlace()])
+                    try await repairs.round($0, &cursors[range, default: RepairCursor()])
                 }
             }
-            let isInPass = places.values.contains { $0.loadedAt != nil }
+            let isInPass = cursors.values.contains { $0.loadedAt != nil }
             if count > 0, isInPass { continue }
             try await pause(isBusy: count > 0 || isInPass)
         }
@@ -78,13 +78,13 @@ struct Housekeeper: Sendable {
         _ name: String, from start: Place, onlyLed: Bool = true,
         _ round: (RangeID, inout Place) async throws -> Int
     ) async throws {
-        var places: [RangeID: Place] = [:]
+        var cursors: [RangeID: Place] = [:]
         while !Task.isCancelled {
             var count = 0
             for range in consensus.ranges where range != .system {
                 guard !onlyLed || consensus.isLeader(range) else { continue }
                 count += await attempt(name, range) {
-                    try await round($0, &places[range, default: start])
+                    try await round($0, &cursors[range, default: start])
                 }
             }
             try await pause(isBusy: count > 0)

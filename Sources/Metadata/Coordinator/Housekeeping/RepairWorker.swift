@@ -7,7 +7,7 @@ import Placement
 import Wire
 
 /// `RepairWorker`'s state for one range between rounds. Times are monotonic milliseconds.
-struct RepairPlace {
+struct RepairCursor {
     /// The pass covers the rows after this one: 0 unless the queue is too long for one pass.
     var after: UInt64 = 0
     /// Where the next pass begins.
@@ -69,41 +69,42 @@ struct RepairWorker: Sendable {
     /// up and another range gets its turn.
     ///
     /// - Returns: The number of rows that left the queue.
-    func round(_ range: RangeID, _ place: inout RepairPlace) async throws -> Int {
+    func round(_ range: RangeID, _ cursor: inout RepairCursor) async throws -> Int {
         let copies = try await RepairCount.read(range, consensus, now: clocks.wall).copies
         backlog.update(range) { $0.copies = copies }
-        if place.loadedAt == nil, now < place.restUntil { return 0 }
-        if place.loadedAt.map({ now - $0 >= CoordinatorLimits.repairReloadMilliseconds }) ?? true {
-            try await load(range, &place)
+        if cursor.loadedAt == nil, now < cursor.restUntil { return 0 }
+        if cursor.loadedAt.map({ now - $0 >= CoordinatorLimits.repairReloadMilliseconds }) ?? true {
+            try await load(range, &cursor)
         }
         let end = now + CoordinatorLimits.repairRoundMilliseconds
         var count = 0
-        while count == 0, !place.pass.isFinished, now < end {
-            count = try await makeGood(range, &place, until: end)
+        while count == 0, !cursor.pass.isFinished, now < end {
+            count = try await makeGood(range, &cursor, until: end)
         }
         backlog.update(range) { queue in
             queue.copies -= min(queue.copies, UInt64(count))
-            queue.lastCopies = UInt64(place.pass.lastCopyCount)
-            queue.unable = place.unable.sorted().map(\.data)
-            let noSource = UInt64(place.noSourceCount)
-            queue.noSource = place.pass.isFinished ? noSource : max(queue.noSource, noSource)
+            queue.lastCopies = UInt64(cursor.pass.lastCopyCount)
+            queue.unable = cursor.unable.sorted().map(\.data)
+            let noSource = UInt64(cursor.noSourceCount)
+            queue.noSource = cursor.pass.isFinished ? noSource : max(queue.noSource, noSource)
         }
-        if place.pass.isFinished { finish(&place) }
+        if cursor.pass.isFinished { finish(&cursor) }
         return count
     }
 
-    private func finish(_ place: inout RepairPlace) {
+    private func finish(_ cursor: inout RepairCursor) {
         // Pause for each 1,000 rows left, so that a long, unrepairable queue is not read
         // constantly.
-        let rest = place.pass.triedCount / 1_000 * CoordinatorLimits.repairRestMilliseconds
-        place = RepairPlace(
-            after: place.nextAfter, nextAfter: place.nextAfter, restUntil: now + UInt64(rest),
-            present: place.present.count > CoordinatorLimits.repairRowsPerPass ? [] : place.present)
+        let rest = cursor.pass.triedCount / 1_000 * CoordinatorLimits.repairRestMilliseconds
+        cursor = RepairCursor(
+            after: cursor.nextAfter, nextAfter: cursor.nextAfter, restUntil: now + UInt64(rest),
+            present: cursor.present.count > CoordinatorLimits.repairRowsPerPass
+                ? [] : cursor.present)
     }
 
-    private func load(_ range: RangeID, _ place: inout RepairPlace) async throws {
+    private func load(_ range: RangeID, _ cursor: inout RepairCursor) async throws {
         var jobs: [RepairJob] = []
-        var last = place.after
+        var last = cursor.after
         var isAtEnd = false
         for _ in 0..<CoordinatorLimits.repairPagesPerPass where !isAtEnd {
             let query = ProtoRangeQuery.with {
@@ -119,19 +120,19 @@ struct RepairWorker: Sendable {
                 return RepairJob(row: row.row, chunk: chunk, node: node, isUnnamed: row.isUnnamed)
             }
         }
-        place.nextAfter = isAtEnd ? 0 : last
-        place.pass.load(jobs, map: mirror.state, down: down())
-        place.loadedAt = now
-        place.unable = []
+        cursor.nextAfter = isAtEnd ? 0 : last
+        cursor.pass.load(jobs, map: mirror.state, down: down())
+        cursor.loadedAt = now
+        cursor.unable = []
     }
 
     /// Repairs the next rows of the pass.
     ///
     /// - Returns: The number of rows that left the queue.
     private func makeGood(
-        _ range: RangeID, _ place: inout RepairPlace, until end: UInt64
+        _ range: RangeID, _ cursor: inout RepairCursor, until end: UInt64
     ) async throws -> Int {
-        let jobs = place.pass.next(CoordinatorLimits.repairRowsPerPage)
+        let jobs = cursor.pass.next(CoordinatorLimits.repairRowsPerPage)
         let before = mirror.state
         let wanted = jobs.filter { job in
             guard !job.isUnnamed else { return false }
@@ -139,7 +140,7 @@ struct RepairWorker: Sendable {
             // `PartitionMover` copies what a moving partition has. The row is retried afterwards.
             return partition.next.isEmpty && !partition.nodes.isEmpty
         }
-        let good = await repair(RepairPass.batches(of: wanted, map: before), before, &place, end)
+        let good = await repair(RepairPass.batches(of: wanted, map: before), before, &cursor, end)
         // Rows of unreferenced chunks need no confirmation. A node that joined the partition after
         // a chunk's deletion has no tombstone for it, and could never report it as deleted.
         let done = try await (jobs.filter(\.isUnnamed) + stillHeld(good, by: before)).map(\.row)
@@ -148,8 +149,8 @@ struct RepairWorker: Sendable {
             $0.repairDone.rows = done
         }
         guard result != nil else { return 0 }
-        place.present.subtract(done)
-        place.pass.remove(done)
+        cursor.present.subtract(done)
+        cursor.pass.remove(done)
         return done.count
     }
 
@@ -165,7 +166,7 @@ struct RepairWorker: Sendable {
     ///
     /// - Returns: The jobs whose chunk is on all of its replica nodes.
     private func repair(
-        _ batches: [[RepairJob]], _ map: ClusterState, _ place: inout RepairPlace, _ end: UInt64
+        _ batches: [[RepairJob]], _ map: ClusterState, _ cursor: inout RepairCursor, _ end: UInt64
     ) async -> [RepairJob] {
         var rest = batches
         var good: [RepairJob] = []
@@ -178,8 +179,8 @@ struct RepairWorker: Sendable {
                         return false
                     }
                     running[node, default: 0] += 1
-                    let present = Set(batch.map(\.row).filter(place.present.contains))
-                    group.addTask { [unable = place.unable] in
+                    let present = Set(batch.map(\.row).filter(cursor.present.contains))
+                    group.addTask { [unable = cursor.unable] in
                         (node, await repair(batch, by: map, present, without: unable))
                     }
                     return true
@@ -187,14 +188,14 @@ struct RepairWorker: Sendable {
                 while let (node, outcome) = await group.next() {
                     running[node, default: 0] -= 1
                     good += outcome.good
-                    place.present.formUnion(outcome.present)
-                    place.unable.formUnion(outcome.unable)
-                    place.noSourceCount += outcome.noSourceCount
+                    cursor.present.formUnion(outcome.present)
+                    cursor.unable.formUnion(outcome.unable)
+                    cursor.noSourceCount += outcome.noSourceCount
                     if now < end, !rest.isEmpty { break }
                 }
             } while now < end && !rest.isEmpty || !group.isEmpty
         }
-        place.pass.putBack(rest.flatMap { $0 })
+        cursor.pass.putBack(rest.flatMap { $0 })
         return good
     }
 

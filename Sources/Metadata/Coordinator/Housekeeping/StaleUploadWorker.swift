@@ -3,7 +3,7 @@ import Logging
 import Messages
 
 /// `StaleUploadWorker`'s position in the scan of one range's multipart uploads.
-struct StaleUploadPlace {
+struct StaleUploadCursor {
     /// The last upload examined; empty at the start of a scan.
     var after = ProtoAbortUpload()
     /// The range's sweep fence in seconds, from the last response; 0 before the first. The fence
@@ -27,14 +27,14 @@ struct StaleUploadWorker: Sendable {
     /// Examines the next page of uploads.
     ///
     /// - Returns: The number of uploads aborted.
-    func round(_ range: RangeID, _ place: inout StaleUploadPlace) async throws -> Int {
+    func round(_ range: RangeID, _ cursor: inout StaleUploadCursor) async throws -> Int {
         guard let expiryMilliseconds else { return 0 }
         let now = Self.time(
-            clock: clocks.wall.milliseconds, fence: place.fence,
+            clock: clocks.wall.milliseconds, fence: cursor.fence,
             sweepAgeMilliseconds: sweepAgeMilliseconds)
         let query = ProtoRangeQuery.with {
             $0.listStaleUploads.idleSinceMs = now - expiryMilliseconds
-            $0.listStaleUploads.after = place.after
+            $0.listStaleUploads.after = cursor.after
             $0.listStaleUploads.limit = UInt32(CoordinatorLimits.uploadsPerRound)
         }
         guard let list = try await consensus.ask(range, query)?.staleUploads else { return 0 }
@@ -43,7 +43,7 @@ struct StaleUploadWorker: Sendable {
                 Set($0.staleUploads.uploads).isSuperset(of: list.uploads)
             }
         }
-        place.fence = list.fenceS
+        cursor.fence = list.fenceS
         var count = 0
         defer {
             if count > 0 {
@@ -61,7 +61,7 @@ struct StaleUploadWorker: Sendable {
             // The upload may have been completed or aborted meanwhile.
             if result.failure == .none { count += 1 }
         }
-        place.after = list.last
+        cursor.after = list.last
         return count
     }
 

@@ -6,7 +6,7 @@ import Wire
 /// The time by which lifecycle rules are evaluated: the earlier of this node's clock and the median
 /// of up to three storage nodes' clocks. A single clock that is ahead thus expires nothing early.
 struct LifecycleClock {
-    private static let witnessesMax = 3
+    private static let timeSourcesMax = 3
     /// How long a sample of the storage nodes' time is extrapolated before a new one is taken.
     private static let sampleMilliseconds: UInt64 = 10_000
     private static let deadline = TimeAmount.seconds(2)
@@ -15,18 +15,18 @@ struct LifecycleClock {
     private var sample: (time: Int64, at: MonotonicTime)?
     /// The index of the first storage node to sample. It advances after a node fails to respond, so
     /// that other nodes get a turn.
-    private var firstWitness = 0
+    private var firstTimeSource = 0
 
     init(_ context: CoordinatorContext) { self.context = context }
 
     mutating func now() async throws(LifecycleError) -> WallTime {
         if let time = extrapolated { return time }
-        let nodes = witnesses
+        let nodes = timeSources
         let times = await withTaskGroup(of: Int64?.self) { [context] group in
             for node in nodes { group.addTask { await Self.time(of: node, context) } }
             return await group.reduce(into: [Int64]()) { if let time = $1 { $0.append(time) } }
         }
-        if times.count < nodes.count { firstWitness += 1 }
+        if times.count < nodes.count { firstTimeSource += 1 }
         sample = Self.median(times).map { ($0, context.clocks.monotonic) }
         guard let time = extrapolated else { throw .noSecondClock }
         return time
@@ -45,13 +45,13 @@ struct LifecycleClock {
         return WallTime(milliseconds: min(own - Int64(age), sample.time) + Int64(age))
     }
 
-    private var witnesses: [NodeID] {
+    private var timeSources: [NodeID] {
         let liveness = context.follower.state.liveness
         let nodes = context.mirror.state.nodes(of: .storage).filter {
             [.member, .draining].contains($0.membership) && liveness[$0.id]?.state ?? .up == .up
         }
-        return (0..<min(nodes.count, Self.witnessesMax)).map {
-            nodes[(firstWitness + $0) % nodes.count].id
+        return (0..<min(nodes.count, Self.timeSourcesMax)).map {
+            nodes[(firstTimeSource + $0) % nodes.count].id
         }
     }
 

@@ -26,7 +26,7 @@ struct MirrorController: Sendable {
             // Schedule a retry: otherwise only the next change would wake this loop, and that may
             // take long.
             try await clocks.sleep(for: Self.retryPause)
-            leadership.readAgain()
+            leadership.requestRefresh()
         }
         try Task.checkCancellation()
     }

@@ -37,7 +37,7 @@ enum TargetMetrics {
                 ("failed", counts.failed),
             ]
             return [
-                Sample("delivery.lease", [target], counts.isHolder ? 1 : 0),
+                Sample("delivery.lease", [target], counts.ownsLease ? 1 : 0),
                 Sample("delivery.latency.seconds", [target], value: latency),
             ] + results.map { Sample("deliveries", [target, ("result", $0)], $1, isCounter: true) }
         }

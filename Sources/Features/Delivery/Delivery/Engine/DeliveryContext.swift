@@ -49,7 +49,7 @@ final class DeliveryContext: Sendable {
     var canWork: Bool { !isStopping.load(ordering: .relaxed) && isReady() }
 
     func isOurs(_ target: String) -> Bool {
-        listing.preferred[target] == gateway || counters.withLock { $0[target]?.isHolder == true }
+        listing.preferred[target] == gateway || counters.withLock { $0[target]?.ownsLease == true }
     }
 
     /// - Returns: `false` if the system range does not respond.

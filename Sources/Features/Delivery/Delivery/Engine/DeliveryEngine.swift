@@ -50,7 +50,7 @@ package final class DeliveryEngine: Sendable {
         context.isStopping.store(true, ordering: .relaxed)
         for controller in controllers.withLock({ $0 }).values { controller.wakeup.signal() }
         let deadline = context.clocks.now + 3 * DeliveryLimits.drainGrace
-        while counters.values.contains(where: \.isHolder), context.clocks.now < deadline {
+        while counters.values.contains(where: \.ownsLease), context.clocks.now < deadline {
             guard await context.clocks.pause(DeliveryLimits.pollPause) else { return }
         }
     }

@@ -54,10 +54,10 @@ struct TargetController: LeaseCandidate, Sendable {
         (command.name, command.lease) = (name, due.lease)
         command.lease.holder = context.gateway.data
         command.lease.token = max(1, Randomness.system.next())
-        let askedAt = context.clocks.now
+        let requestedAt = context.clocks.now
         guard try await context.system.changeLease(.acquireTarget(command)) else { return nil }
-        context.counters.withLock { $0[name]?.isHolder = true }
-        let session = TargetSession(self, due, token: command.lease.token, acquiredAt: askedAt)
+        context.counters.withLock { $0[name]?.ownsLease = true }
+        let session = TargetSession(self, due, token: command.lease.token, acquiredAt: requestedAt)
         feed.observe(name) { session.update($0, $1) }
         return session
     }
@@ -73,7 +73,7 @@ struct TargetController: LeaseCandidate, Sendable {
             await context.clocks.pause(DeliveryLimits.renewalPause)
         case .finished(_, let end):
             standBy()
-            context.counters.withLock { [name] in $0[name]?.isHolder = false }
+            context.counters.withLock { [name] in $0[name]?.ownsLease = false }
             context.logger.log(
                 level: end == .idle ? .debug : .info, "this gateway stopped delivering to a target",
                 metadata: ["target": "\(name)", "reason": "\(end.rawValue)"])

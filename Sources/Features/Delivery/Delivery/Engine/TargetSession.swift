@@ -176,13 +176,13 @@ final class TargetSession: LeasedJob {
     }
 
     private func renew(releases: Bool) async {
-        let askedAt = clocks.now
+        let requestedAt = clocks.now
         var command = ProtoRenewTarget()
         (command.name, command.token, command.releases) = (target.name, token, releases)
         command.health = updateHealth()
         do {
             let isHeld = try await context.system.changeLease(.renewTarget(command))
-            change { $0.validUntil = isHeld ? askedAt + DeliveryLimits.leaseValidity : 0 }
+            change { $0.validUntil = isHeld ? requestedAt + DeliveryLimits.leaseValidity : 0 }
         } catch {
             context.logger.debug(
                 "cannot renew a target's lease",

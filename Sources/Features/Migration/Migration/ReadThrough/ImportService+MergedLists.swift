@@ -38,14 +38,14 @@ extension ImportService {
             return merged
         }
         var query = query
-        if let place = try await storedPlace(after: query) {
-            query.afterVersion = place.data
+        if let position = try await storedPosition(after: query) {
+            query.afterVersion = position.data
         }
         return try await objects.askIfKnown(.listVersions(query), bucket: bucket.id)?.versions
     }
 
     /// Translates the marker of a page that was listed before the migration ended.
-    private func storedPlace(
+    private func storedPosition(
         after query: ProtoListVersions
     ) async throws(ObjectStoreError) -> VersionID? {
         guard let marker = VersionID(nativeBytes: query.afterVersion),
@@ -57,7 +57,7 @@ extension ImportService {
         for _ in 0..<ReadThroughLimits.historyPagesMax {
             let list = try await objects.ask(.listVersions(query), bucket: bucket).versions
             let found = list.versions.first {
-                $0.key == query.afterKey && VersionMarker.isPlace(marker, of: $0)
+                $0.key == query.afterKey && VersionMarker.isPosition(marker, of: $0)
             }
             if let found { return .marker(ofNullAt: found.origin.sequence) }
             guard list.isTruncated, list.nextKey == query.afterKey else { break }

@@ -9,18 +9,18 @@ extension ImportService {
     /// What a request needs in the range before its command.
     enum ImportNeed { case nothing, version, versionAndMetadata }
 
-    /// - Parameter judge: Sees each state before it is imported, and the one that is returned.
+    /// - Parameter check: Sees each state before it is imported, and the one that is returned.
     @discardableResult
     func importVisible(
         _ key: ObjectKey, version: VersionID? = nil, withTags: Bool = false, in bucket: BucketInfo,
-        judge: (VisibleVersion, ProtoGetObject) throws(ObjectStoreError) -> ImportNeed
+        check: (VisibleVersion, ProtoGetObject) throws(ObjectStoreError) -> ImportNeed
     ) async throws(ObjectStoreError) -> VisibleVersion {
         var query = ProtoGetObject()
         (query.bucket, query.key, query.withTags) = (bucket.id.rawValue, key.data, withTags)
         if let version { query.version = version.data }
         for attempt in 0..<ObjectStoreLimits.headAttemptsMax {
             let visible = try await visibleVersion(query, in: bucket, allowsStale: false)
-            let (need, stored) = (try judge(visible, query), visible.stored)
+            let (need, stored) = (try check(visible, query), visible.stored)
             let mayBeOutdated =
                 need == .versionAndMetadata && attempt == 0 && stored.isImported && !stored.isEdited
             guard need != .nothing, !visible.isStored || mayBeOutdated else { return visible }

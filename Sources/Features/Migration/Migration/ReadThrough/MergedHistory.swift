@@ -49,7 +49,7 @@ struct MergedHistory {
     func versions(after marker: VersionID, isNullNext: Bool) -> [ProtoListedVersion] {
         let id = marker.data
         let matches = rows.indices.filter {
-            rows[$0].version.version == id || VersionMarker.isPlace(marker, of: rows[$0].version)
+            rows[$0].version.version == id || VersionMarker.isPosition(marker, of: rows[$0].version)
         }
         // An edited null version hides a newer one of the source.
         let index = matches.first { rows[$0].isVisible } ?? matches.first
@@ -76,7 +76,7 @@ enum VersionMarker {
     /// - Parameter next: The key's next older version.
     static func between(_ last: ProtoListedVersion, and next: ProtoListedVersion?) -> VersionID {
         guard let next else { return endOfKey }
-        if last.hasOrigin { return place(of: last) }
+        if last.hasOrigin { return position(of: last) }
         guard !next.hasOrigin else { return startOfSource }
         if let id = VersionID(nativeBytes: last.version), !id.isNull { return id }
         return .marker(ofNullAt: (VersionID(nativeBytes: next.version)?.sequence ?? 0) + 1)
@@ -87,13 +87,13 @@ enum VersionMarker {
         marker.sequence == VersionID.importedSequenceEnd && marker != startOfSource
     }
 
-    static func isPlace(_ marker: VersionID, of version: ProtoListedVersion) -> Bool {
-        version.hasOrigin && isInSource(marker) && place(of: version) == marker
+    static func isPosition(_ marker: VersionID, of version: ProtoListedVersion) -> Bool {
+        version.hasOrigin && isInSource(marker) && position(of: version) == marker
     }
 
     /// A version that has not been copied has no sequence, so the FNV-1a hash of its id stands in.
     /// The time tells null versions apart.
-    private static func place(of version: ProtoListedVersion) -> VersionID {
+    private static func position(of version: ProtoListedVersion) -> VersionID {
         let name = version.version.isEmpty ? Data("\(version.modifiedMs)".utf8) : version.version
         let hash = name.reduce(0xCBF2_9CE4_8422_2325 as UInt64) {
             ($0 ^ UInt64($1)) &* 0x100_0000_01B3

@@ -14,7 +14,8 @@ extension ImportService {
         for _ in 0..<ObjectStoreLimits.headAttemptsMax {
             let stored = try await objects.query(.getObject(query), bucket: bucket.id)
             if stored.isFinal(for: query) { return VisibleVersion(stored: stored) }
-            let both = MigratingBucket(service: objects, bucket: bucket, migration: stored.migration)
+            let both = MigratingBucket(
+                service: objects, bucket: bucket, migration: stored.migration)
             let need: SourceCircuit.Need = allowsStale && stored.isImported ? .optional : .required
             let found = try await both.unlessEnded { () throws(ObjectStoreError) in
                 try await both.lookUp(query, stored: stored, need: need)
@@ -38,7 +39,7 @@ extension MigratingBucket {
             return VisibleVersion(
                 stored: try await service.query(.getObject(query), bucket: bucket.id))
         }
-        guard let visible = try await askSource(query, stored: stored, need: need) else {
+        guard let visible = try await querySource(query, stored: stored, need: need) else {
             ImportService(service).importState.reads.withLock { $0.counts.unconfirmedReads += 1 }
             return VisibleVersion(stored: stored)
         }
@@ -62,7 +63,7 @@ extension MigratingBucket {
     /// The source's version, overridden or not.
     ///
     /// - Returns: `nil` if the call is optional and the source is down.
-    private func askSource(
+    private func querySource(
         _ query: ProtoGetObject, stored: ProtoRangeAnswer, need: SourceCircuit.Need
     ) async throws(ObjectStoreError) -> VisibleVersion? {
         let key = ObjectKey(stored: query.key)
@@ -119,7 +120,8 @@ extension MigratingBucket {
         }
         var named = query
         named.version = newest.version
-        visible = try await ImportService(service).visibleVersion(named, in: bucket, allowsStale: false)
+        visible = try await ImportService(service).visibleVersion(
+            named, in: bucket, allowsStale: false)
         guard visible.answer.failure == .none else { return nil }
         visible.answer.object.noncurrentMs = 0
         // The same version may have been imported or replaced since.

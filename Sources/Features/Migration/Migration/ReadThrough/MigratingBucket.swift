@@ -23,7 +23,9 @@ struct MigratingBucket: Sendable {
         do {
             return try await body()
         } catch {
-            guard try await ImportService(service).migrating(bucket).migration != migration else { throw error }
+            guard try await ImportService(service).migrating(bucket).migration != migration else {
+                throw error
+            }
             return nil
         }
     }
@@ -36,7 +38,7 @@ struct MigratingBucket: Sendable {
         var query = ProtoListChangedKeys()
         (query.bucket, query.limit) = (bucket.id.rawValue, UInt32(span.limit))
         (query.prefix, query.delimiter, query.after) = (span.prefix, span.delimiter, span.after)
-        let answer = try await ask(.listChangedKeys(query))
+        let answer = try await runQuery(.listChangedKeys(query))
         return (answer.changedKeys, answer.versioning != .never)
     }
 
@@ -49,7 +51,7 @@ struct MigratingBucket: Sendable {
             var query = ProtoFindOverrides()
             query.bucket = bucket.id.rawValue
             query.versions = Array(names[start...].prefix(step))
-            let flags = try await ask(.findOverrides(query)).overrides.isOverridden
+            let flags = try await runQuery(.findOverrides(query)).overrides.isOverridden
             found.formUnion(zip(query.versions, flags).filter(\.1).map(\.0))
         }
         return found
@@ -59,7 +61,7 @@ struct MigratingBucket: Sendable {
         try await !overridden(among: [.with { ($0.key, $0.version) = (key, version) }]).isEmpty
     }
 
-    private func ask(
+    private func runQuery(
         _ kind: ProtoRangeQuery.OneOf_Kind
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
         let answer = try await service.ask(kind, bucket: bucket.id)

@@ -15,7 +15,7 @@ package struct RemainingCopies: Sendable {
     /// - Parameter seenUntilMs: As in ``TakeoverPass``.
     package init(seenUntilMs: Int64) { self.seenUntilMs = seenUntilMs }
 
-    private func obstacle(
+    private func blocker(
         _ history: KeyHistory, _ uncopied: [VersionPair], _ source: any ObjectSource
     ) async throws -> String? {
         if let conflict = history.conflict(after: seenUntilMs) { return conflict.reason }
@@ -42,7 +42,7 @@ package struct RemainingCopies: Sendable {
             let uncopied = VersionPair.all(of: history).filter {
                 $0.copy == nil && !$0.isOverridden
             }
-            if failure == nil, let reason = try await obstacle(history, uncopied, target.source) {
+            if failure == nil, let reason = try await blocker(history, uncopied, target.source) {
                 let key = String(decoding: history.key.prefix(200), as: UTF8.self)
                 failure = "\(target.bucket.name)/\(key): \(reason)"
             }

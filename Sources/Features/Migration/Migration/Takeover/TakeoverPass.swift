@@ -47,12 +47,14 @@ package struct TakeoverPass: Sendable {
         guard isCopied else { return nil }
         if let failure = history.unknownVersions { return failure }
         if let conflict = history.conflict(after: seenUntilMs) { return conflict }
-        if let doubt = history.presumedDeletion, try await wasRewritten(history.key) {
-            return doubt
+        if let deletion = history.presumedDeletion, try await wasRewritten(history.key) {
+            return deletion
         }
         if !keepsCopies(), let revived = history.revivedVersion { return revived }
         guard verifies(history.key) else { return nil }
-        if !uncopied.isEmpty { history = try await ImportService(objects).refreshed(history, in: target) }
+        if !uncopied.isEmpty {
+            history = try await ImportService(objects).refreshed(history, in: target)
+        }
         let result = try await CopyCheck(objects: objects, target: target).run(history)
         guard case .differs(let failure) = result else { return nil }
         try await willFail(history.key)

@@ -22,8 +22,8 @@ extension ImportPlanner {
     mutating func addCredentials(rootUser: String?) {
         var owners: [String: Owner] = [:]
         for (name, user) in archive.users.sorted(by: { $0.key < $1.key }) where !isOverLimit {
-            if let obstacle = target.obstacle(toKey: name, secret: user.secret) {
-                skip(name, user, because: obstacle)
+            if let refusalReason = target.refusalReason(forKey: name, secret: user.secret) {
+                skip(name, user, because: refusalReason)
                 continue
             }
             let owner = addUser(name)
@@ -40,8 +40,8 @@ extension ImportPlanner {
                     "its parent \(parent) is an LDAP or OIDC identity, whose rights the archive "
                     + "does not state; create a new key"
                 skip(id, source, because: reason)
-            } else if let obstacle = target.obstacle(toKey: id, secret: source.secret) {
-                skip(id, source, because: obstacle)
+            } else if let refusalReason = target.refusalReason(forKey: id, secret: source.secret) {
+                skip(id, source, because: refusalReason)
             } else if var owner = owners[parent] {
                 (owner.isChanged, owner.remarks) = (false, [])
                 addKey(id, source, of: owner)

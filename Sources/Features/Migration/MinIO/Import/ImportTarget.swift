@@ -88,7 +88,7 @@ package struct ImportTarget: Sendable {
     }
 
     /// Why the access key cannot be created; `nil` if it can.
-    func obstacle(toKey id: String, secret: String) -> String? {
+    func refusalReason(forKey id: String, secret: String) -> String? {
         let (ids, secrets) = (MinIOLimits.accessKeyBytes, MinIOLimits.secretBytes)
         guard ids.contains(id.utf8.count), id == id.printable, !id.contains(","),
             secrets.contains(secret.utf8.count)

@@ -2,7 +2,7 @@ import Core
 import Foundation
 import NIOCore
 
-extension Duties {
+extension CoordinatorJobs {
     /// The probes for the ``StallMonitor``: one for each component that a leader needs to serve
     /// requests.
     func stallProbes(eventLoops: any EventLoopGroup) -> [StallProbe] {

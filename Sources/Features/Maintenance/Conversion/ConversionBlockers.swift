@@ -4,7 +4,7 @@ import Messages
 import Placement
 
 /// Why conversion must wait. Pure.
-struct ConversionObstacles {
+struct ConversionBlockers {
     private static let spaceAdvice: String =
         "replaced chunks are deleted after GARBAGE_GRACE, unless a backup pins them"
 

@@ -9,7 +9,7 @@ import Wire
 
 /// Starts a coordinator's background jobs, such as moving partitions, changing voters and
 /// collecting garbage. Each job is a loop that acts only on the ranges that this node leads.
-struct Duties: Sendable {
+struct CoordinatorJobs: Sendable {
     let configuration: Coordinator.Configuration
     let base: Coordinator.Foundation
     let consensus: any Consensus
@@ -76,7 +76,7 @@ struct Duties: Sendable {
                 consensus: consensus, mirror: mirror, backlog: backlog, pool: base.pool,
                 clocks: base.clocks, logger: base.logger,
                 down: { [status = services.repairStatus] in status.downNodes }),
-            fences: FenceWorker(
+            fences: BucketFenceWorker(
                 consensus: consensus,
                 client: LeaderClient(
                     pool: base.pool, clocks: base.clocks, coordinators: coordinators),
@@ -105,21 +105,21 @@ struct Duties: Sendable {
     }
 
     private func adjust(_ pace: inout Pace) async {
-        let isCalm = await isCalm
+        let isQuiescent = await isQuiescent
         let state = mirror.state
         let isSoleFounder = proposal.members.map(\.node) == [configuration.me.node]
         let mode = pace.mode(
             isAlone: configuration.isAllInOne
                 && (state.cluster == nil ? isSoleFounder : state.isOneProcess),
             hasMap: state.partitions.first?.nodes.isEmpty == false,
-            isCalm: isCalm, changeCount: leadership.changeCount &+ changed.generation,
+            isCalm: isQuiescent, changeCount: leadership.changeCount &+ changed.generation,
             now: base.clocks.monotonic)
         if mode == .idle, paced.mode != .idle { base.becameIdle() }
         paced.update(mode)
     }
 
     /// Whether the cluster is healthy and no partition is moving, so that polling may slow down.
-    private var isCalm: Bool {
+    private var isQuiescent: Bool {
         get async {
             guard context.follower.isFresh, context.follower.state.areAllMembersUp,
                 consensus.ranges.allSatisfy({ context.consensus.health(of: $0) == ReplicaHealth() })
@@ -215,11 +215,11 @@ final class LeadershipRelay: ConsensusObserver {
 
     func applied(_ range: RangeID, index: UInt64) {
         noteChange()
-        if range == .system { readAgain() }
+        if range == .system { requestRefresh() }
     }
 
     /// Requests another read of the system range, as if it had applied more entries.
-    func readAgain() {
+    func requestRefresh() {
         pending.withLock { $0.isApplied = true }
         continuation.yield()
     }

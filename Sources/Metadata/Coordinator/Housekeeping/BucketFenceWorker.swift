@@ -10,7 +10,7 @@ import Wire
 /// A deletion first writes a bucket fence, a record in the data range that closes the bucket
 /// permanently. For each unconfirmed fence, this worker removes the bucket from the system range
 /// and then confirms the fence. In that order, an interrupted attempt is found and repeated.
-struct FenceWorker: Sendable {
+struct BucketFenceWorker: Sendable {
     let consensus: any Consensus
     let client: LeaderClient
     let clocks: any Clocks
