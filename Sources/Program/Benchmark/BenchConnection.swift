@@ -23,7 +23,7 @@ final class BenchConnection: ChannelInboundHandler {
             let isHead = request.operation == .head
             guard let response = try scanner.scan(&buffer, isHead: isHead) else { return }
             self.request = nil
-            lane.answered(request, response, since: since)
+            lane.recordResponse(request, response, since: since)
             if response.closes { context.close(promise: nil) } else { sendNext(context) }
         } catch {
             context.close(promise: nil)

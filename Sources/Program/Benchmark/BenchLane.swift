@@ -14,7 +14,7 @@ final class BenchLane {
     static let failuresInRowMax = 100
 
     /// How long to wait for outstanding responses after a phase has ended.
-    static let patience = TimeAmount.seconds(60)
+    static let responseTimeout = TimeAmount.seconds(60)
 
     let loop: any EventLoop
     private let address: HostPort
@@ -52,8 +52,10 @@ final class BenchLane {
         openCount = phase.connections
         for _ in 0..<phase.connections { connect() }
         let bound = NIOLoopBound(self, eventLoop: loop)
-        let guardian = loop.scheduleTask(deadline: endsAt + Self.patience) { bound.value.giveUp() }
-        promise.futureResult.whenComplete { _ in guardian.cancel() }
+        let timeoutTask = loop.scheduleTask(deadline: endsAt + Self.responseTimeout) {
+            bound.value.abandonPhase()
+        }
+        promise.futureResult.whenComplete { _ in timeoutTask.cancel() }
         return promise.futureResult
     }
 
@@ -104,7 +106,7 @@ final class BenchLane {
         return request
     }
 
-    func answered(
+    func recordResponse(
         _ request: BenchWork.Request, _ response: ResponseScanner.Response, since: NIODeadline
     ) {
         guard let phase else { return }
@@ -142,7 +144,7 @@ final class BenchLane {
     }
 
     /// Ends a phase whose last responses are overdue, and counts them as failures.
-    private func giveUp() {
+    private func abandonPhase() {
         guard let promise else { return }
         self.promise = nil
         tally.failures[0, default: 0] += openCount

@@ -27,7 +27,7 @@ struct BenchWork {
     /// Objects that are stored, by size.
     private var stored: [Int: [Int]] = [:]
     /// Objects that the mixed workload stored, by size. It deletes only these.
-    private var ownByMix: [Int: [Int]] = [:]
+    private var storedByMix: [Int: [Int]] = [:]
     private var nextKey = 0
     private var signed: [String: ByteBuffer] = [:]
 
@@ -59,7 +59,7 @@ struct BenchWork {
             case 0..<45: return read(.get, size)
             case 45..<75: return read(.head, size)
             case 75..<85:
-                guard let key = ownByMix[size]?.popLast() else { return put(size) }
+                guard let key = storedByMix[size]?.popLast() else { return put(size) }
                 return Request(
                     operation: .delete, key: key, head: header("DELETE", size, key), body: nil)
             default: return put(size)
@@ -71,7 +71,7 @@ struct BenchWork {
     mutating func finished(_ request: Request, in phase: BenchPhase) {
         guard request.operation == .put, let key = request.key else { return }
         if phase.operation == .mix {
-            ownByMix[phase.objectBytes, default: []].append(key)
+            storedByMix[phase.objectBytes, default: []].append(key)
         } else {
             stored[phase.objectBytes, default: []].append(key)
         }
