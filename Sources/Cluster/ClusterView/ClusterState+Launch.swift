@@ -6,7 +6,7 @@ import Placement
 extension ClusterState {
     /// - Returns: What a new storage node still waits for; `nil` once it has its share and the
     ///   cluster has its full redundancy.
-    package func storageLaunchObstacle(of node: NodeID) -> String? {
+    package func storageLaunchBlocker(of node: NodeID) -> String? {
         let degraded = allPlaces.count { partition in
             partition.redundancy { liveness[$0]?.state == .up }.isShort(of: targetReplicationFactor)
         }
@@ -28,7 +28,7 @@ extension ClusterState {
     /// - Parameter expectedCount: `BOOTSTRAP_EXPECT`.
     /// - Returns: What a new coordinator still waits for in a range with these voters; `nil` for
     ///   nothing.
-    package func coordinatorLaunchObstacle(voters: [NodeID], expectedCount: Int) -> String? {
+    package func coordinatorLaunchBlocker(voters: [NodeID], expectedCount: Int) -> String? {
         let up = voters.filter { liveness[$0]?.state == .up }
         if let leaving = up.first(where: { liveness[$0]?.refusesWrites == true }) {
             return "the voter \(nodes[leaving]?.label ?? "\(leaving)") is still leaving"

@@ -10,7 +10,7 @@ extension ClusterState {
 
     /// - Returns: Why the node has not rejoined yet; `nil` once the leader lists it as up and
     ///   caught up.
-    package func rejoinObstacle(of node: NodeID) -> String? {
+    package func rejoinBlocker(of node: NodeID) -> String? {
         guard let entry = liveness[node], entry.state == .up, isActive(node) else {
             return "the cluster does not list this node as up yet"
         }
@@ -20,7 +20,7 @@ extension ClusterState {
     /// - Parameter startedBlank: The node joined the cluster in this process. After a restart, a
     ///   replacement is recognized by its predecessor of the same name.
     /// - Returns: `nil` unless the storage node is new and could restore a partition's redundancy.
-    package func rebuildObstacle(of node: NodeID, startedBlank: Bool) -> String? {
+    package func rebuildBlocker(of node: NodeID, startedBlank: Bool) -> String? {
         guard let me = nodes[node], me.isMember else { return nil }
         let count = allPlaces.count { partition in
             guard !partition.nodes.contains(node),

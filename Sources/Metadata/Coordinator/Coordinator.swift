@@ -110,7 +110,7 @@ package final class Coordinator: Service {
     private let census = Mutex<CensusService?>(nil)
     private let stalls: Mutex<StallMonitor?> = Mutex(nil)
     private let backlog = RepairBacklog()
-    private let obstacles = MoveObstacles()
+    private let blockers = MoveBlockers()
     package let lifecycle = LifecycleProgress()
     /// Set once this node's machine is about to be terminated.
     private let isDeparting = Atomic(false)
@@ -201,7 +201,7 @@ package final class Coordinator: Service {
         }
         guard follower.isFresh else { return "no contact with the cluster leader" }
         return await Departure(me: configuration.me.node, liveness: follower.state.liveness)
-            .obstacle(consensus)
+            .blocker(consensus)
     }
 
     /// Sends the shutdown notice just before termination, so that other departing coordinators stop
@@ -301,7 +301,7 @@ package final class Coordinator: Service {
         let jobs = CoordinatorJobs(
             configuration: configuration, base: base, consensus: consensus, mirror: mirror,
             nodeController: nodeController, probes: probes, proposal: proposal, changed: changed,
-            leadership: leadership, obstacles: obstacles, backlog: backlog, services: services,
+            leadership: leadership, blockers: blockers, backlog: backlog, services: services,
             context: context, lifecycle: lifecycle, paced: paced)
         let stallChecks = configuration.eventLoops.flatMap {
             services.stalls?.start(jobs.stallProbes(eventLoops: $0))
@@ -376,7 +376,7 @@ package final class Coordinator: Service {
         let services = CoordinatorServices(
             context, configuration: configuration, proposal: proposal,
             nodeController: nodeController,
-            changed: changed, obstacles: obstacles)
+            changed: changed, blockers: blockers)
         var routes = formationRoutes
         context.consensus.addRoutes(to: &routes)
         services.addRoutes(to: &routes)

@@ -19,7 +19,7 @@ struct CoordinatorJobs: Sendable {
     let proposal: FormationProposal
     let changed: ChangeSignal
     let leadership: LeadershipRelay
-    let obstacles: MoveObstacles
+    let blockers: MoveBlockers
     let backlog: RepairBacklog
     let services: CoordinatorServices
     let context: CoordinatorContext
@@ -33,7 +33,7 @@ struct CoordinatorJobs: Sendable {
 
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
         let mover = PartitionMover(
-            consensus: consensus, mirror: mirror, nodes: nodeController, obstacles: obstacles,
+            consensus: consensus, mirror: mirror, nodes: nodeController, blockers: blockers,
             backlog: backlog, pool: base.pool, clocks: paced, logger: base.logger,
             isStandalone: configuration.isAllInOne && proposal.members.count == 1,
             awaitsDisks: base.awaitsDisks)

@@ -26,7 +26,7 @@ struct CoordinatorServices: Sendable {
     init(
         _ context: CoordinatorContext, configuration: Coordinator.Configuration,
         proposal: FormationProposal, nodeController: NodeController, changed: ChangeSignal,
-        obstacles: MoveObstacles
+        blockers: MoveBlockers
     ) {
         let consensus = context.consensus
         let mirror = context.mirror
@@ -59,7 +59,7 @@ struct CoordinatorServices: Sendable {
             review: { [rollback] in try await rollback.review($0, against: $1) })
         status = StatusService(
             me: context.me, proposal: proposal, consensus: consensus, mirror: mirror,
-            nodes: nodeController, obstacles: obstacles, clocks: clocks)
+            nodes: nodeController, blockers: blockers, clocks: clocks)
         sweep = SweepService(
             consensus: consensus, witnesses: witnesses, clocks: clocks, logger: logger,
             ageMilliseconds: configuration.settings.milliseconds(.data.sweepAge))

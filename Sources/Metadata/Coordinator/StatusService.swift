@@ -12,7 +12,7 @@ struct StatusService: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let nodes: NodeController
-    let obstacles: MoveObstacles
+    let blockers: MoveBlockers
     let clocks: any Clocks
 
     /// The most queued repairs of one range that are examined per request.
@@ -71,12 +71,12 @@ struct StatusService: Sendable {
                     })
             }
         }
-        for node in obstacles.unreachable.sorted()
+        for node in blockers.unreachable.sorted()
         where picture.entries[node]?.state == .up {
             reply.problems.append(
                 .with {
                     $0.node = node.data
-                    $0.text = MoveObstacles.text
+                    $0.text = MoveBlockers.text
                 })
         }
         let up = Set(picture.entries.filter { $0.value.state == .up }.keys)

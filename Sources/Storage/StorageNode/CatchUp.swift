@@ -28,7 +28,7 @@ package final class CatchUp: Sendable {
     private var clocks: any Clocks { node.base.clocks }
 
     /// Returns what a ready node is still waiting for, or `nil` once it has caught up.
-    package func obstacle() -> String? {
+    package func blocker() -> String? {
         if node.map.nodes(of: .storage).map(\.id) == [me] { return nil }
         requests.continuation.yield()
         return pending.withLock { $0 }
@@ -39,18 +39,18 @@ package final class CatchUp: Sendable {
     /// - Throws: `CancellationError`.
     package func run() async throws {
         for await _ in requests.stream { break }
-        try await wait { $0.rejoinObstacle(of: me) }
+        try await wait { $0.rejoinBlocker(of: me) }
         try await clocks.sleep(for: Self.reconnectPause)
-        try await wait { $0.rebuildObstacle(of: me, startedBlank: node.base.cluster == nil) }
+        try await wait { $0.rebuildBlocker(of: me, startedBlank: node.base.cluster == nil) }
         try await fetchMissingCopies()
         try await waitForRepairQueues()
         report(nil)
     }
 
-    private func report(_ obstacle: String?) { pending.withLock { $0 = obstacle } }
+    private func report(_ blocker: String?) { pending.withLock { $0 = blocker } }
 
-    private func wait(for obstacle: (ClusterState) -> String?) async throws {
-        while let reason = await node.unreadiness() ?? obstacle(node.follower.state) {
+    private func wait(for blocker: (ClusterState) -> String?) async throws {
+        while let reason = await node.unreadiness() ?? blocker(node.follower.state) {
             report(reason)
             try await clocks.sleep(for: Self.pollPause)
         }

@@ -46,12 +46,12 @@ extension StorageNode {
     }
 
     /// Why this disk may not send heartbeats yet; `nil` if it may.
-    var admissionObstacle: String? {
+    var admissionBlocker: String? {
         base.disk?.admission(activeFeatureVersion, follower.state.nodes[configuration.node] != nil)
     }
 
     func waitForAdmission() async throws {
-        while admissionObstacle != nil { try await base.clocks.tick(every: Self.admissionPause) }
+        while admissionBlocker != nil { try await base.clocks.tick(every: Self.admissionPause) }
     }
 }
 

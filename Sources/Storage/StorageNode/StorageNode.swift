@@ -182,13 +182,13 @@ package final class StorageNode: Service {
         if isStopping.load(ordering: .relaxed) { return "the node is stopping" }
         if let reason = reopening.withLock({ $0?.reason }) { return Self.reopeningText(reason) }
         return problem ?? follower.problem.map { "no contact with the cluster leader: \($0)" }
-            ?? (follower.isFresh ? admissionObstacle : nil) ?? "not part of the cluster yet"
+            ?? (follower.isFresh ? admissionBlocker : nil) ?? "not part of the cluster yet"
     }
 
     /// Why this new node cannot yet replace an old one in its auto-scaling group; `nil` once it is
     /// ready and has its share of the partitions.
-    package func launchObstacle() async -> String? {
-        await unreadiness() ?? follower.state.storageLaunchObstacle(of: configuration.node)
+    package func launchBlocker() async -> String? {
+        await unreadiness() ?? follower.state.storageLaunchBlocker(of: configuration.node)
     }
 
     /// Asks the cluster to drain this node because its machine is about to be terminated. The

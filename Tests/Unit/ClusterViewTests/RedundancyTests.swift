@@ -29,19 +29,19 @@ struct RedundancyTests {
     @Test func `only a new node or a replacement waits for a rebuild`() {
         let waiting = "1 partitions have yet to be rebuilt"
         let degraded = state([.up, .up, .down, .up])
-        #expect(degraded.rebuildObstacle(of: ids[3], startedBlank: true) == waiting)
-        #expect(degraded.rebuildObstacle(of: ids[3], startedBlank: false) == nil)
-        #expect(degraded.rebuildObstacle(of: ids[0], startedBlank: true) == nil)
+        #expect(degraded.rebuildBlocker(of: ids[3], startedBlank: true) == waiting)
+        #expect(degraded.rebuildBlocker(of: ids[3], startedBlank: false) == nil)
+        #expect(degraded.rebuildBlocker(of: ids[0], startedBlank: true) == nil)
         let replaced = state([.up, .up, .down, .up], isReplaced: true)
-        #expect(replaced.rebuildObstacle(of: ids[3], startedBlank: false) == waiting)
+        #expect(replaced.rebuildBlocker(of: ids[3], startedBlank: false) == waiting)
     }
 
     @Test func `a partition that is complete or has no source does not delay a launch`() {
         let complete = state([.up, .up, .up, .up])
-        #expect(complete.rebuildObstacle(of: ids[3], startedBlank: true) == nil)
+        #expect(complete.rebuildBlocker(of: ids[3], startedBlank: true) == nil)
         #expect(!complete.hasUnavailableReplica)
         let gone = state([.down, .down, .down, .up])
-        #expect(gone.rebuildObstacle(of: ids[3], startedBlank: true) == nil)
+        #expect(gone.rebuildBlocker(of: ids[3], startedBlank: true) == nil)
         #expect(gone.hasUnavailableReplica)
     }
 
@@ -50,7 +50,7 @@ struct RedundancyTests {
         let first = try #require(PartitionID(rawValue: 0))
         #expect(cluster.catchUpSources(of: first, for: ids[0]) == [ids[1]])
         #expect(cluster.catchUpSources(of: first, for: ids[3]).isEmpty)
-        #expect(cluster.rejoinObstacle(of: ids[0]) == nil)
-        #expect(cluster.rejoinObstacle(of: ids[1]) != nil)
+        #expect(cluster.rejoinBlocker(of: ids[0]) == nil)
+        #expect(cluster.rejoinBlocker(of: ids[1]) != nil)
     }
 }

@@ -34,7 +34,7 @@ import Testing
                 logFirstIndex: 1, voters: voters.map(node), learners: [:])
             consensus.content.withLock { $0.groups[RangeID(rawValue: UInt32(number))] = group }
         }
-        return await Departure(me: node(me), liveness: cluster.liveness).obstacle(consensus)
+        return await Departure(me: node(me), liveness: cluster.liveness).blocker(consensus)
     }
 
     @Test func `a coordinator may depart only if a majority of voters remains`() async {

@@ -37,11 +37,11 @@ private final class Watch: LifecycleWatch {
     private let clocks = HandClocks()
 
     private func watch(
-        _ notice: LifecycleNotice, _ obstacle: @escaping @Sendable () -> String? = { nil }
+        _ notice: LifecycleNotice, _ blocker: @escaping @Sendable () -> String? = { nil }
     ) -> (DepartureWatch, Watch) {
         let cloud = Watch(notice)
         let watch = DepartureWatch(
-            watch: cloud, node: Departing(depart: { _ in }, keepsIt: { obstacle() }),
+            watch: cloud, node: Departing(depart: { _ in }, keepsIt: { blocker() }),
             clocks: clocks,
             logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
         return (watch, cloud)

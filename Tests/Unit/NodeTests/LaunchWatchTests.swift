@@ -32,7 +32,7 @@ private final class Hook: LaunchHook, Clocks {
 
     func run(isCaughtUp: @escaping @Sendable (UInt64) -> Bool) async -> [String] {
         await LaunchWatch(
-            hook: self, obstacle: { isCaughtUp(self.seconds) ? nil : "behind" }, clocks: self,
+            hook: self, blocker: { isCaughtUp(self.seconds) ? nil : "behind" }, clocks: self,
             logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
         ).run()
         return calls.withLock { $0 }

@@ -5,16 +5,16 @@ extension Coordinator {
     /// Returns why this newly launched coordinator cannot replace an old one yet, as in a rolling
     /// instance refresh. Returns `nil` once it has caught up and every range has its full fault
     /// tolerance.
-    package func launchObstacle() async -> String? {
+    package func launchBlocker() async -> String? {
         if let problem = await unreadiness() { return problem }
         guard let consensus = running.withLock({ $0 }) else { return "not part of a cluster yet" }
         for range in consensus.ranges {
             guard let group = await consensus.state(of: range) else {
                 return "\(range) has no known leader"
             }
-            let obstacle = follower.state.coordinatorLaunchObstacle(
+            let blocker = follower.state.coordinatorLaunchBlocker(
                 voters: group.voters, expectedCount: configuration.policy.expectedCount)
-            if let obstacle { return "\(range): \(obstacle)" }
+            if let blocker { return "\(range): \(blocker)" }
         }
         return nil
     }

@@ -5,8 +5,8 @@ import Core
 extension Coordinator {
     /// Why the cluster does not count on this ready coordinator yet. `nil` once the others know
     /// that it has caught up, and can therefore hand over leadership to it when they stop.
-    package var redundancyObstacle: String? {
-        follower.state.rejoinObstacle(of: configuration.me.node)
+    package var redundancyBlocker: String? {
+        follower.state.rejoinBlocker(of: configuration.me.node)
     }
 
     /// Whether this node is in contact with the system range's leader and knows a leader of every

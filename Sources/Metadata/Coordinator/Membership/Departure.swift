@@ -14,7 +14,7 @@ struct Departure {
 
     /// - Returns: Why terminating this node now would stall the cluster or lose data, or `nil` if
     ///   it is safe.
-    func obstacle(_ consensus: any Consensus) async -> String? {
+    func blocker(_ consensus: any Consensus) async -> String? {
         let led = consensus.ranges.count { consensus.isLeader($0) }
         if led > 0 { return "it leads \(led) ranges" }
         guard liveness[me]?.refusesWrites == true else {
@@ -24,12 +24,12 @@ struct Departure {
             guard let group = await consensus.state(of: range), group.leader != nil else {
                 return "\(range) has no known leader"
             }
-            if let obstacle = obstacle(in: range, group.voters) { return obstacle }
+            if let reason = blocker(in: range, group.voters) { return reason }
         }
         return nil
     }
 
-    private func obstacle(in range: RangeID, _ voters: [NodeID]) -> String? {
+    private func blocker(in range: RangeID, _ voters: [NodeID]) -> String? {
         guard voters.contains(me) else { return nil }
         let others = voters.count { $0 != me && stays($0) }
         if others > voters.count / 2 { return nil }

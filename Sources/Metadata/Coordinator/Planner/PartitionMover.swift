@@ -18,7 +18,7 @@ struct PartitionMover: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let nodes: NodeController
-    let obstacles: MoveObstacles
+    let blockers: MoveBlockers
     let backlog: RepairBacklog
     let pool: WirePool
     let clocks: any Clocks
@@ -134,9 +134,9 @@ struct PartitionMover: Sendable {
 
     /// Publishes the unreachable nodes that block moves, and logs each one once.
     private func report(_ unreachable: Set<NodeID>, _ state: ClusterState) {
-        for node in obstacles.update(unreachable).sorted() {
+        for node in blockers.update(unreachable).sorted() {
             logger.warning(
-                "cannot move partitions to or from a node: \(MoveObstacles.text)",
+                "cannot move partitions to or from a node: \(MoveBlockers.text)",
                 metadata: ["node": "\(state.nodes[node]?.label ?? "") \(node)"])
         }
     }

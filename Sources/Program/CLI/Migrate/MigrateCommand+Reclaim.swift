@@ -54,7 +54,7 @@ extension MigrateCommand {
             }
             defer { Terminal.endProgress() }
             var status = ReclaimStatus()
-            var (obstacle, movedAt) = (String?.none, ContinuousClock.now)
+            var (blocker, movedAt) = (String?.none, ContinuousClock.now)
             var extraSteps = 0
             while true {
                 // Read first, so that one more step follows the last copy.
@@ -69,18 +69,18 @@ extension MigrateCommand {
                     continue
                 }
                 if status.reclaimed != before || migration.waitingReason == nil { movedAt = .now }
-                obstacle = Self.obstacle(migration, isStalled: .now > movedAt + Self.stallMax)
-                if obstacle != nil { break }
+                blocker = Self.blocker(migration, isStalled: .now > movedAt + Self.stallMax)
+                if blocker != nil { break }
                 try await Task.sleep(for: Self.stepPause)
             }
             Terminal.endProgress()
             if options.json { try Terminal.sayJSON(status) } else { Terminal.say(text(of: status)) }
             if let error = status.error { throw CommandFailure("the reclaim stopped: \(error)") }
-            if let obstacle { Terminal.complain("Some of MinIO's files remain: \(obstacle).") }
-            if status.keptCount > 0 || obstacle != nil { throw ExitCode(2) }
+            if let blocker { Terminal.complain("Some of MinIO's files remain: \(blocker).") }
+            if status.keptCount > 0 || blocker != nil { throw ExitCode(2) }
         }
 
-        private static func obstacle(_ migration: MigrationStatus, isStalled: Bool) -> String? {
+        private static func blocker(_ migration: MigrationStatus, isStalled: Bool) -> String? {
             guard migration.isTakeover, migration.state.isActive else {
                 return
                     "the take-over has ended; see \"Reclaim\" in docs/reference/minio-takeover.md"

@@ -56,12 +56,12 @@ struct MigrateDryRun {
         } else {
             Terminal.say(lines.joined(separator: "\n"))
         }
-        let obstacles =
+        let blockers =
             report.refusals.map { "`start` would be refused: \($0)" }
             + (report.space?.shortages ?? []).map { "The data does not fit. \($0)" }
         let warnings: [String] = (report.space?.warnings ?? []).map { "warning: \($0)" }
-        for line in warnings + obstacles { Terminal.complain(line.printable) }
-        if !obstacles.isEmpty { throw ExitCode.failure }
+        for line in warnings + blockers { Terminal.complain(line.printable) }
+        if !blockers.isEmpty { throw ExitCode.failure }
     }
 
     private mutating func survey(_ name: String) async throws {

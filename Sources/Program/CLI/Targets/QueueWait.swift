@@ -9,13 +9,13 @@ struct QueueWait {
     let timeout: DurationOption
 
     func run() async throws {
-        let (status, obstacle) = try await follow()
+        let (status, blocker) = try await follow()
         if queues.options.json {
             try Terminal.sayJSON(status)
         } else {
             Terminal.say(TargetText.status(status, of: kind))
         }
-        if let obstacle { throw CommandFailure(obstacle) }
+        if let blocker { throw CommandFailure(blocker) }
         if status.total.hasLosses { throw ExitCode(2) }
     }
 

@@ -9,13 +9,13 @@ extension DiskSet {
         NodeChecks(
             isOpen: { self.hasStarted || self.runs.contains { $0.parts?.node.isOpen == true } },
             problem: { nil }, unreadiness: { await self.unreadiness() },
-            redundancy: { self.redundancyObstacle() })
+            redundancy: { self.redundancyBlocker() })
     }
 
     var departing: Departing {
         Departing(
             depart: { reason in for run in self.runs { run.depart(reason) } },
-            keepsIt: { self.departureObstacle() })
+            keepsIt: { self.departureBlocker() })
     }
 
     private var serving: [(path: String, parts: DiskRun.Parts)] {
@@ -36,13 +36,13 @@ extension DiskSet {
         return first ?? "no disk is in service"
     }
 
-    private func redundancyObstacle() -> String? {
+    private func redundancyBlocker() -> String? {
         let serving = serving
         // A single process has no next node to stop.
         guard let map = serving.first?.parts.node.map, !map.isOneProcess else { return nil }
         // The check also starts a disk's work, so it runs on every disk.
         let pending = serving.compactMap { path, parts in
-            parts.catchUp.obstacle().map { "disk \(path): \($0)" }
+            parts.catchUp.blocker().map { "disk \(path): \($0)" }
         }
         let present = Set(serving.map(\.parts.base.directory.identity.node))
         let missing = map.nodes(of: .storage).first {
@@ -53,27 +53,27 @@ extension DiskSet {
     }
 
     /// A new machine replaces another only with all its disks.
-    func launchObstacle() async -> String? {
+    func launchBlocker() async -> String? {
         for disk in all where !disk.isRemoved {
             guard disk.isServing, let node = disk.run?.parts?.node else {
                 return "disk \(disk.path): \(disk.problem?.description ?? "it is starting")"
             }
-            if let obstacle = await node.launchObstacle() {
-                return "disk \(disk.path): \(obstacle)"
+            if let blocker = await node.launchBlocker() {
+                return "disk \(disk.path): \(blocker)"
             }
         }
         return nil
     }
 
     /// Waiting saves nothing from a disk that is out of service.
-    private func departureObstacle() -> String? {
+    private func departureBlocker() -> String? {
         for run in runs {
             guard let parts = run.parts else {
                 if hasStarted { continue }
                 return "disk \(run.facts.path): it is starting"
             }
-            if let obstacle = StorageAssembly.departureObstacle(of: parts.node, parts.base) {
-                return "disk \(run.facts.path): \(obstacle)"
+            if let blocker = StorageAssembly.departureBlocker(of: parts.node, parts.base) {
+                return "disk \(run.facts.path): \(blocker)"
             }
         }
         return nil

@@ -86,7 +86,7 @@ final class DiskSet: Sendable {
         let disk = StorageNode.Disk(
             machine: host.configuration.machine, path: facts.path, diskCount: survey.disks.count,
             repairRate: repairRate,
-            admission: { self.obstacle(to: id, on: facts, featureVersion: $0, isRegistered: $1) },
+            admission: { self.blocker(to: id, on: facts, featureVersion: $0, isRegistered: $1) },
             notes: {
                 guard self.reporter == facts.path else { return [] }
                 return DiskRules.sharingNotes(self.runs.map(\.facts))
@@ -103,7 +103,7 @@ final class DiskSet: Sendable {
         }
     }
 
-    private func obstacle(
+    private func blocker(
         to node: NodeID, on facts: DiskFacts, featureVersion: Int, isRegistered: Bool
     ) -> String? {
         guard featureVersion >= FeatureVersion.interoperability else {

@@ -43,7 +43,7 @@ struct StorageProcess: NodeProcess {
             let listener = try await host.listen(port, as: nil)
             async let _: Void = host.run(supervising: checks)
             async let _: Void = DepartureAssembly.run(host, disks.departing)
-            async let _: Void = LaunchWatch.run(host) { await disks.launchObstacle() }
+            async let _: Void = LaunchWatch.run(host) { await disks.launchBlocker() }
             do {
                 try await endpoints.run { try await DiskSupervisor(disks: disks).run() }
             } catch {

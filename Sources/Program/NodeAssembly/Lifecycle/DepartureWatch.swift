@@ -57,11 +57,11 @@ struct DepartureWatch: Sendable {
         var troubles = CloudTroubles(logger: logger)
         while !Task.isCancelled {
             await node.depart(reason)
-            let obstacle = await node.keepsIt()
+            let blocker = await node.keepsIt()
             let now = clocks.monotonic
-            if !answered, now >= answerAt, let result = decide(notice, obstacle, since: begun) {
+            if !answered, now >= answerAt, let result = decide(notice, blocker, since: begun) {
                 if result == .safe { await node.sayGoodbye() }
-                answered = await answer(notice, result, obstacle, &troubles)
+                answered = await answer(notice, result, blocker, &troubles)
                 answerAt = MonotonicTime(
                     milliseconds: now.milliseconds + DepartureLimits.answerPauseMilliseconds)
             }
@@ -78,12 +78,12 @@ struct DepartureWatch: Sendable {
 
     /// - Returns: The result to report to the cloud; `nil` to keep waiting.
     func decide(
-        _ notice: LifecycleNotice, _ obstacle: String?, since begun: MonotonicTime
+        _ notice: LifecycleNotice, _ blocker: String?, since begun: MonotonicTime
     ) -> LifecycleResult? {
         let waited = clocks.monotonic.milliseconds - begun.milliseconds
         // Allow time for leadership transfers to complete, and for load balancers to react.
         guard waited >= DepartureLimits.settleMilliseconds else { return nil }
-        if obstacle == nil { return .safe }
+        if blocker == nil { return .safe }
         if waited >= DepartureLimits.waitMillisecondsMax { return .unsafe }
         guard let deadline = notice.deadline else { return nil }
         let left = deadline.milliseconds - clocks.wall.milliseconds
@@ -92,7 +92,7 @@ struct DepartureWatch: Sendable {
 
     /// - Returns: Whether the cloud accepted the acknowledgement. If not, the caller retries.
     private func answer(
-        _ notice: LifecycleNotice, _ result: LifecycleResult, _ obstacle: String?,
+        _ notice: LifecycleNotice, _ result: LifecycleResult, _ blocker: String?,
         _ troubles: inout CloudTroubles
     ) async -> Bool {
         do throws(CloudError) {
@@ -101,10 +101,10 @@ struct DepartureWatch: Sendable {
             troubles.say("cannot acknowledge the termination notice", error)
             return false
         }
-        if let obstacle, result == .unsafe {
+        if let blocker, result == .unsafe {
             logger.error(
                 "not yet safe: the instance is terminating while the cluster depends on it",
-                metadata: ["reason": "\(obstacle)"])
+                metadata: ["reason": "\(blocker)"])
         } else {
             logger.notice("safe to terminate: the cluster no longer depends on this instance")
         }

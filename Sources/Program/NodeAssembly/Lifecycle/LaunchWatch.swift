@@ -9,7 +9,7 @@ import NodeSettings
 struct LaunchWatch: Sendable {
     let hook: any LaunchHook
     /// What the node still waits for; `nil` once it has caught up.
-    let obstacle: NodeChecks.Check
+    let blocker: NodeChecks.Check
     let clocks: any Clocks
     let logger: Logger
 
@@ -22,10 +22,10 @@ struct LaunchWatch: Sendable {
     static let retryPauseMax = Duration.seconds(15)
 
     /// Returns at once unless `LAUNCH_HOOK` is set.
-    static func run(_ host: NodeHost, obstacle: @escaping NodeChecks.Check) async {
+    static func run(_ host: NodeHost, blocker: @escaping NodeChecks.Check) async {
         guard let name = host.configuration.settings[.node.launchHook] else { return }
         await LaunchWatch(
-            hook: AWSLaunchHook(client: host.clouds.aws, name: name), obstacle: obstacle,
+            hook: AWSLaunchHook(client: host.clouds.aws, name: name), blocker: blocker,
             clocks: host.clocks, logger: host.logger
         ).run()
     }
@@ -60,18 +60,18 @@ struct LaunchWatch: Sendable {
         var clearSince: UInt64?
         var logged: String?
         while !Task.isCancelled {
-            let obstacle = await obstacle()
+            let blocker = await blocker()
             let now = clocks.monotonic.milliseconds
-            clearSince = obstacle == nil ? clearSince ?? now : nil
+            clearSince = blocker == nil ? clearSince ?? now : nil
             if let clearSince, now - clearSince >= Self.settleMilliseconds {
                 try await hook.complete()
                 logger.notice("launch hook completed: the node is ready and has caught up")
                 return
             }
             if now >= heartbeatAt {
-                if let obstacle, obstacle != logged {
-                    logger.info("launch hook is waiting", metadata: ["reason": "\(obstacle)"])
-                    logged = obstacle
+                if let blocker, blocker != logged {
+                    logger.info("launch hook is waiting", metadata: ["reason": "\(blocker)"])
+                    logged = blocker
                 }
                 heartbeatAt = now + Self.heartbeatMilliseconds
                 try await hook.heartbeat()

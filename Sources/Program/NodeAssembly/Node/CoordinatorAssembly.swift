@@ -51,7 +51,7 @@ enum CoordinatorAssembly {
                 isOpen: { await coordinator.isOpen() },
                 disk: DiskProbe(directory, clocks: base.clocks), problem: { nil },
                 unreadiness: { await coordinator.unreadiness() },
-                redundancy: { coordinator.redundancyObstacle },
+                redundancy: { coordinator.redundancyBlocker },
                 departing: Departing(
                     depart: { _ in await coordinator.depart() },
                     keepsIt: { await coordinator.keepsIt() },
@@ -60,7 +60,7 @@ enum CoordinatorAssembly {
             async let _: Void = consensusMetrics.run()
             async let _: Void = ballast.create(clocks: base.clocks)
             async let _: Void = TokenPublisher.run(publishers, coordinator)
-            async let _: Void = LaunchWatch.run(base.host) { await coordinator.launchObstacle() }
+            async let _: Void = LaunchWatch.run(base.host) { await coordinator.launchBlocker() }
             try await coordinator.run()
         }
     }

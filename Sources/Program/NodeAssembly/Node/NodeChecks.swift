@@ -41,7 +41,7 @@ struct NodeChecks: Sendable {
         redundant = { [ready, latch = Latch()] in
             if let problem = await ready() { return problem }
             if latch.hasPassed.load(ordering: .relaxed) { return nil }
-            if let obstacle = await redundancy() { return obstacle }
+            if let blocker = await redundancy() { return blocker }
             latch.hasPassed.store(true, ordering: .relaxed)
             return nil
         }

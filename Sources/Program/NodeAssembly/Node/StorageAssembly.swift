@@ -17,18 +17,18 @@ enum StorageAssembly {
             NodeChecks(
                 isOpen: { node.isOpen }, disk: DiskProbe(base.directory, clocks: base.clocks),
                 problem: { node.problem }, unreadiness: { await node.unreadiness() },
-                redundancy: { catchUp.obstacle() },
+                redundancy: { catchUp.blocker() },
                 departing: Departing(
-                    depart: { node.depart($0) }, keepsIt: { departureObstacle(of: node, base) }))
+                    depart: { node.depart($0) }, keepsIt: { departureBlocker(of: node, base) }))
         ) {
-            async let _: Void = LaunchWatch.run(base.host) { await node.launchObstacle() }
+            async let _: Void = LaunchWatch.run(base.host) { await node.launchBlocker() }
             async let _: Void = catchUp.run()
             try await node.run()
         }
     }
 
     /// A node that never joined, as after an abandoned launch, holds no data.
-    static func departureObstacle(of node: StorageNode, _ base: NodeBase) -> String? {
+    static func departureBlocker(of node: StorageNode, _ base: NodeBase) -> String? {
         base.directory.identity.cluster == nil ? nil : node.keepsIt
     }
 

@@ -79,7 +79,7 @@ final class RefusalReporter: Sendable {
                 + "`dstnode health --ready` on it for the cause"
         }
         guard keyCheck.isPending else { return nil }
-        if let obstacle = keyCheck.pendingReason { return "it refuses all requests: \(obstacle)" }
+        if let blocker = keyCheck.pendingReason { return "it refuses all requests: \(blocker)" }
         return "it refuses all requests until it has checked its ENCRYPTION_KEY: check the network "
             + "from it to all coordinators"
     }

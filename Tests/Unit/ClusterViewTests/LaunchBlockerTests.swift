@@ -3,7 +3,7 @@ import Core
 import Messages
 import Testing
 
-struct LaunchObstacleTests {
+struct LaunchBlockerTests {
     private let old = NodeID(high: 0, low: 1)
     private let new = NodeID(high: 0, low: 2)
 
@@ -34,20 +34,20 @@ struct LaunchObstacleTests {
     }
 
     @Test func `a storage node waits for its share, for moves, drains and repairs`() {
-        #expect(state().storageLaunchObstacle(of: new) == nil)
+        #expect(state().storageLaunchBlocker(of: new) == nil)
         #expect(
-            state().storageLaunchObstacle(of: old) == "this node holds no partition yet")
+            state().storageLaunchBlocker(of: old) == "this node holds no partition yet")
         let moving = state(changes: { $0.partitions[0].next = [old.data] })
-        #expect(moving.storageLaunchObstacle(of: new) == "1 partitions are moving")
+        #expect(moving.storageLaunchBlocker(of: new) == "1 partitions are moving")
         let degraded = state(
             changes: { $0.partitions[0].nodes = [old.data] }, old: { $0.state = .down })
-        #expect(degraded.storageLaunchObstacle(of: new) == "1 partitions are under-replicated")
+        #expect(degraded.storageLaunchBlocker(of: new) == "1 partitions are under-replicated")
         let draining = state(changes: {
             ($0.partitions[0].nodes, $0.nodes[0].membership) = ([old.data], .draining)
         })
-        #expect(draining.storageLaunchObstacle(of: new) == "old is still draining")
+        #expect(draining.storageLaunchBlocker(of: new) == "old is still draining")
         let drained = state(changes: { $0.nodes[0].membership = .draining })
-        #expect(drained.storageLaunchObstacle(of: new) == nil)
+        #expect(drained.storageLaunchBlocker(of: new) == nil)
     }
 
     /// One letter for each voter: up, stopped, leaving or behind.
@@ -67,7 +67,7 @@ struct LaunchObstacleTests {
                     $0.isBehind = letter == "b"
                 }
             })
-        let obstacle = state.coordinatorLaunchObstacle(voters: voters, expectedCount: expected)
-        #expect((obstacle == nil) == isClear)
+        let blocker = state.coordinatorLaunchBlocker(voters: voters, expectedCount: expected)
+        #expect((blocker == nil) == isClear)
     }
 }

@@ -3,7 +3,7 @@ import Synchronization
 
 /// The unreachable nodes that block partition moves. ``PartitionMover`` updates the set on the
 /// system range's leader, and `dstnode status` reports it.
-final class MoveObstacles: Sendable {
+final class MoveBlockers: Sendable {
     private let nodes = Mutex<Set<NodeID>>([])
 
     static let text =
