@@ -106,7 +106,7 @@ package final class ExportedRows {
         var version = ProtoRestoredVersion()
         (version.head, version.tags) = (head, try table.tags(of: stored))
         (version.position, version.noncurrentMs) = (stored.position, stored.noncurrentMs)
-        if stored.isImported { version.alias = stored.order }
+        if stored.isImported { version.alias = stored.sortPosition }
         if !stored.isMarker { version.body = try table.body(of: stored) }
         var row = ProtoRestoredRow.with { ($0.key, $0.version) = (stored.key, version) }
         guard case .multipart(let body) = version.body.kind else { return row }

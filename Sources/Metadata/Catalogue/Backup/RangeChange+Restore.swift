@@ -9,7 +9,7 @@ extension RangeChange {
     func restore(_ command: ProtoRestoreBucket) throws(SQLiteError) -> RangeResult {
         let (bucket, table) = (command.bucket, RestoreTable(connection: connection))
         let stored = try table.state(of: bucket)
-        if stored == nil, try holdsAnything(bucket) { return RangeResult(.bucketNotEmpty) }
+        if stored == nil, try hasContent(bucket) { return RangeResult(.bucketNotEmpty) }
         var state = stored ?? ProtoRestoreState()
         if try isFenced(bucket) { state.phase = .discarded }
         var refusal: RangeResult?
@@ -25,7 +25,7 @@ extension RangeChange {
         case (.finish(let rows), .filling) where state.token == command.token:
             guard rows == state.rows else { return Self.gap }
             try finishRestore(of: bucket, &state)
-        default: return RangeResult(.invalidBucketState, Self.obstacle(in: state.phase))
+        default: return RangeResult(.invalidBucketState, Self.refusalReason(in: state.phase))
         }
         try table.save(state, of: bucket)
         return refusal ?? RangeResult(.with { $0.restore = state })
@@ -35,7 +35,7 @@ extension RangeChange {
         RangeResult(.invalidBucketState, "The bucket lacks earlier rows. Run the restore again.")
     }
 
-    private static func obstacle(in phase: ProtoRestoreState.Phase) -> String {
+    private static func refusalReason(in phase: ProtoRestoreState.Phase) -> String {
         switch phase {
         case .filling: "Another process has taken over the restore of this bucket."
         case .finished: "The bucket is complete. If it is still unavailable, run the restore again."

@@ -89,7 +89,7 @@ extension RangeChange {
     }
 
     /// The version was deleted or overwritten, or the part replaced.
-    func forgetDamage(of address: @autoclosure () -> ProtoBodyAddress) throws(SQLiteError) {
+    func removeDamage(of address: @autoclosure () -> ProtoBodyAddress) throws(SQLiteError) {
         if hasDamage { try damaged.remove(address(), in: writer) }
     }
 

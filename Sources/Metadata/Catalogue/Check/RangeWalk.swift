@@ -151,7 +151,7 @@ struct RangeWalk {
             let address = ProtoBodyAddress(
                 bucket: version.bucket, key: version.key, version: version.id)
             if isBeyondScope(address) { return }
-            order = version.order
+            order = version.sortPosition
             let isFirstKey =
                 address.bucket == from.address.bucket && address.key == from.address.key
             if isFirstKey, order < from.versionOrder { continue }

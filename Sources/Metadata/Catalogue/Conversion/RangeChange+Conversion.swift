@@ -33,7 +33,7 @@ extension RangeChange {
             command.lacking.map { node in .with { ($0.chunk, $0.node) = (chunk.id, node) } })
         // No later finding could clear a damage record that refers to the replaced chunk.
         if try DamagedTable(connection: connection).find(address)?.witness == command.oldChunk {
-            try forgetDamage(of: address)
+            try removeDamage(of: address)
         }
         // The policy may have changed while the chunk was written.
         try queueConversion(of: [chunk], address.bucket, address.key)

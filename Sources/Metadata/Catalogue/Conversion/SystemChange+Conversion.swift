@@ -6,9 +6,9 @@ import SQLite
 /// Pause, rate and lease of the conversion job. They take no revision: gateways poll them.
 extension SystemChange {
     func controlConversion(_ command: ProtoControlConversion) -> [UInt8] {
-        let holder = NodeID(
-            registers: writer.registers[.conversionHolderHigh],
-            writer.registers[.conversionHolderLow])
+        let leaseOwner = NodeID(
+            registers: writer.registers[.conversionLeaseOwnerHigh],
+            writer.registers[.conversionLeaseOwnerLow])
         switch command.change {
         case .isPaused(let isPaused):
             writer.registers[.isConversionPaused] = isPaused ? 1 : 0
@@ -17,21 +17,21 @@ extension SystemChange {
         case .lease(let lease):
             let gateway = NodeID(bytes: lease.gateway)
             let hasExpired = lease.expiredRenewals == writer.registers[.conversionRenewals]
-            guard holder == nil || holder == gateway || hasExpired else {
+            guard leaseOwner == nil || leaseOwner == gateway || hasExpired else {
                 return result(.preconditionFailed, "another gateway holds the conversion lease")
             }
-            setConversionHolder(gateway)
+            setConversionLeaseOwner(gateway)
             writer.registers[.conversionRenewals] += 1
         case .release(let gateway):
-            if holder == NodeID(bytes: gateway) { setConversionHolder(nil) }
+            if leaseOwner == NodeID(bytes: gateway) { setConversionLeaseOwner(nil) }
         case nil: return result(.invalidCommand)
         }
         return result(.none)
     }
 
-    private func setConversionHolder(_ gateway: NodeID?) {
-        writer.registers[.conversionHolderHigh] = Int64(bitPattern: gateway?.high ?? 0)
-        writer.registers[.conversionHolderLow] = Int64(bitPattern: gateway?.low ?? 0)
+    private func setConversionLeaseOwner(_ gateway: NodeID?) {
+        writer.registers[.conversionLeaseOwnerHigh] = Int64(bitPattern: gateway?.high ?? 0)
+        writer.registers[.conversionLeaseOwnerLow] = Int64(bitPattern: gateway?.low ?? 0)
     }
 }
 
@@ -44,9 +44,9 @@ extension SystemReader {
         control.resumedMs = registers[.conversionResumed]
         control.renewals = UInt64(clamping: registers[.conversionRenewals])
         control.revision = UInt64(clamping: registers[.revision])
-        let holder = NodeID(
-            registers: registers[.conversionHolderHigh], registers[.conversionHolderLow])
-        if let holder { control.holder = Data(holder.bytes) }
+        let leaseOwner = NodeID(
+            registers: registers[.conversionLeaseOwnerHigh], registers[.conversionLeaseOwnerLow])
+        if let leaseOwner { control.holder = Data(leaseOwner.bytes) }
         return control
     }
 }

@@ -98,9 +98,9 @@ extension BucketChange {
             return RangeResult(.invalidBucketState, CatalogueDetail.neverVersioned)
         }
         let position = StoredVersion.position(sequence: head.origin.sequence)
-        if position != old?.order {
+        if position != old?.sortPosition {
             let taken = [
-                try table.head(bucket, command.key)?.order,
+                try table.head(bucket, command.key)?.sortPosition,
                 try table.next(bucket, command.key, after: position - 1)?.position,
             ]
             if taken.contains(position) { return RangeResult(.versionChanged) }
@@ -166,7 +166,7 @@ extension BucketChange {
         head.origin = revised(head.origin)
         try updateRow(old, head: head, modified: old.modifiedMs)
         let position = StoredVersion.position(sequence: head.origin.sequence)
-        if position != old.order { try move(old, to: position) }
+        if position != old.sortPosition { try move(old, to: position) }
         return nil
     }
 

@@ -18,7 +18,7 @@ extension RangeChange {
         guard usage.settings.migration == 0, resumes || !hasChanges else {
             return RangeResult(.invalidBucketState, "another migration has the bucket")
         }
-        if !resumes, try holdsAnything(command.bucket) { return RangeResult(.bucketNotEmpty) }
+        if !resumes, try hasContent(command.bucket) { return RangeResult(.bucketNotEmpty) }
         if try hasReplication(command.bucket) {
             return RangeResult(.invalidBucketState, "the bucket has a replication configuration")
         }

@@ -56,7 +56,7 @@ extension BucketChange {
         var head = head
         var result = ProtoRangeResult()
         if table.hasVersions {
-            identify(&head)
+            assignVersionID(&head)
             (result.versioning, result.isLockEnabled) = (
                 settings.versioning, settings.isLockEnabled
             )

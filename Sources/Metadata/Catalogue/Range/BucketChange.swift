@@ -70,7 +70,7 @@ struct BucketChange {
     // MARK: Adding
 
     /// Gives a new version or delete marker its id and its place in the order.
-    mutating func identify(_ head: inout ProtoObjectHead) {
+    mutating func assignVersionID(_ head: inout ProtoObjectHead) {
         (head.version, head.nullSequence) = (Data(), 0)
         if head.hasOrigin || head.hasReplication,
             writer.featureVersion >= FeatureVersion.interoperability
@@ -131,7 +131,7 @@ struct BucketChange {
                 body
             FROM heads WHERE bucket = ?1 AND key = ?2 AND version = 0
             """, current.key
-        ).bind(3, current.order).bind(4, current.id).bind(5, since).run()
+        ).bind(3, current.sortPosition).bind(4, current.id).bind(5, since).run()
         count(.current(current.key, size: current.size, count: -1))
         count(.noncurrent(size: current.size, count: 1))
     }
@@ -183,7 +183,7 @@ struct BucketChange {
         var head = ProtoObjectHead()
         head.modifiedMs = range.time
         if !owner.isEmpty { head.access.owner = owner }
-        identify(&head)
+        assignVersionID(&head)
         try log(kind, key: key, head: &head, tags: ProtoTagSet())
         try supersede(current, replacing: replaced)
         if let current, current.isInHeads { try deleteRow(of: current) }
@@ -288,7 +288,7 @@ struct BucketChange {
                 : .noncurrent(size: old.size, count: -1))
         writer.registers[.objectCount] -= 1
         writer.registers[.objectBytes] -= old.size
-        try range.forgetDamage(
+        try range.removeDamage(
             of: .with { ($0.bucket, $0.key, $0.version) = (old.bucket, old.key, old.id) })
         if old.state.tagCount > 0 { try setTags(ProtoTagSet(), key: old.key, id: old.id) }
         if old.kind != .inline {

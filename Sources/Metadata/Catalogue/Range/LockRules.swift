@@ -29,14 +29,15 @@ enum LockRules {
         _ version: StoredVersion, at clocks: CommandClocks, bypassing: Bool
     ) -> Removable? {
         let state = version.state
-        return state.legalHold == .on || binds(state.retention, at: clocks, bypassing: bypassing)
+        return state.legalHold == .on
+            || isInEffect(state.retention, at: clocks, bypassing: bypassing)
             ? nil : Removable(version)
     }
 
     /// For a version that the source no longer has. The source has enforced its own locks, but
     /// nothing can have ended a compliance retention early.
     static func removable(imported version: StoredVersion, at clocks: CommandClocks) -> Removable? {
-        binds(version.state.retention, at: clocks, bypassing: true) ? nil : Removable(version)
+        isInEffect(version.state.retention, at: clocks, bypassing: true) ? nil : Removable(version)
     }
 
     /// For a version of a cancelled restore. No client has seen it, and the backup still has it.
@@ -46,7 +47,7 @@ enum LockRules {
     static func allows(
         _ new: ProtoRetention, after old: ProtoRetention, at clocks: CommandClocks, bypassing: Bool
     ) -> Bool {
-        !binds(old, at: clocks, bypassing: bypassing)
+        !isInEffect(old, at: clocks, bypassing: bypassing)
             || (new.mode == old.mode && new.untilMs >= old.untilMs)
     }
 
@@ -57,7 +58,7 @@ enum LockRules {
         return .with { ($0.mode, $0.untilMs) = (rule.mode, clocks.later + days * 86_400_000) }
     }
 
-    static func binds(
+    static func isInEffect(
         _ retention: ProtoRetention, at clocks: CommandClocks, bypassing: Bool
     ) -> Bool {
         guard retention.mode != .none, retention.untilMs > clocks.earlier else { return false }

@@ -20,7 +20,7 @@ extension RangeChange {
             return RangeResult(
                 .invalidBucketState, "The bucket cannot be deleted until its migration has ended.")
         }
-        if try holdsAnything(command.bucket) { return RangeResult(.bucketNotEmpty) }
+        if try hasContent(command.bucket) { return RangeResult(.bucketNotEmpty) }
         try connection.statement(
             "INSERT INTO fences (bucket, fenced, is_confirmed) VALUES (?1, ?2, 0)"
         ).bind(1, RangeSchema.column(command.bucket)).bind(2, time).run()
@@ -29,7 +29,7 @@ extension RangeChange {
         return .done
     }
 
-    func holdsAnything(_ bucket: UInt64) throws(SQLiteError) -> Bool {
+    func hasContent(_ bucket: UInt64) throws(SQLiteError) -> Bool {
         let object = try connection.statement("SELECT 1 FROM heads WHERE bucket = ?1 LIMIT 1")
         object.bind(1, RangeSchema.column(bucket))
         defer { object.reset() }

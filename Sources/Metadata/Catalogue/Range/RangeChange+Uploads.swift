@@ -43,7 +43,7 @@ extension RangeChange {
         var garbage: [UInt8] = []
         try collectChunks(of: command.upload, number: Int64(command.part.number), into: &garbage)
         try queueGarbage(chunks: garbage)
-        try forgetDamage(
+        try removeDamage(
             of: ProtoBodyAddress(
                 bucket: command.bucket, key: command.key, upload: command.upload,
                 part: command.part.number))
@@ -134,14 +134,14 @@ extension RangeChange {
 
     // MARK: Checks of a completion
 
-    enum Check {
+    enum CompletionCheck {
         case refused(RangeResult)
         case sizes([Int64])
     }
 
     func check(
         _ command: ProtoCompleteUpload, partBytesMin: Int = Limits.partBytesMin
-    ) throws(SQLiteError) -> Check {
+    ) throws(SQLiteError) -> CompletionCheck {
         guard try hasUpload(command.bucket, command.key, command.upload) else {
             return .refused(RangeResult(.noSuchUpload))
         }

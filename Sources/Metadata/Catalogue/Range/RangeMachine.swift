@@ -50,7 +50,7 @@ struct RangeMachine: StoreMachine {
         }
         let result = try perform(kind, command, in: writer)
         try CommandLedger.add(
-            time: command.timeMs, id: command.id, result: result.remembered, in: writer)
+            time: command.timeMs, id: command.id, result: result.ledgerBytes, in: writer)
         return result.bytes
     }
 
@@ -176,22 +176,22 @@ struct RangeResult {
     var isDone: Bool { message.failure == .none }
 
     var bytes: [UInt8] {
-        guard let head else { return remembered }
+        guard let head else { return ledgerBytes }
         var writer = ProtoWriter(capacity: head.count + 8)
         writer.message(3, head)
         // Serialized messages merge by concatenation.
-        return writer.bytes + remembered
+        return writer.bytes + ledgerBytes
     }
 
     /// The form that the ledger keeps. It omits the head, which is rebuilt from the command. Empty
     /// for most commands.
-    var remembered: [UInt8] { encode(message) }
+    var ledgerBytes: [UInt8] { encode(message) }
 
     /// The original result, for a command that is repeated.
     static func repeated(
-        _ remembered: [UInt8], of command: ProtoRangeCommand, featureVersion: Int
+        _ ledgerBytes: [UInt8], of command: ProtoRangeCommand, featureVersion: Int
     ) throws(SQLiteError) -> RangeResult {
-        let message = try decode(ProtoRangeResult.self, remembered)
+        let message = try decode(ProtoRangeResult.self, ledgerBytes)
         guard message.failure == .none else { return RangeResult(message) }
         var head: ProtoObjectHead
         let tags: ProtoTagSet

@@ -169,9 +169,9 @@ extension RangeReader {
         let found = try table.find(query.bucket, query.afterKey, version: id)
         // The place of a deleted foreign id is unknown, so its key is listed again.
         if found == nil, VersionID(bytes: id)?.isForeign == true { return (0, false) }
-        let position = found?.order ?? StoredVersion.position(of: id)
+        let position = found?.sortPosition ?? StoredVersion.position(of: id)
         let head = try table.head(query.bucket, query.afterKey)
-        return (position, head.map { $0.order <= position } ?? true)
+        return (position, head.map { $0.sortPosition <= position } ?? true)
     }
 
     static func listed(_ row: SQLiteStatement) throws(SQLiteError) -> ProtoListedVersion {

@@ -10,9 +10,9 @@ struct RangeReader {
     func answer(_ query: ProtoRangeQuery.OneOf_Kind) throws(SQLiteError) -> [UInt8] {
         // One statement sees one state by itself; several need a transaction around them.
         if case .getObject(let query) = query, let found = try currentObject(query) { return found }
-        let isAlone = !connection.isInTransaction
-        if isAlone { try connection.statement("BEGIN").run() }
-        defer { if isAlone { try? connection.statement("COMMIT").run() } }
+        let ownsTransaction = !connection.isInTransaction
+        if ownsTransaction { try connection.statement("BEGIN").run() }
+        defer { if ownsTransaction { try? connection.statement("COMMIT").run() } }
         switch query {
         case .getObject(let query): return try object(query)
         case .listVersions(let query): return try versions(query)

@@ -30,7 +30,7 @@ struct StoredVersion {
     var isImported: Bool { state.hasOrigin }
 
     /// The place that it has or would have in `versions`. A migration or a replica may change it.
-    var order: Int64 { Self.position(sequence: sequence) }
+    var sortPosition: Int64 { Self.position(sequence: sequence) }
 
     var sequence: UInt64 {
         if isImported { return state.origin.sequence }

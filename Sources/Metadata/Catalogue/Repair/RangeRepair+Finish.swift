@@ -17,9 +17,9 @@ extension RangeRepair {
 
     /// - Parameter fallback: The position of a file that has lost its own.
     package func finish(note fallback: (index: UInt64, bytes: [UInt8])) throws -> [RepairFinding] {
-        try settleBodiless()
+        try resolveMissingBodies()
         try rebuildImportTables()
-        try hideUncovered()
+        try addMissingDeleteMarkers()
         try releaseUnclaimed()
         try resetQueues()
         try recount()
@@ -54,7 +54,7 @@ extension RangeRepair {
         return findings
     }
 
-    private func settleBodiless() throws {
+    private func resolveMissingBodies() throws {
         for (name, all) in exchange(&bodiless, with: [:]).sorted(by: { $0.key < $1.key }) {
             for waiting in all {
                 guard let body = try usableBody(of: waiting) else {
@@ -84,7 +84,7 @@ extension RangeRepair {
     }
 
     /// An older version must not become current: the lost row may have been a delete marker.
-    private func hideUncovered() throws {
+    private func addMissingDeleteMarkers() throws {
         let names: [ObjectName] = try connection.prepare(
             """
             SELECT bucket, key FROM versions GROUP BY bucket, key HAVING min(noncurrent) > 0

@@ -44,7 +44,8 @@ extension RangeRepair {
                     try table.next(bucket, key, after: 0).map { $0.position - 1 } ?? .max
                 try change.imports.setAlias(
                     bucket, key, id: version.id,
-                    position: version.isInHeads ? min(version.order, below) : version.position)
+                    position: version.isInHeads
+                        ? min(version.sortPosition, below) : version.position)
             }
         }
     }

@@ -51,7 +51,7 @@ extension RangeRepair {
             var candidate = RepairCandidate(
                 name, head: try decode(ProtoObjectHead.self, version.head),
                 body: try versions.body(of: version), from: .backup)
-            candidate.position = version.order
+            candidate.position = version.sortPosition
             try offer(candidate)
             guard lostTags.contains(name),
                 let own = try table.find(name.bucket, name.key, version: version.id),
@@ -138,7 +138,7 @@ extension RangeRepair {
         let tagged: Data =
             try candidate.position == nil ? idOfUnclaimedTags(name) : version.head.version
         if candidate.position == nil {
-            bucket.identify(&version.head)
+            bucket.assignVersionID(&version.head)
             if !version.head.version.isEmpty, let sequence = try lowestSequence(above: name) {
                 version.head.version = Data(
                     VersionID(sequence: sequence, random: 0).bytes)

@@ -75,15 +75,15 @@ struct RowRescue {
     }
 
     private mutating func findRoots(in source: DamagedDatabase) -> [String: Int] {
-        var (roots, isWhole): ([String: Int], Bool) = ([:], true)
+        var (roots, isIntact): ([String: Int], Bool) = ([:], true)
         func add(_ row: Row?) {
             guard let values = row?.values, values.count == 5, case .text = values[0],
                 case .text(let name) = values[1], case .integer(let root) = values[3]
-            else { return isWhole = false }
+            else { return isIntact = false }
             roots[String(decoding: name, as: UTF8.self)] = Int(root)
         }
         source.walk(from: 1, add)
-        if !isWhole {
+        if !isIntact {
             incomplete.insert("sqlite_schema")
             source.forEachUnreachedPage { $0.forEach(add) }
         }

@@ -91,7 +91,7 @@ struct ReplicaMerge {
         guard time > 0 else { return }
         let (old, storedTime) = (head.retention, head.replication.retentionMs)
         func complianceEnd(_ retention: ProtoRetention) -> Int64 {
-            LockRules.binds(retention, at: clocks, bypassing: true) ? retention.untilMs : 0
+            LockRules.isInEffect(retention, at: clocks, bypassing: true) ? retention.untilMs : 0
         }
         let isLonger = (new.untilMs, new.mode.rawValue) > (old.untilMs, old.mode.rawValue)
         let wins =

@@ -57,7 +57,7 @@ package final class ChecksumConversion: Sendable {
             throw .failed(path: file.path, detail: "a snapshot is being written")
         }
         try file.exclusively { writer, checkpointer in
-            guard writer?.conversion === self, writer?.isBroken == false,
+            guard writer?.conversion === self, writer?.hasFailed == false,
                 let copy = copy.withLock({ $0 })
             else { throw SQLiteError.interrupted }
             while try advance(copy) {}

@@ -86,8 +86,8 @@ struct Registers {
         case conversionRate = 59
         case conversionResumed = 60
         /// The two halves of the lease holder's id; both 0 without one.
-        case conversionHolderHigh = 61
-        case conversionHolderLow = 62
+        case conversionLeaseOwnerHigh = 61
+        case conversionLeaseOwnerLow = 62
         case conversionRenewals = 63
     }
 

@@ -32,7 +32,7 @@ extension StoreFile {
         until interruption: Interruption, _ body: () throws -> Void
     ) throws(CatalogueError) {
         try CatalogueError.at(path) {
-            try longReadTurn.withLock { _ in
+            try longReadLock.withLock { _ in
                 longRead.withLock { $0 = interruption }
                 defer { longRead.withLock { $0 = nil } }
                 guard isOpen.load(ordering: .relaxed), !interruption.isRequested else {

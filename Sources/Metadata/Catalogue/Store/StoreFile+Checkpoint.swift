@@ -15,7 +15,7 @@ struct BackgroundCheckpoints: Sendable {
 extension StoreFile {
     var checkpointsInBackground: Bool { background.withLock { $0.isLarge && $0.start != nil } }
 
-    func measure() {
+    func updateIsLarge() {
         let isLarge = FileSync.size(path) ?? 0 >= CatalogueLimits.backgroundCheckpoints.fileBytes
         background.withLock { $0.isLarge = isLarge }
     }
@@ -26,7 +26,7 @@ extension StoreFile {
         guard checkpointsInBackground else {
             guard space.isCheckpointDue(writeAheadPages: pages) else { return }
             _ = try connection.checkpointPassively()
-            return measure()
+            return updateIsLarge()
         }
         let step: Int = min(
             CatalogueLimits.backgroundCheckpoints.pages,
@@ -72,7 +72,7 @@ extension StoreFile {
     ) throws(CatalogueError) -> UInt64 {
         if !isComplete { _ = try CatalogueError.at(path) { try FileSync.syncFile(path + "-wal") } }
         durable.store(index, ordering: .releasing)
-        measure()
+        updateIsLarge()
         return index
     }
 

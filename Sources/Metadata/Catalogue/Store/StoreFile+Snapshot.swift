@@ -126,7 +126,7 @@ extension StoreFile {
             isOpen.store(false, ordering: .relaxed)
             // Interrupts a check or a conversion, and waits until it has closed its connection.
             longRead.withLock { $0 }?.request()
-            withExtendedLifetime(writer) { longReadTurn.withLock { _ in } }
+            withExtendedLifetime(writer) { longReadLock.withLock { _ in } }
             checkpointer = nil
             // The last connection to close copies the log back, and removes it.
             writer = nil

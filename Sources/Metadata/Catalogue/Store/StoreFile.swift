@@ -28,7 +28,7 @@ final class StoreFile: Sendable {
     let readers: [ReaderSlot]
     /// Held while a snapshot is written or installed, so that these never overlap.
     let snapshots = Mutex(())
-    private let turn = Atomic<Int>(0)
+    private let nextReader = Atomic<Int>(0)
     let applied = Atomic<UInt64>(0)
     let durable = Atomic<UInt64>(0)
     let noteBytes = Mutex<[UInt8]>([])
@@ -37,7 +37,7 @@ final class StoreFile: Sendable {
     let digests = RecentDigests()
 
     /// Held by a check or a conversion for as long as its own connection is open.
-    let longReadTurn = Mutex(())
+    let longReadLock = Mutex(())
     let longRead = Mutex<Interruption?>(nil)
     let isOpen = Atomic(false)
     let hasChecksums = Atomic(false)
@@ -75,7 +75,7 @@ final class StoreFile: Sendable {
         applied.store(UInt64(bitPattern: writer.registers[.applied]), ordering: .releasing)
         hasChecksums.store(writer.connection.hasChecksums, ordering: .relaxed)
         isOpen.store(true, ordering: .relaxed)
-        measure()
+        updateIsLarge()
         return writer
     }
 
@@ -107,7 +107,7 @@ final class StoreFile: Sendable {
     ) throws(CatalogueError) -> [[UInt8]] {
         if entries.isEmpty && note == nil { return [] }
         return try writer.withLock { (writer) throws(CatalogueError) -> [[UInt8]] in
-            guard let writer, !writer.isBroken else {
+            guard let writer, !writer.hasFailed else {
                 throw .failed(path: path, detail: "the store is closed, or failed before")
             }
             var next = appliedIndex + 1
@@ -121,12 +121,12 @@ final class StoreFile: Sendable {
             do throws(SQLiteError) {
                 committed = try commitDespiteDigests(entries, note: note, by: writer)
             } catch {
-                writer.isBroken = true
+                writer.hasFailed = true
                 throw error.isInconsistency
                     ? .damaged(path: path, detail: error.message) : translate(error)
             }
             guard let results = committed else {
-                writer.isBroken = true
+                writer.hasFailed = true
                 throw .unsupportedFeatureVersion(
                     path: path, found: writer.featureVersion,
                     known: machine.supportedVersions.newest)
@@ -234,7 +234,7 @@ final class StoreFile: Sendable {
                 }
                 if let answer { return answer }
             }
-            let number = turn.wrappingAdd(1, ordering: .relaxed).newValue
+            let number = nextReader.wrappingAdd(1, ordering: .relaxed).newValue
             let slot = readers[Int(UInt(bitPattern: number) % UInt(readers.count))]
             return try slot.connection.withLock { (connection) throws(SQLiteError) -> [UInt8] in
                 try use(&connection)

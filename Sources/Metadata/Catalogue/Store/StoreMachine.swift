@@ -43,7 +43,7 @@ final class StoreWriter: @unchecked Sendable {
     var registers: Registers
     var consumers = ConsumerCache()
     /// Set by an error: memory and file may differ, so nothing more is applied.
-    var isBroken = false
+    var hasFailed = false
     /// Gets every batch that is applied.
     var conversion: ChecksumConversion?
     /// Taken in the current batch; published when it commits.

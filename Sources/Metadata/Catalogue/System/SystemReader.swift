@@ -198,10 +198,10 @@ struct SystemReader {
     private func changes(since: UInt64, nodesOnly: Bool) throws(SQLiteError) -> ProtoChanges {
         let revision = try Registers.read(.revision, on: connection)
         let forgotten = try Registers.read(.deletionsFrom, on: connection)
-        let asked = Int64(clamping: since)
+        let requested = Int64(clamping: since)
         // A caller that is ahead of this range has its state from another history.
-        let isFull = since == 0 || asked < forgotten || asked > revision
-        let from = isFull ? 0 : asked
+        let isFull = since == 0 || requested < forgotten || requested > revision
+        let from = isFull ? 0 : requested
         var changes = ProtoChanges()
         let cluster = try connection.statement("SELECT value FROM cluster WHERE revision > ?1")
         cluster.bind(1, from)
