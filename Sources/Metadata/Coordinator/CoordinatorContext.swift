@@ -30,6 +30,7 @@ struct CoordinatorContext: Sendable {
     /// when the result decides whether data is deleted.
     func confirmedAnswer(to query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
         try await client.query(
-            query, of: .system, deadline: pool.now + NewestMap.callDeadline, isConfirmed: true)
+            query, of: .system, deadline: pool.now + LeaderStateReader.callDeadline,
+            isConfirmed: true)
     }
 }

@@ -57,7 +57,7 @@ extension ObjectService {
     }
 
     /// Queries the bucket's range, and throws if the response reports a failure.
-    package func ask(
+    package func checkedQuery(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
         let answer = try await query(kind, bucket: bucket)
@@ -92,7 +92,7 @@ extension ObjectService {
     /// that has already enabled versioning.
     ///
     /// - Returns: `nil` if the range does not support the query yet.
-    package func askIfKnown(
+    package func queryIfSupported(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer? {
         let mayBeUnknown = !cluster.snapshot.hasVersions
@@ -122,7 +122,7 @@ extension ObjectService {
         }
     }
 
-    func ask(
+    func checkedQuery(
         system kind: ProtoSystemQuery.OneOf_Kind
     ) async throws(ObjectStoreError) -> ProtoSystemAnswer {
         var query = ProtoSystemQuery()
@@ -151,7 +151,7 @@ extension ObjectService {
     func lookUp(_ reference: BucketReference) async throws(ObjectStoreError) -> BucketInfo {
         var question = ProtoGetBucket()
         question.name = reference.name
-        let bucket = BucketInfo(try await ask(system: .getBucket(question)).bucket)
+        let bucket = BucketInfo(try await checkedQuery(system: .getBucket(question)).bucket)
         guard reference.matches(.pinned(bucket)) else { throw .noSuchBucket }
         return bucket
     }

@@ -54,7 +54,7 @@ package struct ImportCleanup: Sendable {
         query.afterKey = page.nextAfterKey
         query.afterUpload = page.nextAfterUpload
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
-        return try await objects.ask(.listUploads(query), bucket: bucket).uploads
+        return try await objects.checkedQuery(.listUploads(query), bucket: bucket).uploads
     }
 
     package func abortImportUpload(

@@ -182,7 +182,9 @@ extension ObjectService {
         uploads.limit = UInt32(ObjectStoreLimits.uploadsPerFence)
         do throws(ObjectStoreError) {
             guard try await listVersions(versions).versions.isEmpty else { throw .bucketNotEmpty }
-            for upload in try await ask(.listUploads(uploads), bucket: bucket.id).uploads.uploads {
+            for upload in try await checkedQuery(.listUploads(uploads), bucket: bucket.id).uploads
+                .uploads
+            {
                 guard clocks.monotonic < deadline else { return }
                 try await abort(upload, in: bucket)
             }
@@ -224,7 +226,7 @@ extension ObjectService {
             question.prefix = prefix
             question.after = after
             question.limit = UInt32(limit - buckets.count)
-            let list = try await ask(system: .listBuckets(question)).buckets
+            let list = try await checkedQuery(system: .listBuckets(question)).buckets
             buckets += list.buckets.map(BucketInfo.init)
             nextAfter = list.isTruncated ? list.buckets.last?.name : nil
         }

@@ -29,7 +29,8 @@ extension ObjectService {
             $0.bucket = bucket.rawValue
             $0.kind = kind
         }
-        let document = try await ask(.getConsumerDocument(query), bucket: bucket).consumerDocument
+        let document = try await checkedQuery(.getConsumerDocument(query), bucket: bucket)
+            .consumerDocument
         return document.isEmpty ? nil : Array(document)
     }
 }

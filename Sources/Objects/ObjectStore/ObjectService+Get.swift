@@ -124,7 +124,8 @@ extension ObjectService {
         question.bucket = bucket.rawValue
         question.key = key
         do {
-            return ObjectInfo(try await ask(.getObject(question), bucket: bucket).object.head)
+            return ObjectInfo(
+                try await checkedQuery(.getObject(question), bucket: bucket).object.head)
         } catch .noSuchKey {
             return nil
         }
@@ -161,7 +162,7 @@ extension ObjectService {
         question.upload = found.body.multipart.upload
         question.afterNumber = UInt32(min(after, Limits.partCountMax))
         question.limit = UInt32(limit)
-        return try await ask(.listParts(question), bucket: bucket.id).parts
+        return try await checkedQuery(.listParts(question), bucket: bucket.id).parts
     }
 
     /// GetObjectAttributes, with at most `partLimit` parts whose numbers are above `after`.

@@ -217,7 +217,7 @@ extension ObjectService {
             question.bucket = bucket.id.rawValue
             question.key = address.object.key.data
             question.upload = address.upload.data
-            let upload = try await ask(.getUpload(question), bucket: bucket.id).upload
+            let upload = try await checkedQuery(.getUpload(question), bucket: bucket.id).upload
             if upload.isImport, bucket.readsThrough { throw .noSuchUpload }
             return (bucket, upload)
         }

@@ -17,7 +17,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> ProtoObjectList {
         guard bucket.readsThrough, query.limit > 0,
             let merged = try await requireReadThrough().listObjects(query, in: bucket, of: self)
-        else { return try await ask(.listObjects(query), bucket: bucket.id).objects }
+        else { return try await checkedQuery(.listObjects(query), bucket: bucket.id).objects }
         return merged
     }
 
@@ -26,7 +26,7 @@ extension ObjectService {
         _ query: ProtoListVersions, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ProtoVersionList? {
         guard bucket.migration != .none else {
-            return try await askIfKnown(.listVersions(query), bucket: bucket.id)?.versions
+            return try await queryIfSupported(.listVersions(query), bucket: bucket.id)?.versions
         }
         return try await requireReadThrough().listVersions(query, in: bucket, of: self)
     }

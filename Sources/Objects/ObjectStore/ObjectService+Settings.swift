@@ -9,7 +9,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> BucketSettings {
         try await withBucket(bucket.bucketReference) { bucket throws(ObjectStoreError) in
             let query = ProtoGetBucketSettings.with { $0.bucket = bucket.id.rawValue }
-            let answer = try await askIfKnown(.getBucketSettings(query), bucket: bucket.id)
+            let answer = try await queryIfSupported(.getBucketSettings(query), bucket: bucket.id)
             let stored = answer?.settings ?? ProtoBucketSettings()
             var settings = BucketSettings(isLockEnabled: stored.isLockEnabled)
             if stored.hasDefaultRetention { settings.defaultRetention = stored.defaultRetention }

@@ -39,7 +39,7 @@ extension ObjectService {
         question.upload = address.upload.data
         question.afterNumber = UInt32(min(after, Limits.partCountMax))
         question.limit = UInt32(limit)
-        let parts = try await ask(.listParts(question), bucket: bucket.id).parts
+        let parts = try await checkedQuery(.listParts(question), bucket: bucket.id).parts
         // A completed upload keeps its part rows for readers, but is no longer open.
         guard parts.hasUpload else { throw .noSuchUpload }
         if parts.upload.isImport, bucket.readsThrough { throw .noSuchUpload }
@@ -60,7 +60,7 @@ extension ObjectService {
                 question.afterUpload = request.uploadMarker?.data ?? Data()
             }
             question.limit = UInt32(limit)
-            let list = try await ask(.listUploads(question), bucket: bucket.id).uploads
+            let list = try await checkedQuery(.listUploads(question), bucket: bucket.id).uploads
             var uploads: [UploadInfo] = []
             for upload in list.uploads { uploads.append(try UploadInfo(upload)) }
             let isTruncated = list.isTruncated && limit > 0

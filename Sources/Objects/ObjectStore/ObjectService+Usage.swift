@@ -48,7 +48,7 @@ extension ObjectService {
 
     private func usage(ofPage ids: [UInt64]) async -> UsageResult {
         do {
-            let answer = try await ask(
+            let answer = try await checkedQuery(
                 .getBucketUsage(.with { $0.buckets = ids }), bucket: BucketID(rawValue: ids[0]))
             return .success(answer.bucketUsage.buckets)
         } catch {
@@ -84,7 +84,7 @@ extension ObjectService {
             query.upload = part.upload.data
             query.part = UInt32(part.number)
         }
-        let growth = try await ask(.checkQuota(query), bucket: bucket.id).growthBytes
+        let growth = try await checkedQuery(.checkQuota(query), bucket: bucket.id).growthBytes
         try await checkAccountQuota(growth: Int(growth), in: bucket)
     }
 }

@@ -196,7 +196,7 @@ package final class ObjectService: Sendable {
         question.upload = upload.data
         question.offset = UInt64(offset)
         question.limit = UInt32(ObjectStoreLimits.readPartsMax)
-        let answer = try await ask(.readParts(question), bucket: bucket)
+        let answer = try await checkedQuery(.readParts(question), bucket: bucket)
         return answer.parts.parts
     }
 }

@@ -102,7 +102,7 @@ struct CensusRun {
         walk.from = cursor
         walk.limit = UInt32(CensusLimits.chunksPerPage)
         walk.skipsInline = true
-        return try await ask(.walk(walk), of: range, context).page
+        return try await queryWithRetries(.walk(walk), of: range, context).page
     }
 
     private mutating func check(_ page: ProtoWalkPage) async throws {
@@ -161,8 +161,9 @@ struct CensusRun {
     ///   became unreadable since the last probe.
     private mutating func confirm(_ items: [Item]) async throws -> [Item] {
         let query = ProtoFindQueued.with { $0.chunks = items.map(\.chunk.data) }
-        let queued = Set(try await Self.ask(.findQueued(query), of: range, context).queued.chunks)
-        let newest = NewestMap(
+        let queued = Set(
+            try await Self.queryWithRetries(.findQueued(query), of: range, context).queued.chunks)
+        let newest = LeaderStateReader(
             consensus: context.consensus, mirror: context.mirror, pool: context.pool,
             clocks: context.clocks)
         map = try await newest.state(since: map)
@@ -253,11 +254,12 @@ struct CensusRun {
         }
     }
 
-    static func ask(
+    static func queryWithRetries(
         _ kind: ProtoRangeQuery.OneOf_Kind, of range: RangeID, _ context: CoordinatorContext
     ) async throws -> ProtoRangeAnswer {
         for _ in 0..<CensusLimits.confirmationsMax where context.consensus.isLeader(range) {
-            if let answer = try await context.consensus.ask(range, .with { $0.kind = kind }),
+            if let answer = try await context.consensus.queryAsLeader(
+                range, .with { $0.kind = kind }),
                 answer.failure == .none
             {
                 return answer

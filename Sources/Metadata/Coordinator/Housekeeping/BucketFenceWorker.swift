@@ -21,7 +21,9 @@ struct BucketFenceWorker: Sendable {
         let query = ProtoRangeQuery.with {
             $0.listFences.limit = UInt32(CoordinatorLimits.fencesPerRound)
         }
-        guard let buckets = try await consensus.ask(range, query)?.fences.buckets else { return 0 }
+        guard let buckets = try await consensus.queryAsLeader(range, query)?.fences.buckets else {
+            return 0
+        }
         var confirmed = 0
         for bucket in buckets {
             var random = Randomness.system

@@ -25,8 +25,8 @@ struct GarbageWorker: Sendable {
 
     static let callDeadline = TimeAmount.seconds(10)
 
-    private var newest: NewestMap {
-        NewestMap(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
+    private var newest: LeaderStateReader {
+        LeaderStateReader(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
     }
 
     /// Processes the next pages of the queue. It continues where the previous round ended, so that
@@ -45,7 +45,8 @@ struct GarbageWorker: Sendable {
                 $0.listGarbage.afterRow = cursor.after
                 $0.listGarbage.limit = UInt32(CoordinatorLimits.garbageRowsPerPage)
             }
-            let list = try await consensus.ask(range, query)?.garbage ?? ProtoGarbageList()
+            let list =
+                try await consensus.queryAsLeader(range, query)?.garbage ?? ProtoGarbageList()
             let rows = list.rows.prefix { $0.row <= agedRow || isPastGrace($0, by: list.fenceS) }
             guard let last = rows.last else {
                 cursor.after = 0
@@ -170,7 +171,8 @@ extension Consensus {
     /// Queries a range that this node leads.
     ///
     /// - Returns: `nil` if this node no longer leads the range, or the query did not complete.
-    func ask(_ range: RangeID, _ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer? {
+    func queryAsLeader(_ range: RangeID, _ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer?
+    {
         let outcome = await self.query(
             range, try query.serializedBytes(), deadline: now + GarbageWorker.callDeadline)
         guard case .done(let bytes) = outcome else { return nil }

@@ -12,14 +12,15 @@ struct RepairCount: Equatable, Sendable {
     static func read(
         _ range: RangeID, _ consensus: any Consensus, now: WallTime
     ) async throws -> Self {
-        func ask(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
+        func queryLocally(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
             let bytes = try await consensus.localAnswer(range, try query.serializedBytes())
             return try ProtoRangeAnswer(serializedBytes: bytes)
         }
         var count = Self()
-        count.copies = try await ask(.with { $0.usage = ProtoRangeUsage() }).usage.repairCount
+        count.copies = try await queryLocally(.with { $0.usage = ProtoRangeUsage() }).usage
+            .repairCount
         guard count.copies > 0 else { return count }
-        let first = try await ask(.with { $0.listRepairs.limit = 1 }).repairs.rows.first
+        let first = try await queryLocally(.with { $0.listRepairs.limit = 1 }).repairs.rows.first
         if let chunk = first.flatMap({ ChunkID(bytes: $0.chunk) }) {
             count.seconds = UInt64(max(0, now.milliseconds / 1_000 - Int64(chunk.born)))
         }

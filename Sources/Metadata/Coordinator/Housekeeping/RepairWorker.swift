@@ -43,8 +43,8 @@ struct RepairWorker: Sendable {
     /// Nodes without a recent heartbeat.
     var down: @Sendable () -> Set<NodeID> = { [] }
 
-    private var newest: NewestMap {
-        NewestMap(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
+    private var newest: LeaderStateReader {
+        LeaderStateReader(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
     }
 
     /// The result of repairing one batch.
@@ -111,7 +111,7 @@ struct RepairWorker: Sendable {
                 $0.listRepairs.afterRow = last
                 $0.listRepairs.limit = UInt32(CoordinatorLimits.repairRowsPerPage)
             }
-            let rows = try await consensus.ask(range, query)?.repairs.rows ?? []
+            let rows = try await consensus.queryAsLeader(range, query)?.repairs.rows ?? []
             isAtEnd = rows.count < CoordinatorLimits.repairRowsPerPage
             last = rows.last?.row ?? last
             jobs += rows.compactMap { row in

@@ -37,7 +37,9 @@ struct StaleUploadWorker: Sendable {
             $0.listStaleUploads.after = cursor.after
             $0.listStaleUploads.limit = UInt32(CoordinatorLimits.uploadsPerRound)
         }
-        guard let list = try await consensus.ask(range, query)?.staleUploads else { return 0 }
+        guard let list = try await consensus.queryAsLeader(range, query)?.staleUploads else {
+            return 0
+        }
         if !list.uploads.isEmpty {
             try await witnesses.confirm(query, of: range) {
                 Set($0.staleUploads.uploads).isSuperset(of: list.uploads)

@@ -23,7 +23,7 @@ struct SweepService: Sendable {
     func answer(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws -> ProtoSweepReply {
-        var reply = try await ownAnswer(request, deadline: deadline)
+        var reply = try await localResponse(request, deadline: deadline)
         guard reply.status == .done else { return reply }
         let range = RangeID(rawValue: request.range)
         reply.rangeCount = UInt32(consensus.ranges.count - 1)
@@ -47,7 +47,7 @@ struct SweepService: Sendable {
     }
 
     /// Queries this node's replica. If the fence is due to rise, raises it and queries again.
-    private func ownAnswer(
+    private func localResponse(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws -> ProtoSweepReply {
         let range = RangeID(rawValue: request.range)

@@ -42,7 +42,7 @@ struct LifecycleCatalogue: Sendable {
     }
 
     func page(_ query: ProtoRangeQuery) async throws -> ProtoWalkPage {
-        guard let answer = try await context.consensus.ask(range, query) else {
+        guard let answer = try await context.consensus.queryAsLeader(range, query) else {
             throw LifecycleError.unanswered
         }
         try Self.check(answer.failure, answer.detail)
@@ -108,8 +108,8 @@ struct LifecycleCatalogue: Sendable {
         else { throw LifecycleError.superseded }
     }
 
-    private var newest: NewestMap {
-        NewestMap(
+    private var newest: LeaderStateReader {
+        LeaderStateReader(
             consensus: context.consensus, mirror: context.mirror, pool: context.pool,
             clocks: context.clocks)
     }

@@ -47,7 +47,7 @@ extension ObjectService {
                 // The write may replace stored data, so its net growth may still fit. That costs a
                 // query, which is made only when the full size does not fit.
                 let bucket = BucketID(rawValue: write.bucket)
-                bytes = Int(try await ask(.checkQuota(write), bucket: bucket).growthBytes)
+                bytes = Int(try await checkedQuery(.checkQuota(write), bucket: bucket).growthBytes)
                 if bytes < write.size { continue }
             }
             if verdict == .exceeds { throw Self.exceeded(account) }

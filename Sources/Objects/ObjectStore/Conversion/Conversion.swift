@@ -33,8 +33,10 @@ package struct Conversion: Sendable {
     package func page(
         of task: ProtoConversionTask
     ) async throws(ObjectStoreError) -> ProtoConversionPage {
-        try await objects.ask(.walkConversion(task), bucket: BucketID(rawValue: task.bucket))
-            .conversionPage
+        try await objects.checkedQuery(
+            .walkConversion(task), bucket: BucketID(rawValue: task.bucket)
+        )
+        .conversionPage
     }
 
     /// One pass over a bucket, outside the task queue and without a throttle.
@@ -117,8 +119,10 @@ package struct Conversion: Sendable {
         query.afterNumber = max(1, address.part) - 1
         query.limit = 1
         query.withBodies = true
-        return try await objects.ask(.listParts(query), bucket: BucketID(rawValue: address.bucket))
-            .parts.parts.flatMap(\.body.chunked.chunks)
+        return try await objects.checkedQuery(
+            .listParts(query), bucket: BucketID(rawValue: address.bucket)
+        )
+        .parts.parts.flatMap(\.body.chunked.chunks)
     }
 }
 

@@ -17,7 +17,8 @@ extension ObjectService {
         query.prefix = request.key.data
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
         let owner = request.uploadOwner
-        let earlier = try await ask(.listUploads(query), bucket: request.bucket.id).uploads.uploads
+        let earlier = try await checkedQuery(.listUploads(query), bucket: request.bucket.id).uploads
+            .uploads
             .first { $0.key == request.key.data && $0.owner == owner }
         var upload = ProtoReplicaUpload()
         if let id = earlier.flatMap({ UploadID(bytes: $0.id) }) {
@@ -66,7 +67,8 @@ extension ObjectService {
         } catch {
             switch error {
             case .versionChanged, .badDigest:
-                try await ImportCleanup(self).abortImportUpload(id.data, of: request.key.data, in: request.bucket.id)
+                try await ImportCleanup(self).abortImportUpload(
+                    id.data, of: request.key.data, in: request.bucket.id)
             default: break
             }
             guard error == .versionChanged else { throw error }

@@ -59,7 +59,7 @@ struct ConvertedBodies {
         var chunks: [ProtoChunkRef] = []
         while (walk.from.address.bucket, walk.from.address.key) == start {
             try observer.checkRunning()
-            let page = try await objects.ask(.walk(walk), bucket: owner.bucket).page
+            let page = try await objects.checkedQuery(.walk(walk), bucket: owner.bucket).page
             for entry in page.entries where entry.body.chunked.key == owner.wrappedKey {
                 chunks += entry.body.chunked.chunks
             }

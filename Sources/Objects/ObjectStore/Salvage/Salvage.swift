@@ -209,7 +209,7 @@ package struct Salvage: Sendable {
         while true {
             let page: ProtoPartList
             do {
-                page = try await objects.ask(.listParts(query), bucket: owner.bucket).parts
+                page = try await objects.checkedQuery(.listParts(query), bucket: owner.bucket).parts
             } catch {
                 guard error == .noSuchUpload || error == .noSuchBucket else { throw error }
                 return []

@@ -12,8 +12,10 @@ extension ImportService {
         var found: [ProtoDamagedObject] = []
         var query = ProtoListDamaged.with { $0.after.bucket = bucket.rawValue }
         while true {
-            let page: ProtoDamagedList = try await objects.ask(.listDamaged(query), bucket: bucket)
-                .damaged
+            let page: ProtoDamagedList = try await objects.checkedQuery(
+                .listDamaged(query), bucket: bucket
+            )
+            .damaged
             found += page.objects.filter {
                 $0.address.bucket == bucket.rawValue && $0.address.upload.isEmpty
                     && $0.damage.isUnreadable
@@ -27,6 +29,6 @@ extension ImportService {
     package func lastCensus(
         of bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoCensusRecord {
-        try await objects.ask(.getCensus(.init()), bucket: bucket).census.last
+        try await objects.checkedQuery(.getCensus(.init()), bucket: bucket).census.last
     }
 }

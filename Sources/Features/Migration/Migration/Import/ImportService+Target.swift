@@ -11,9 +11,11 @@ extension ImportService {
         let versions = ProtoListVersions.with { ($0.bucket, $0.limit) = (bucket.rawValue, 1) }
         let uploads = ProtoListUploads.with { ($0.bucket, $0.limit) = (bucket.rawValue, 1) }
         guard
-            try await objects.ask(.listVersions(versions), bucket: bucket).versions.versions.isEmpty
+            try await objects.checkedQuery(.listVersions(versions), bucket: bucket).versions
+                .versions.isEmpty
         else { return false }
-        return try await objects.ask(.listUploads(uploads), bucket: bucket).uploads.uploads.isEmpty
+        return try await objects.checkedQuery(.listUploads(uploads), bucket: bucket).uploads.uploads
+            .isEmpty
     }
 
     /// - Returns: 0 unless the bucket is open for imports.
@@ -27,7 +29,8 @@ extension ImportService {
     ) async throws(ObjectStoreError) -> ProtoBucketSettings {
         let query = ProtoGetBucketSettings.with { $0.bucket = bucket.rawValue }
         do {
-            return try await objects.ask(.getBucketSettings(query), bucket: bucket).settings
+            return try await objects.checkedQuery(.getBucketSettings(query), bucket: bucket)
+                .settings
         } catch .noSuchBucket {
             return ProtoBucketSettings()
         }
@@ -57,7 +60,7 @@ extension ImportService {
     ) async throws(ObjectStoreError) -> [ProtoListedVersion] {
         var query = ProtoListVersions.with { ($0.bucket, $0.limit) = (bucket.rawValue, 1000) }
         for _ in 0..<Self.samplePagesMax {
-            let page = try await objects.ask(.listVersions(query), bucket: bucket).versions
+            let page = try await objects.checkedQuery(.listVersions(query), bucket: bucket).versions
             let found = page.versions.filter { $0.hasOrigin && !$0.isMarker }
             if !found.isEmpty || !page.isTruncated {
                 return stride(from: 0, to: found.count, by: found.count / count + 1)

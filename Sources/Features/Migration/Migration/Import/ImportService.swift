@@ -94,7 +94,7 @@ package struct ImportService: Sendable {
             var query = ProtoFindOverrides()
             query.bucket = bucket.rawValue
             query.versions = Array(names[start...].prefix(ImportBounds.overridesPerQueryMax))
-            found += try await objects.ask(.findOverrides(query), bucket: bucket).overrides
+            found += try await objects.checkedQuery(.findOverrides(query), bucket: bucket).overrides
                 .isOverridden
         }
         guard found.count == names.count else { throw .damaged("a range left out an override") }

@@ -33,7 +33,9 @@ struct ImportUpload: Sendable {
             "\(object.head.etag) \(copy.step.listed.modifiedMs) \(object.kmsKey ?? "") "
             + "\(object.head.checksum.algorithm.rawValue)"
         let owner = version + hash(content + layout.map { " \($0.number):\($0.size)" }.joined())
-        let uploads = try await ImportCleanup(objects).importUploads(in: bucket, prefix: copy.key.data).uploads
+        let uploads = try await ImportCleanup(objects).importUploads(
+            in: bucket, prefix: copy.key.data
+        ).uploads
             .filter { $0.key == copy.key.data && $0.owner.hasPrefix(version) }
         for old in uploads where old.owner != owner {
             try await ImportCleanup(objects).abortImportUpload(old.id, of: old.key, in: bucket)
@@ -97,7 +99,7 @@ struct ImportUpload: Sendable {
         (query.bucket, query.key) = (bucket.id.rawValue, copy.key.data)
         (query.upload, query.withBodies) = (id, withBody)
         (query.afterNumber, query.limit) = (UInt32(number - 1), 1)
-        let list = try await objects.ask(.listParts(query), bucket: bucket.id).parts
+        let list = try await objects.checkedQuery(.listParts(query), bucket: bucket.id).parts
         guard list.hasUpload else { throw ImportFault.overtaken }
         return list.parts.first { $0.number == number }
     }

@@ -101,7 +101,8 @@ package struct VersionStream: Sendable {
                 (page, request) = (found.versions[...], start == nil ? nil : .source(source, next))
             case .local(let objects, var next):
                 let bucket = BucketID(rawValue: next.bucket)
-                let found = try await objects.ask(.listVersions(next), bucket: bucket).versions
+                let found = try await objects.checkedQuery(.listVersions(next), bucket: bucket)
+                    .versions
                 (next.afterKey, next.limit) = (found.nextKey, UInt32(Self.pageLimit))
                 next.afterVersion = found.nextVersion
                 page = found.versions[...]

@@ -41,7 +41,7 @@ extension ImportService {
         if let position = try await storedPosition(after: query) {
             query.afterVersion = position.data
         }
-        return try await objects.askIfKnown(.listVersions(query), bucket: bucket.id)?.versions
+        return try await objects.queryIfSupported(.listVersions(query), bucket: bucket.id)?.versions
     }
 
     /// Translates the marker of a page that was listed before the migration ended.
@@ -55,7 +55,7 @@ extension ImportService {
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
         let bucket = BucketID(rawValue: query.bucket)
         for _ in 0..<ReadThroughLimits.historyPagesMax {
-            let list = try await objects.ask(.listVersions(query), bucket: bucket).versions
+            let list = try await objects.checkedQuery(.listVersions(query), bucket: bucket).versions
             let found = list.versions.first {
                 $0.key == query.afterKey && VersionMarker.isPosition(marker, of: $0)
             }

@@ -102,7 +102,8 @@ struct MergedListing {
         // Only the range knows the sequence of a null version.
         var probe = query
         probe.limit = 1
-        let next = try await bucket.service.ask(.listVersions(probe), bucket: bucket.bucket.id)
+        let next = try await bucket.service.checkedQuery(
+            .listVersions(probe), bucket: bucket.bucket.id)
         let isNullNext = next.versions.versions.contains {
             $0.key == query.afterKey && $0.version.isEmpty && !$0.hasOrigin
         }

@@ -61,7 +61,8 @@ extension MigratingBucket {
     ) async throws(ObjectStoreError) -> [ProtoListedVersion] {
         var query = ProtoListVersions()
         (query.bucket, query.prefix, query.limit) = (bucket.id.rawValue, key, UInt32(limit))
-        let listed = try await service.ask(.listVersions(query), bucket: bucket.id).versions
+        let listed = try await service.checkedQuery(.listVersions(query), bucket: bucket.id)
+            .versions
         return listed.versions.filter { $0.key == key }
     }
 

@@ -108,7 +108,8 @@ extension MigratingBucket {
         (query.afterKey, query.afterVersion) = (first, VersionMarker.startOfKey.data)
         var found = Dictionary(uniqueKeysWithValues: keys.map { ($0, [ProtoListedVersion]()) })
         for page in 0..<ReadThroughLimits.historyPagesMax {
-            let list = try await service.ask(.listVersions(query), bucket: bucket.id).versions
+            let list = try await service.checkedQuery(.listVersions(query), bucket: bucket.id)
+                .versions
             for version in list.versions where !version.hasOrigin || version.origin.isEdited {
                 found[version.key]?.append(version)
             }

@@ -64,7 +64,7 @@ struct MigratingBucket: Sendable {
     private func runQuery(
         _ kind: ProtoRangeQuery.OneOf_Kind
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
-        let answer = try await service.ask(kind, bucket: bucket.id)
+        let answer = try await service.checkedQuery(kind, bucket: bucket.id)
         guard answer.migration == migration else { throw .migrationEnded }
         return answer
     }
@@ -140,7 +140,8 @@ struct MigratingBucket: Sendable {
 extension ImportService {
     func migrating(_ bucket: BucketInfo) async throws(ObjectStoreError) -> MigratingBucket {
         let query = ProtoGetBucketSettings.with { $0.bucket = bucket.id.rawValue }
-        let settings = try await objects.ask(.getBucketSettings(query), bucket: bucket.id).settings
+        let settings = try await objects.checkedQuery(.getBucketSettings(query), bucket: bucket.id)
+            .settings
         return MigratingBucket(service: objects, bucket: bucket, migration: settings.migration)
     }
 }

@@ -43,8 +43,10 @@ package struct CompletenessCheck: Sendable {
         count: @escaping @Sendable (PassCounts) -> Void
     ) async throws -> String? {
         guard let listed = missing.listed else { return Missing.reason }
-        let stored = try await ImportService(objects).storedVersions(of: missing.key, in: target.bucket.id)
-            .versions
+        let stored = try await ImportService(objects).storedVersions(
+            of: missing.key, in: target.bucket.id
+        )
+        .versions
         let history = KeyHistory(key: missing.key, source: [listed], local: stored)
         let context = ImportContext(objects, target, lanes: TransferLanes(idle: 0), charge: charge)
         try await KeyCopy(context, isThorough: false) { count(PassCounts($0)) }.run(history)
@@ -73,8 +75,10 @@ package struct CompletenessCheck: Sendable {
         query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
         var etags: [[UInt8]: Set<String>] = [:]
         for _ in 0..<Self.storedPagesMax {
-            let page = try await objects.ask(.listVersions(query), bucket: target.bucket.id)
-                .versions
+            let page = try await objects.checkedQuery(
+                .listVersions(query), bucket: target.bucket.id
+            )
+            .versions
             for version in page.versions where !version.isMarker {
                 etags[Array(version.key), default: []].insert(version.etag)
             }
@@ -87,7 +91,9 @@ package struct CompletenessCheck: Sendable {
     private func check(_ entry: PlainListing.Entry) async throws -> Missing? {
         let unreadable = Missing(key: entry.key, listed: nil)
         guard let key = try? ObjectKey(entry.key) else { return unreadable }
-        let stored = try await ImportService(objects).storedVersions(of: entry.key, in: target.bucket.id).versions
+        let stored = try await ImportService(objects).storedVersions(
+            of: entry.key, in: target.bucket.id
+        ).versions
         if stored.contains(where: { !$0.isMarker && $0.etag == entry.etag }) { return nil }
         var listed: ProtoListedVersion?
         do {
@@ -105,7 +111,8 @@ package struct CompletenessCheck: Sendable {
         let name = ProtoVersionName.with {
             ($0.key, $0.version) = (key.data, listed?.version ?? Data())
         }
-        let isOverridden = try await ImportService(objects).overrides([name], in: target.bucket.id) == [true]
+        let isOverridden =
+            try await ImportService(objects).overrides([name], in: target.bucket.id) == [true]
         let isReplaced = stored.contains { $0.version == name.version && !$0.hasOrigin }
         return isOverridden || isReplaced ? nil : Missing(key: entry.key, listed: listed)
     }

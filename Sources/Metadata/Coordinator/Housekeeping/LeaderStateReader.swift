@@ -8,7 +8,7 @@ import Wire
 ///
 /// Background jobs act on the local `SystemMirror`, which may lag. Before they record their work as
 /// done, they use this type to check that the cluster map has not changed.
-struct NewestMap: Sendable {
+struct LeaderStateReader: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let pool: WirePool
@@ -19,7 +19,7 @@ struct NewestMap: Sendable {
     /// - Parameter state: A known state, to which the changes since its revision are applied.
     /// - Throws: If the leader does not respond.
     func state(since state: ClusterState) async throws -> ClusterState {
-        let answer = try await answer(to: .with { $0.getChanges.since = state.revision })
+        let answer = try await queryLeader(.with { $0.getChanges.since = state.revision })
         var newest = state
         guard newest.apply(answer.changes) else {
             throw SystemMirrorError.unanswered(
@@ -29,7 +29,7 @@ struct NewestMap: Sendable {
     }
 
     /// Queries the system range's leader, which may be this node.
-    func answer(to query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
+    func queryLeader(_ query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
         let outcome = await consensus.query(
             .system, try query.serializedBytes(), deadline: pool.now + Self.callDeadline)
         if case .done(let bytes) = outcome { return try ProtoSystemAnswer(serializedBytes: bytes) }
