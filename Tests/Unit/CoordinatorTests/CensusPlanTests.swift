@@ -48,7 +48,9 @@ struct CensusPlanTests {
         #expect(coded("01239").missing == [nodes[4]])
         #expect(coded("0101011").damage == .noCopy)
         let stray = coded("01---4")
-        #expect(stray.hasCopy && !stray.isReadableFromReplicas && stray.repairable.count == 3)
+        #expect(
+            stray.isReadableFromAnyNodes && !stray.isReadableFromReplicas
+                && stray.repairable.count == 3)
     }
 
     @Test func `a coded chunk is lost only if the unresponsive nodes cannot complete it`() {

@@ -11,18 +11,18 @@ enum CensusLimits {
     static let probeDeadlineWhenDown = TimeAmount.seconds(1)
     /// How long probes of a node that sends heartbeats are retried. It may be overloaded, or
     /// reopening its store because the probe made it detect damage.
-    static let probeRetries: UInt64 = 10_000
+    static let probeRetryMilliseconds: UInt64 = 10_000
     /// A node that stores at least `bytes` gets `factor` times the probe deadline and retry time:
     /// on a hard disk whose index is not cached, each chunk costs a seek.
     static let largeNode: (bytes: UInt64, factor: Int64) = (100 << 30, 6)
     static let probePause = Duration.milliseconds(200)
     /// How long a node that did not respond is skipped.
-    static let unresponsive: UInt64 = 60_000
+    static let unresponsiveSkipMilliseconds: UInt64 = 60_000
     /// How often a chunk is rechecked while its partition keeps changing. Also limits the attempts
     /// at each query and proposal.
     static let confirmationsMax = 4
     /// For this long after a write, a copy that it queued for repair is not reported as missing.
-    static let inFlight: Int64 = 30_000
+    static let recentWriteMilliseconds: Int64 = 30_000
 
     /// The interval between checkpoints of a long census or catalogue comparison, which bounds the
     /// work that a restart repeats.

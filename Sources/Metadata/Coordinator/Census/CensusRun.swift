@@ -22,7 +22,7 @@ struct CensusRun {
         /// The index in `entries` of the entry that references the chunk.
         let entry: Int
         /// Whether the chunk was readable from its replica nodes at the last probe.
-        var hasCopy = false
+        var wasReadable = false
     }
 
     private let context: CoordinatorContext
@@ -120,9 +120,10 @@ struct CensusRun {
         record.chunks += UInt64(items.count)
         if context.mirror.state.revision > map.revision { map = context.mirror.state }
         var suspects: [Item] = []
-        for (var item, verdict) in zip(items, try await verdicts(of: items, asksAll: false)) {
-            item.hasCopy = verdict.hasCopy
-            if verdict.hasCopy, verdict.missing.isEmpty {
+        for (var item, verdict) in zip(items, try await verdicts(of: items, probesAllNodes: false))
+        {
+            item.wasReadable = verdict.isReadableFromAnyNodes
+            if verdict.isReadableFromAnyNodes, verdict.missing.isEmpty {
                 accept(verdict, of: item)
             } else {
                 suspects.append(item)
@@ -135,9 +136,11 @@ struct CensusRun {
         try await commit(before: page.hasNext ? page.next.address : nil)
     }
 
-    /// - Parameter asksAll: Whether chunks that were unreadable from their replica nodes are
+    /// - Parameter probesAllNodes: Whether chunks that were unreadable from their replica nodes are
     ///   searched for on all storage nodes.
-    private mutating func verdicts(of items: [Item], asksAll: Bool) async throws -> [ChunkVerdict] {
+    private mutating func verdicts(of items: [Item], probesAllNodes: Bool) async throws
+        -> [ChunkVerdict]
+    {
         let map = map
         let chunks = items.map(\.chunk)
         let storage = map.nodes.filter { $1.role == .storage }.mapValues(\.membership)
@@ -145,8 +148,8 @@ struct CensusRun {
         let replicas = chunks.map { map.place(of: $0).nodes }
         // Probe the replica nodes last. Another node drops its copy once they have theirs, so the
         // opposite order could miss a chunk that is moving.
-        let others = await prober.probe(asksAll ? chunks : []) { position in
-            items[position].hasCopy
+        let others = await prober.probe(probesAllNodes ? chunks : []) { position in
+            items[position].wasReadable
                 ? [] : reachable.keys.filter { !replicas[position].contains($0) }
         }
         var responses = await prober.probe(chunks) { replicas[$0].filter { reachable[$0] != nil } }
@@ -167,17 +170,18 @@ struct CensusRun {
             consensus: context.consensus, mirror: context.mirror, pool: context.pool,
             clocks: context.clocks)
         map = try await newest.state(since: map)
-        let verdicts = try await verdicts(of: items, asksAll: true)
+        let verdicts = try await verdicts(of: items, probesAllNodes: true)
         let before = map
         map = try await newest.state(since: before)
-        let recent = context.clocks.wall.milliseconds - CensusLimits.inFlight
+        let recent = context.clocks.wall.milliseconds - CensusLimits.recentWriteMilliseconds
         var again: [Item] = []
         for (var item, var verdict) in zip(items, verdicts) {
             let chunk = item.chunk
             guard before.epoch(ofChunk: chunk) == map.epoch(ofChunk: chunk),
-                before.place(of: chunk) == map.place(of: chunk), verdict.hasCopy || !item.hasCopy
+                before.place(of: chunk) == map.place(of: chunk),
+                verdict.isReadableFromAnyNodes || !item.wasReadable
             else {
-                item.hasCopy = verdict.isReadableFromReplicas
+                item.wasReadable = verdict.isReadableFromReplicas
                 again.append(item)
                 continue
             }
@@ -211,7 +215,7 @@ struct CensusRun {
             clearance.clears = entry.damage.damage
             clearances.append(clearance)
         }
-        if verdict.hasCopy, verdict.missing.isEmpty { return count(verdict) }
+        if verdict.isReadableFromAnyNodes, verdict.missing.isEmpty { return count(verdict) }
         var found = finding()
         found.damage = verdict.damage
         found.lacking = verdict.repairable.map(\.data)
@@ -220,7 +224,7 @@ struct CensusRun {
 
     private mutating func count(_ verdict: ChunkVerdict) {
         record.present += UInt64(verdict.present)
-        if !verdict.hasCopy, verdict.damage == .none { record.unverified += 1 }
+        if !verdict.isReadableFromAnyNodes, verdict.damage == .none { record.unverified += 1 }
         for node in verdict.missing {
             nodes[node, default: .with { $0.node = node.data }].missing += 1
         }

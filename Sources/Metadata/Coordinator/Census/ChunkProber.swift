@@ -24,12 +24,14 @@ struct ChunkProber {
             for node in nodes(position) { positions[node, default: []].append(position) }
         }
         let now = context.clocks.monotonic.milliseconds
-        unresponsive = unresponsive.filter { now - $1.milliseconds < CensusLimits.unresponsive }
+        unresponsive = unresponsive.filter {
+            now - $1.milliseconds < CensusLimits.unresponsiveSkipMilliseconds
+        }
         let asked = positions.filter { unresponsive[$0.key] == nil }.sorted { $0.key < $1.key }
         let replies = await withTaskGroup(of: (NodeID, ProtoProbeChunksReply?).self) { group in
             for (node, positions) in asked {
                 group.addTask { [context] in
-                    (node, await Self.ask(node, about: positions.map { chunks[$0] }, context))
+                    (node, await Self.probeNode(node, about: positions.map { chunks[$0] }, context))
                 }
             }
             return await group.reduce(into: []) { $0.append($1) }
@@ -47,14 +49,16 @@ struct ChunkProber {
         return responses
     }
 
-    private static func ask(
+    private static func probeNode(
         _ node: NodeID, about chunks: [ChunkID], _ context: CoordinatorContext
     ) async -> ProtoProbeChunksReply? {
         let request = ProtoProbeChunksRequest.with { $0.chunks = chunks.map(\.data) }
         var isUp: Bool { context.follower.state.liveness[node]?.state ?? .up == .up }
         let used: UInt64 = context.follower.state.liveness[node]?.usedBytes ?? 0
         let factor: Int64 = used >= CensusLimits.largeNode.bytes ? CensusLimits.largeNode.factor : 1
-        let end = context.clocks.monotonic.milliseconds + CensusLimits.probeRetries * UInt64(factor)
+        let end =
+            context.clocks.monotonic.milliseconds + CensusLimits.probeRetryMilliseconds
+            * UInt64(factor)
         var reason = ""
         repeat {
             let timeout =

@@ -16,7 +16,7 @@ struct ChunkVerdict: Equatable {
     var unknown: [NodeID] = []
     var isReadableFromReplicas = false
     /// Whether the chunk is readable from the copies on any nodes, not only its replica nodes.
-    var hasCopy = false
+    var isReadableFromAnyNodes = false
     var damage = ProtoDamage.none
 
     /// - Parameters:
@@ -46,8 +46,8 @@ struct ChunkVerdict: Equatable {
         }
         let available = responses.availableCount
         isReadableFromReplicas = isReadable(with: present)
-        hasCopy = isReadable(with: available)
-        if hasCopy {
+        isReadableFromAnyNodes = isReadable(with: available)
+        if isReadableFromAnyNodes {
             if hasTombstone { damage = .tombstone }
         } else {
             // A member is expected to return, as is a draining replica node. Other nodes may never
@@ -65,7 +65,7 @@ struct ChunkVerdict: Equatable {
 
     /// Whether this verdict disproves damage that was recorded for the chunk earlier.
     func clears(_ recorded: ProtoDamage) -> Bool {
-        guard hasCopy, damage == .none, !recorded.needsReading else { return false }
+        guard isReadableFromAnyNodes, damage == .none, !recorded.needsReading else { return false }
         return recorded != .tombstone || unknown.isEmpty
     }
 }
