@@ -54,9 +54,9 @@ package struct CertificateController: Sendable {
         self.seeds = seeds
         self.clocks = clocks
         self.logger = logger
-        guard let kept = configuration.file.read() else { return }
+        guard let stored = configuration.file.read() else { return }
         do throws(TrustError) {
-            try certificates.install(kept)
+            try certificates.install(stored)
         } catch {
             logger.warning(
                 "the stored node certificate is unusable", metadata: ["error": "\(error)"])
@@ -76,7 +76,7 @@ package struct CertificateController: Sendable {
             }
             let outcome = await attempt(isRetry: !lastReason.isEmpty)
             if let reason = outcome.reason {
-                certificates.waits(reason)
+                certificates.recordEnrolmentFailure(reason)
                 if reason != lastReason {
                     logger.warning(
                         "cannot obtain a node certificate", metadata: ["reason": "\(reason)"])
@@ -109,7 +109,7 @@ package struct CertificateController: Sendable {
     /// replacement. A renewal first tries the certificate alone.
     private func attempt(isRetry: Bool) async -> Outcome {
         guard let source = configuration.tokenSource else {
-            return await round(configuration.token)
+            return await tryCoordinators(configuration.token)
         }
         let hasCertificate = certificates.credential != nil
         var token: JoinToken?
@@ -118,25 +118,25 @@ package struct CertificateController: Sendable {
             do { token = try await source() } catch { failure = "no join token: \(error)" }
         }
         guard token != nil || hasCertificate else { return Outcome(reason: failure) }
-        let reason = await round(token).reason
+        let reason = await tryCoordinators(token).reason
         // No refusal is final: the coordinators replace the token without an operator.
         return Outcome(reason: reason.map { $0 + (failure.map { "; \($0)" } ?? "") })
     }
 
     /// Tries each known coordinator, and each leader that they redirect to, once.
-    private func round(_ token: JoinToken?) async -> Outcome {
+    private func tryCoordinators(_ token: JoinToken?) async -> Outcome {
         // Discovery may list only the coordinators that existed when this node started.
         let found = await seeds()
         var waiting = addresses.coordinators + found
         if waiting.isEmpty {
             return Outcome(reason: "discovery finds no coordinator")
         }
-        var asked: Set<String> = []
+        var tried: Set<String> = []
         var outcome = Outcome(reason: "")
-        while let address = waiting.first, asked.count < ClusterViewLimits.enrolmentAddressesMax {
+        while let address = waiting.first, tried.count < ClusterViewLimits.enrolmentAddressesMax {
             waiting.removeFirst()
-            guard asked.insert(address).inserted else { continue }
-            let (answer, leader) = await ask(address, token)
+            guard tried.insert(address).inserted else { continue }
+            let (answer, leader) = await requestCertificate(address, token)
             guard let reason = answer.reason else { return answer }
             if let leader { waiting.insert(leader, at: 0) }
             // A final refusal by the leader outranks the errors from unreachable coordinators.
@@ -148,13 +148,15 @@ package struct CertificateController: Sendable {
     }
 
     /// - Returns: The outcome, and the address of the leader to try instead, if any.
-    private func ask(_ address: String, _ token: JoinToken?) async -> (Outcome, leader: String?) {
+    private func requestCertificate(_ address: String, _ token: JoinToken?) async -> (
+        Outcome, leader: String?
+    ) {
         var last = Outcome(
             reason: "no join token or certificate to authenticate with: set JOIN_TOKEN")
         for proof in proofs(token) {
             do {
-                let key = try EnrolmentKey(kept: certificates.credential?.key)
-                let reply = try await client.ask(
+                let key = try EnrolmentKey(existingKey: certificates.credential?.key)
+                let reply = try await client.requestCertificate(
                     address, request(key, proof), trusted: trusted(token))
                 if reply.refusal.isEmpty {
                     try install(reply, key)

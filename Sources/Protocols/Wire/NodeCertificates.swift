@@ -30,7 +30,7 @@ package final class NodeCertificates: Sendable {
         var authorities: [TrustedAuthority]
         var credential: Credential?
         /// The reason that a joining node has not obtained a new certificate.
-        var waits = "no coordinator has been contacted yet"
+        var enrolmentFailure = "no coordinator has been contacted yet"
     }
 
     package let identity: PeerIdentity
@@ -99,7 +99,7 @@ package final class NodeCertificates: Sendable {
             if let contexts = state.contexts, issuers.isEmpty || !contexts.isDue(at: now) {
                 return contexts
             }
-            guard let issuer = issuers.first else { throw .notEnrolled(state.waits) }
+            guard let issuer = issuers.first else { throw .notEnrolled(state.enrolmentFailure) }
             let made = try make(issuer, now: now)
             state.contexts = made
             return made
@@ -138,29 +138,32 @@ package final class NodeCertificates: Sendable {
             guard issuers.isEmpty, let renewAt = state.contexts?.renewAt,
                 now.milliseconds - renewAt.milliseconds >= WireLimits.renewalDelayMax
             else { return nil }
-            return "its certificate can't be renewed and expires within hours: \(state.waits)"
+            return
+                "its certificate can't be renewed and expires within hours: \(state.enrolmentFailure)"
         }
     }
 
     /// Records why no new certificate was obtained, for ``TrustError/notEnrolled(_:)`` and
     /// ``problem``.
-    package func waits(_ reason: String) { state.withLock { $0.waits = reason } }
+    package func recordEnrolmentFailure(_ reason: String) {
+        state.withLock { $0.enrolmentFailure = reason }
+    }
 
     /// Validates and installs a credential, either newly issued by a coordinator or read from disk.
     ///
     /// - Throws: ``TrustError/badCredential(_:)``, in which case the previous one stays in use.
     package func install(_ credential: Credential) throws(TrustError) {
         precondition(issuers.isEmpty, "who holds the secret needs nobody's certificate")
-        let opened = try OpenedCredential(credential, of: identity)
+        let parsed = try ParsedCredential(credential, of: identity)
         let contexts = try TLSContexts(
             leaf: credential.certificate, key: credential.key,
             authority: credential.authorities[0]
         ).contexts(
-            mayEnrol: false, useFrom: opened.useFrom, renewAt: opened.renewAt, expiry: opened.expiry
+            mayEnrol: false, useFrom: parsed.useFrom, renewAt: parsed.renewAt, expiry: parsed.expiry
         )
         state.withLock { state in
             state.contexts = contexts
-            state.authorities = opened.authorities
+            state.authorities = parsed.authorities
             state.credential = credential
         }
     }
@@ -169,14 +172,14 @@ package final class NodeCertificates: Sendable {
     /// yet because the issuing coordinator's clock was ahead.
     package func isBetter(than credential: Credential) throws(TrustError) -> Bool {
         let now = clocks.wall
-        let next = try OpenedCredential(credential, of: identity)
+        let next = try ParsedCredential(credential, of: identity)
         guard let present = self.credential, now < next.validFrom else { return false }
-        return now < (try OpenedCredential(present, of: identity)).expiry
+        return now < (try ParsedCredential(present, of: identity)).expiry
     }
 
     /// Validates a credential as ``install(_:)`` does, without installing it.
     package func check(_ credential: Credential) throws(TrustError) {
-        _ = try OpenedCredential(credential, of: identity)
+        _ = try ParsedCredential(credential, of: identity)
     }
 
     /// The fingerprints of the trusted CAs; empty before a joining node has a certificate.

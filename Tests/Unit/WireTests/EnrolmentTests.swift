@@ -41,7 +41,7 @@ import Testing
     ) throws -> ProtoCertificateReply {
         let claim = try EnrolmentClaim(request)
         if case .certificate(let old) = request.proof {
-            try certificates.mayRenew(claim, by: old)
+            try certificates.checkRenewal(claim, previous: old)
         }
         return try certificates.reply(
             to: claim, cluster: LoopbackNode.cluster, secretEncryptionKeys: [[1]])
@@ -70,7 +70,7 @@ import Testing
         _ node: LoopbackNode, _ request: ProtoCertificateRequest, trusted: Set<String>
     ) async throws(EnrolmentError) -> ProtoCertificateReply {
         try await EnrolmentClient(group: LoopbackNode.group, clocks: SystemClocks())
-            .ask(node.address, request, trusted: trusted)
+            .requestCertificate(node.address, request, trusted: trusted)
     }
 
     @Test func `an enrolled node can call others, and renews with its current certificate`()
@@ -95,7 +95,7 @@ import Testing
         #expect(answer.peer == server.identity)
         await pool.shutdown()
 
-        var renewal = Self.request(try EnrolmentKey(kept: key.bytes))
+        var renewal = Self.request(try EnrolmentKey(existingKey: key.bytes))
         renewal.certificate = reply.certificate
         let renewed = try await ask(server, renewal, trusted: trusted)
         #expect(renewed.refusal.isEmpty && renewed.certificate != reply.certificate)
@@ -169,7 +169,7 @@ import Testing
         let foreign = try Self.issue(try issuer(8), Self.request(key))
         let claim = try EnrolmentClaim(Self.request(key))
         #expect(throws: EnrolmentRefusal.self) {
-            try issuer(7).mayRenew(claim, by: foreign.certificate)
+            try issuer(7).checkRenewal(claim, previous: foreign.certificate)
         }
     }
 
@@ -179,7 +179,7 @@ import Testing
             secrets: [LoopbackNode.secret], clocks: SystemClocks(), lifetime: -1000)
         let key = try EnrolmentKey()
         let reply = try Self.issue(issuer, Self.request(key))
-        try issuer.mayRenew(try EnrolmentClaim(Self.request(key)), by: reply.certificate)
+        try issuer.checkRenewal(try EnrolmentClaim(Self.request(key)), previous: reply.certificate)
         let certificates = NodeCertificates(joining: Self.joining)
         try certificates.install(Self.credential(reply, key))
         #expect(certificates.isDue)
@@ -203,7 +203,7 @@ import Testing
         let certificates = NodeCertificates(joining: Self.joining, clocks: clocks)
         try certificates.install(
             Self.credential(try Self.issue(issuer, Self.request(key)), key))
-        certificates.waits("c1:9000: nobody is there")
+        certificates.recordEnrolmentFailure("c1:9000: nobody is there")
         // Certificate times have a resolution of one second.
         clocks.advance(by: ClusterAuthority.lifetime / 2 + 1_000)
         #expect(certificates.isDue && certificates.problem == nil)

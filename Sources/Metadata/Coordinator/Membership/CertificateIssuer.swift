@@ -51,7 +51,7 @@ struct CertificateIssuer: Sendable {
         case .token(let proof):
             guard let answer = try await ask({ $0.getJoinToken.id = proof.id }) else { return nil }
             try check(answer, proof, claim)
-        case .certificate(let old): try certificates.mayRenew(claim, by: old)
+        case .certificate(let old): try certificates.checkRenewal(claim, previous: old)
         case nil: throw EnrolmentRefusal("the request has neither a token nor a certificate")
         }
         // The mirror may lag, so also read the changes since its revision.

@@ -13,11 +13,11 @@ package struct EnrolmentKey: Sendable {
     /// PKCS#10, DER.
     package let signingRequest: [UInt8]
 
-    /// - Parameter kept: The node's existing key. If it is `nil`, a new key is generated.
-    package init(kept: [UInt8]? = nil) throws(TrustError) {
+    /// - Parameter existingKey: The node's existing key. If it is `nil`, a new key is generated.
+    package init(existingKey: [UInt8]? = nil) throws(TrustError) {
         do {
             let key =
-                try kept.map { try P256.Signing.PrivateKey(derRepresentation: $0) }
+                try existingKey.map { try P256.Signing.PrivateKey(derRepresentation: $0) }
                 ?? P256.Signing.PrivateKey()
             let request = try CertificateSigningRequest(
                 version: .v1, subject: try DistinguishedName { CommonName("dstorage node") },
@@ -71,8 +71,8 @@ extension NodeCertificates {
     /// Throws unless this cluster issued `certificate` for the claimed node and key. The
     /// certificate may have expired. The caller must check that the node has not been removed from
     /// the cluster.
-    package func mayRenew(
-        _ claim: EnrolmentClaim, by certificate: Data
+    package func checkRenewal(
+        _ claim: EnrolmentClaim, previous certificate: Data
     ) throws(EnrolmentRefusal) {
         guard let old = try? Certificate(derEncoded: Array(certificate)),
             authorities.contains(where: { $0.issued(old) })

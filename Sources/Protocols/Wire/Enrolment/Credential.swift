@@ -30,7 +30,7 @@ package struct Credential: Sendable, Equatable, Codable {
 }
 
 /// A parsed and validated ``Credential``, as ``NodeCertificates`` uses it.
-struct OpenedCredential {
+struct ParsedCredential {
     let leaf: Certificate
     let authorities: [TrustedAuthority]
     /// Peers accept the certificate from `validFrom` until `expiry`.

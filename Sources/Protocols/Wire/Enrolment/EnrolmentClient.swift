@@ -22,7 +22,7 @@ package struct EnrolmentClient: Sendable {
     ///   - address: The coordinator's `host:port`.
     ///   - trusted: The fingerprints of the trusted CAs. The request is not sent to a coordinator
     ///     of any other CA.
-    package func ask(
+    package func requestCertificate(
         _ address: String, _ request: ProtoCertificateRequest, trusted: Set<String>
     ) async throws(EnrolmentError) -> ProtoCertificateReply {
         guard let endpoint = HostPort(address) else {
@@ -76,14 +76,14 @@ package struct EnrolmentClient: Sendable {
 private final class CoordinatorCheck: Sendable {
     private let trusted: Set<String>
     private let clocks: any Clocks
-    private let found = Mutex<String?>(nil)
+    private let refusalText = Mutex<String?>(nil)
 
     init(trusted: Set<String>, clocks: any Clocks) {
         self.trusted = trusted
         self.clocks = clocks
     }
 
-    var refusal: String? { found.withLock { $0 } }
+    var refusal: String? { refusalText.withLock { $0 } }
 
     @Sendable func verify(
         _ chain: [NIOSSLCertificate], _ promise: EventLoopPromise<NIOSSLVerificationResult>
@@ -92,7 +92,7 @@ private final class CoordinatorCheck: Sendable {
             try check(chain)
             promise.succeed(.certificateVerified)
         } catch {
-            found.withLock { $0 = error.text }
+            refusalText.withLock { $0 = error.text }
             promise.succeed(.failed)
         }
     }

@@ -36,12 +36,12 @@ package final class EnrolmentServer: Sendable {
         guard let context = try certificates.contexts().enrolment else {
             throw ChannelError.operationUnsupported
         }
-        let isTaken = state.withLock { state in
+        let isAdmitted = state.withLock { state in
             guard state.count < WireLimits.enrolmentsMax else { return false }
             state.count += 1
             return true
         }
-        guard isTaken else { throw ChannelError.operationUnsupported }
+        guard isAdmitted else { throw ChannelError.operationUnsupported }
         channel.closeFuture.whenComplete { _ in self.state.withLock { $0.count -= 1 } }
         try channel.pipeline.syncOperations.addHandlers([
             NIOSSLServerHandler(context: context),
@@ -71,7 +71,7 @@ private final class EnrolmentServerHandler: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     private let server: EnrolmentServer
-    private var isAsked = false
+    private var hasRequest = false
     private var timer: Scheduled<Void>?
 
     init(_ server: EnrolmentServer) { self.server = server }
@@ -86,8 +86,8 @@ private final class EnrolmentServerHandler: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) { timer?.cancel() }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard !isAsked else { return }
-        isAsked = true
+        guard !hasRequest else { return }
+        hasRequest = true
         guard let request = unwrapInboundIn(data).decoded(as: ProtoCertificateRequest.self) else {
             return errorCaught(context: context, error: EnrolmentError.malformed)
         }
@@ -102,7 +102,7 @@ private final class EnrolmentServerHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if !isAsked { server.failed(context.remoteAddress, error) }
+        if !hasRequest { server.failed(context.remoteAddress, error) }
         context.close(promise: nil)
     }
 }
