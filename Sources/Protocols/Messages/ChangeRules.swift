@@ -4,7 +4,7 @@ import Foundation
 // change here needs a feature version.
 
 extension ProtoChangeRule {
-    package func takes(_ kind: ProtoChangeKind) -> Bool { kinds & kind.bit != 0 }
+    package func includesKind(_ kind: ProtoChangeKind) -> Bool { kinds & kind.bit != 0 }
 
     package func covers(_ key: Data) -> Bool {
         (prefix.isEmpty || key.prefix(prefix.count) == prefix)
@@ -35,13 +35,13 @@ extension ProtoConsumerSpec {
         key: Data, tags: [ProtoTag], state: ProtoReplicationState
     ) -> ProtoChangeRule? {
         if let rule = rules.first(where: { $0.covers(key) && $0.covers(tags) }) { return rule }
-        return state[id]?.isTaken == true ? rules.first { $0.covers(key) } : nil
+        return state[id]?.wasSelected == true ? rules.first { $0.covers(key) } : nil
     }
 
     package func replicationRule(
         for kind: ProtoChangeKind, key: Data, tags: [ProtoTag], state: ProtoReplicationState
     ) -> ProtoChangeRule? {
-        guard let rule = decidingRule(key: key, tags: tags, state: state), rule.takes(kind)
+        guard let rule = decidingRule(key: key, tags: tags, state: state), rule.includesKind(kind)
         else { return nil }
         let isReplicaEdit = state.isReplica && ProtoChangeKind.edits.contains(kind)
         return isReplicaEdit && !rule.includesReplicaEdits ? nil : rule
@@ -50,7 +50,7 @@ extension ProtoConsumerSpec {
 
 extension ProtoDestinationState {
     /// `false` for a version that only a rule which was off has selected.
-    package var isTaken: Bool { status != .skipped || isStored }
+    package var wasSelected: Bool { status != .skipped || isStored }
 }
 
 extension ProtoReplicationState {

@@ -32,7 +32,7 @@ package enum MigrationRecordLimits {
 extension ProtoBucketSettings {
     /// Whether the range has a record of every change since the bucket's migration began. Of
     /// another site's changes, only deletions are recorded.
-    package var knowsChanges: Bool {
+    package var hasCompleteChangeRecord: Bool {
         migration != 0
             ? !pastMigration.needsAdoption : pastMigration.changesLeft > 0 && !isReplicated
     }

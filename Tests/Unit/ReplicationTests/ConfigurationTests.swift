@@ -36,7 +36,7 @@ struct ConfigurationTests {
             let parsed = try parse(text)
             let name = parsed.destinations[0]
             let spec = try parsed.consumer(for: name, at: ProtoTarget(), of: bucket)
-            #expect(name.target == "t" && spec.rules[0].takes(.delete))
+            #expect(name.target == "t" && spec.rules[0].includesKind(.delete))
         }
         let off = "<DeleteReplication><Status>Disabled</Status></DeleteReplication>"
         #expect(throws: S3Error.self) { try parse(rule(off, arn: mirror)) }

@@ -59,7 +59,7 @@ struct EarlierMigration {
     }
 
     private static func notice(_ settings: ProtoBucketSettings, mayBeIncomplete: Bool) -> String {
-        if settings.knowsChanges {
+        if settings.hasCompleteChangeRecord {
             return "It continues. What clients have written or deleted here stays so."
         }
         if settings.pastMigration.changesLeft > 0 {

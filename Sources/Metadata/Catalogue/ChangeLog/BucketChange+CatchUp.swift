@@ -64,7 +64,8 @@ extension BucketChange {
             var entry = ProtoDeletedVersion.Destination()
             (entry.consumer, entry.remoteVersion) = (id, state[id]?.remoteVersion ?? "")
             entry.keepsReplica =
-                rule.map { !($0.takes(.delete) || $0.includesReplicaEdits && mayBeThere) } ?? true
+                rule.map { !($0.includesKind(.delete) || $0.includesReplicaEdits && mayBeThere) }
+                ?? true
             // A rule that release 0.3.0 has stored deletes no more than it did there.
             let forwards: Bool = state.forwardsPeerChanges && queue?.spec.isAuthorized == true
             entry.isOwed = !entry.keepsReplica && (!isFromPeer || forwards)
@@ -97,7 +98,8 @@ extension BucketChange {
         (listed.key, listed.version) = (sent.key, sent.head.version)
         (listed.size, listed.etag) = (sent.head.size, sent.head.etag)
         listed.isMarker = listed.etag.isEmpty
-        try logDeletion(of: standIn(for: listed, isReplica: true), isFromPeer: true, in: tables)
+        try logDeletion(
+            of: placeholderVersion(for: listed, isReplica: true), isFromPeer: true, in: tables)
     }
 
     /// Whether a client has deleted this very version, so that another site may not send it back.
@@ -125,7 +127,7 @@ extension BucketChange {
             // A destination that was added later may be an earlier one under a new name.
             let isDue =
                 known == nil
-                ? rule.takes(.delete) && rule.includesExisting && !deleted.version.isEmpty
+                ? rule.includesKind(.delete) && rule.includesExisting && !deleted.version.isEmpty
                 : rule.followsDeletions && !entry.keepsReplica && (entry.isOwed || scan.isResync)
             if isDue, try find(deleted.key, version: deleted.version) == nil {
                 guard try append(deleted, entry, by: rule, to: queue) else { return false }
@@ -154,7 +156,7 @@ extension BucketChange {
         var record = record(.delete, key: deleted.key)
         (record.version, record.etag, record.size) = (deleted.version, deleted.etag, deleted.size)
         (record.isMarker, record.remoteVersion) = (deleted.isMarker, entry.remoteVersion)
-        (record.rule, record.isUnrequested) = (rule.id, !rule.takes(.delete))
+        (record.rule, record.isUnrequested) = (rule.id, !rule.includesKind(.delete))
         record.holdLiftedMs = entry.holdLiftedMs
         return try range.queues.append(record, to: queue) != nil
     }
@@ -167,7 +169,7 @@ extension BucketChange {
             let row = try range.queues.tables.record(of: -queue.number, sequence: state.sequence)
         else { return }
         try range.queues.removeFailed(row, from: queue)
-        range.queues.announce(queue)
+        range.queues.raiseRevision(queue)
     }
 
     /// Handles a deletion that drops out of the table before it was sent. It counts as a gap: at
@@ -203,7 +205,7 @@ extension ChangeQueues {
     func noteSkipped(in queue: ConsumerQueue) {
         guard !queue.state.progress.hasSkipped_p else { return }
         queue.state.progress.hasSkipped_p = true
-        announce(queue)
+        raiseRevision(queue)
     }
 
     /// Makes sure that a scan sends the deletion. A scan in progress is enough, because it has yet
@@ -216,6 +218,6 @@ extension ChangeQueues {
             }
         }
         queue.state.progress.scan.isOverflow = true
-        announce(queue)
+        raiseRevision(queue)
     }
 }

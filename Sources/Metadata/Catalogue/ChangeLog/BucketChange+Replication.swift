@@ -23,7 +23,7 @@ extension BucketChange {
     /// Whether a destination still lacks the version, so that lifecycle rules must keep it.
     func awaitsReplication(_ version: StoredVersion) throws(SQLiteError) -> Bool {
         for queue in try consumers where queue.isReplication {
-            if let state = version.state.replication[queue.spec.id], state.isUnderway {
+            if let state = version.state.replication[queue.spec.id], state.isOutstanding {
                 return true
             }
             let progress = queue.state.progress
@@ -94,7 +94,7 @@ extension BucketChange {
         scan.examined += UInt64(count)
         queue.state.progress.scan = scan
         range.writer.consumers.markChanged(queue)
-        if count > 0 { range.queues.announce(queue) }
+        if count > 0 { range.queues.raiseRevision(queue) }
         return count
     }
 
@@ -111,7 +111,7 @@ extension BucketChange {
         _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
     ) throws(SQLiteError) -> Bool {
         guard try isDue(version, for: queue, isResync: isResync) else {
-            try leaveOut(version, for: queue, isResync: isResync)
+            try skipUnselected(version, for: queue, isResync: isResync)
             return true
         }
         var record = record(version.creation, of: version)
@@ -150,7 +150,7 @@ extension BucketChange {
 
     /// Marks a version that no current rule selects as skipped, so that it waits for a rule that
     /// does.
-    private func leaveOut(
+    private func skipUnselected(
         _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
     ) throws(SQLiteError) {
         guard replicationTables != nil, var state = version.state.replication[queue.spec.id],
@@ -174,7 +174,7 @@ extension StoredVersion {
 }
 
 extension ProtoDestinationState {
-    fileprivate var isUnderway: Bool { status != .completed && status != .skipped }
+    fileprivate var isOutstanding: Bool { status != .completed && status != .skipped }
 }
 
 extension ChangeQueues {
@@ -185,14 +185,14 @@ extension ChangeQueues {
         } else {
             queue.state.progress.scan.startedMs = range.time
         }
-        announce(queue)
+        raiseRevision(queue)
     }
 
     func scanAfterOverflow(_ queue: ConsumerQueue, at key: Data) {
         let (hasScan, scan) = (queue.state.progress.hasScan, queue.state.progress.scan)
         let isAhead = !scan.isPastVersions && scan.key.lexicographicallyPrecedes(key)
         let isCovered = hasScan && (scan.repeats || isAhead)
-        if !isCovered { requestScan(of: queue) } else if !scan.isOverflow { announce(queue) }
+        if !isCovered { requestScan(of: queue) } else if !scan.isOverflow { raiseRevision(queue) }
         queue.state.progress.scan.isOverflow = true
     }
 
@@ -204,6 +204,6 @@ extension ChangeQueues {
             queue.state.progress.scan.startedMs = scan.startedMs
             queue.state.progress.scan.isOverflow = scan.isOverflow
         }
-        announce(queue)
+        raiseRevision(queue)
     }
 }

@@ -24,7 +24,7 @@ struct ChangeQueues {
     }
 
     /// Raises the revision, so that gateways learn of the change.
-    func announce(_ queue: ConsumerQueue) {
+    func raiseRevision(_ queue: ConsumerQueue) {
         queue.revision = writer.registers.next(.changeRevision)
         writer.consumers.markChanged(queue)
     }
@@ -47,7 +47,7 @@ struct ChangeQueues {
         queue.state.backlog += 1
         queue.state.objectBytes &+= row.objectBytes
         charge(row.bytes, to: queue)
-        announce(queue)
+        raiseRevision(queue)
         return row.record.sequence
     }
 
@@ -88,7 +88,7 @@ struct ChangeQueues {
 
     /// Changes that this consumer will never get.
     func countGap(of queue: ConsumerQueue, changes: UInt64 = 1) {
-        if queue.state.progress.gap == 0 { announce(queue) }
+        if queue.state.progress.gap == 0 { raiseRevision(queue) }
         queue.state.progress.gap &+= changes
         queue.state.progress.dropped &+= changes
         queue.state.progress.droppedMs = range.time

@@ -5,7 +5,7 @@ import Messages
 
 extension ProtoConsumerSpec {
     func notificationRule(for kind: ProtoChangeKind, key: Data) -> ProtoChangeRule? {
-        rules.first { $0.takes(kind) && $0.covers(key) }
+        rules.first { $0.includesKind(kind) && $0.covers(key) }
     }
 }
 
@@ -65,7 +65,7 @@ extension ProtoReplicationScan {
 
 extension ProtoChangeRule {
     /// A rule for both directions that replicates no deletions still reports them.
-    var followsDeletions: Bool { takes(.delete) || includesReplicaEdits }
+    var followsDeletions: Bool { includesKind(.delete) || includesReplicaEdits }
 
     /// Its prefix and tags, serialized.
     var filter: [UInt8] {

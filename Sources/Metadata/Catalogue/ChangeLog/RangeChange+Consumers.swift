@@ -26,7 +26,7 @@ extension RangeChange {
             let kept = old.first { $0.spec.id == spec.id }
             let queue = if let kept { kept } else { try add(spec, to: command.bucket) }
             try queues.tables.write(spec, queue: queue.number)
-            queues.announce(queue)
+            queues.raiseRevision(queue)
             let selectsMore =
                 !spec.existingRules.isEmpty && spec.existingRules != kept?.spec.existingRules
             // Versions may still be pending from an earlier configuration.
@@ -36,7 +36,7 @@ extension RangeChange {
             new.append((queue, spec))
         }
         if command.kind == .replication {
-            try noteRules(from: old.map(\.spec), to: new, in: change)
+            try recordReplicationChange(from: old.map(\.spec), to: new, in: change)
         }
         try reloadConsumers(of: command.bucket)
         if command.kind == .replication { try updateResyncing(of: command.bucket) }
@@ -82,7 +82,7 @@ extension RangeChange {
                 return RangeResult(.invalidCommand, "another consumer has this id")
             }
             queue.state.progress.expiresMs = expiry
-            queues.announce(queue)
+            queues.raiseRevision(queue)
             return .done
         }
         guard try queues.tables.buckets(using: "").count < ChangeLogLimits.watchesPerRangeMax else {
@@ -102,7 +102,7 @@ extension RangeChange {
                 var spec = queue.spec
                 spec.queueBytesMax = command.bytes
                 try queues.tables.write(spec, queue: queue.number)
-                queues.announce(queue)
+                queues.raiseRevision(queue)
             }
         }
         try writer.consumers.reload(from: connection)
@@ -119,7 +119,7 @@ extension RangeChange {
         for queue in try queues.all(of: bucket) {
             queue.state.progress.isClosed = true
             queue.state.progress.clearScan()
-            queues.announce(queue)
+            queues.raiseRevision(queue)
             if queue.isFinished { try remove(queue) }
         }
         try writer.consumers.reload(from: connection)
@@ -200,7 +200,7 @@ extension RangeChange {
             VALUES (?1, ?2, ?3, 0, 0, x'')
             """
         ).bind(1, queue.number).bind(2, RangeSchema.column(bucket)).bind(3, spec.target).run()
-        queues.announce(queue)
+        queues.raiseRevision(queue)
         return queue
     }
 

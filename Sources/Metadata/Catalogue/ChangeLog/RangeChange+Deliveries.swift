@@ -15,9 +15,9 @@ extension RangeChange {
                 row.record.nonce == ack.nonce
             else { continue }
             try queues.remove(row, from: queue)
-            if ack.failure.isEmpty { delivered += 1 } else { queues.announce(queue) }
+            if ack.failure.isEmpty { delivered += 1 } else { queues.raiseRevision(queue) }
             if queue.isReplication, row.record.kind != .delete {
-                try change.settle(row.record, of: queue, by: ack)
+                try change.applyAck(row.record, of: queue, by: ack)
             } else if !ack.failure.isEmpty, try !queues.keepFailed(row.record.with(ack), of: queue)
             {
                 queues.countGap(of: queue)
@@ -59,7 +59,7 @@ extension RangeChange {
             }
             return try bind(command, to: queue, in: change)
         }
-        queues.announce(queue)
+        queues.raiseRevision(queue)
         try removeIfFinished(queue)
         return .done
     }
@@ -67,7 +67,7 @@ extension RangeChange {
 
 extension BucketChange {
     /// Only a version's newest record decides its status.
-    fileprivate func settle(
+    fileprivate func applyAck(
         _ record: ProtoChangeRecord, of queue: ConsumerQueue, by ack: ProtoChangeAck
     ) throws(SQLiteError) {
         guard let version = try find(record.key, version: record.version),
@@ -110,7 +110,7 @@ extension BucketChange {
                     continue
                 }
                 if record.isUnrequested, !rule.followsDeletions { continue }
-                if rule.takes(.delete) { record.isUnrequested = false }
+                if rule.includesKind(.delete) { record.isUnrequested = false }
             }
             if queue.isReplication, record.kind != .delete {
                 version = try find(record.key, version: record.version)

@@ -10,7 +10,7 @@ extension RangeChange {
     /// - Parameters:
     ///   - old: The specs before the change.
     ///   - new: Each queue with its spec after the change.
-    func noteRules(
+    func recordReplicationChange(
         from old: [ProtoConsumerSpec], to new: [(ConsumerQueue, ProtoConsumerSpec)],
         in change: BucketChange
     ) throws(SQLiteError) {
@@ -70,7 +70,7 @@ extension RangeChange {
             }
         }
         queue.state.progress.binding = binding
-        queues.announce(queue)
+        queues.raiseRevision(queue)
         return .done
     }
 

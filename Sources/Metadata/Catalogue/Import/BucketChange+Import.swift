@@ -53,11 +53,13 @@ extension BucketChange {
         else { return }
         var listed = target.uncopied
         listed.key = target.key
-        try logRemoval(.delete, of: standIn(for: listed))
+        try logRemoval(.delete, of: placeholderVersion(for: listed))
     }
 
     /// Describes a version that has no row here, for the log of its deletion.
-    func standIn(for listed: ProtoListedVersion, isReplica: Bool = false) -> StoredVersion {
+    func placeholderVersion(for listed: ProtoListedVersion, isReplica: Bool = false)
+        -> StoredVersion
+    {
         var head = ProtoObjectHead()
         (head.version, head.etag) = (listed.version, listed.etag)
         return StoredVersion(

@@ -23,7 +23,9 @@ extension RangeChange {
             return RangeResult(.invalidBucketState, "the bucket has a replication configuration")
         }
         try imports.create()
-        let (past, needsAdoption) = (usage.settings.pastMigration, !usage.settings.knowsChanges)
+        let (past, needsAdoption) = (
+            usage.settings.pastMigration, !usage.settings.hasCompleteChangeRecord
+        )
         usage.settings.clearPastMigration()
         if resumes, needsAdoption {
             usage.settings.pastMigration.needsAdoption = true
