@@ -176,13 +176,13 @@ package struct ChunkPuller: Sendable {
             var pull = FragmentPull(chunk, from: sources, kind, isMove: isMove, puller: self)
             return await pull?.run(isKnownGood: isKnownGood) ?? FragmentPull.staleMap
         }
-        await slots.take(kind)
-        defer { slots.give(kind) }
+        await slots.acquire(kind)
+        defer { slots.release(kind) }
         // Cancelled while waiting for the slot. The caller ignores the outcome.
         if Task.isCancelled { return .failed }
         var replaces = false
         let isTrusted = isKnownGood || Mutation.isOn(.repairTrustsHeader)
-        switch await local(chunk, kind, verifying: !isTrusted) {
+        switch await checkLocalCopy(chunk, kind, verifying: !isTrusted) {
         case .good: return .present
         case .deleted: return .settled
         case .bad: replaces = true
@@ -190,7 +190,7 @@ package struct ChunkPuller: Sendable {
         case .cancelled: return .failed
         case .refused(let status, let detail): return .refused(status, detail)
         }
-        var unasked: NodeID?
+        var unreachableSource: NodeID?
         for (index, source) in sources.enumerated() {
             let untried = Redundancy(of: chunk, available: sources.count - index)
             let transfer = ChunkTransfer(
@@ -199,23 +199,23 @@ package struct ChunkPuller: Sendable {
             switch await transfer.run(from: source) {
             case .settled, .present: return .settled
             case .failed, .partial: continue
-            case .unreachable(let node): unasked = node
+            case .unreachable(let node): unreachableSource = node
             case .refused(let status, let detail): return .refused(status, detail)
             }
         }
-        return unasked.map { .unreachable($0) } ?? .failed
+        return unreachableSource.map { .unreachable($0) } ?? .failed
     }
 
     /// The state of this node's own copy of a chunk.
-    enum Local {
+    enum LocalCopy {
         case good(slot: Int?)
         case bad, absent, deleted, cancelled
         case refused(ProtoChunkStatus, String)
     }
 
-    func local(
+    func checkLocalCopy(
         _ chunk: ChunkID, _ kind: RepairPacer.Class, verifying: Bool
-    ) async -> Local {
+    ) async -> LocalCopy {
         do {
             let reader = try await store.openForRepair(chunk)
             if verifying { try await verify(reader, kind) }

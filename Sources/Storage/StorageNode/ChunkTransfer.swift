@@ -66,7 +66,7 @@ struct ChunkTransfer: Sendable {
             logger.debug(
                 "a chunk could not be copied",
                 metadata: ["chunk": "\(chunk)", "from": "\(source)", "error": "\(error)"])
-            return Self.isOfTheCopy(error) ? .failed : .unreachable(source)
+            return Self.isSourceCorrupt(error) ? .failed : .unreachable(source)
         }
     }
 
@@ -83,7 +83,7 @@ struct ChunkTransfer: Sendable {
 
     /// Whether the source failed mid-stream because its copy is corrupt, so that a retry would fail
     /// too. ``ChunkSender`` reports that as `internalError`.
-    static func isOfTheCopy(_ error: any Error) -> Bool {
+    static func isSourceCorrupt(_ error: any Error) -> Bool {
         if case WireError.remote(let failure) = error { return failure.code == .internalError }
         return false
     }

@@ -17,7 +17,7 @@ package final class CopySlots: Sendable {
     private let lastCopy: Mutex<Pool>
 
     /// Kept here because, like the slots, it is shared by all of a node's pullers.
-    let handOvers = HandOvers()
+    let fragmentExchanges = FragmentExchanges()
 
     /// - Parameter divisor: Lowers the limits, for a process with many disks.
     package init(divisor: Int = 1) {
@@ -37,7 +37,7 @@ package final class CopySlots: Sendable {
     /// slots that they need could deadlock.
     ///
     /// - Parameter count: One for each source that is read concurrently; capped at the pool's size.
-    func take(_ kind: RepairPacer.Class = .other, count: Int = 1) async {
+    func acquire(_ kind: RepairPacer.Class = .other, count: Int = 1) async {
         await withCheckedContinuation { continuation in
             let isFree = with(kind) { pool in
                 let count = min(count, pool.count)
@@ -52,7 +52,7 @@ package final class CopySlots: Sendable {
         }
     }
 
-    func give(_ kind: RepairPacer.Class = .other, count: Int = 1) {
+    func release(_ kind: RepairPacer.Class = .other, count: Int = 1) {
         let admitted = with(kind) { pool in
             pool.taken -= min(count, pool.count)
             var admitted: [CheckedContinuation<Void, Never>] = []
@@ -70,7 +70,7 @@ package final class CopySlots: Sendable {
 /// own. It first makes the other slot's owner pull, which may cause further pulls. A second pull of
 /// such a chunk here fails at once, so the chain visits no node twice, and no node relies on a
 /// fragment that is about to be overwritten.
-final class HandOvers: Sendable {
+final class FragmentExchanges: Sendable {
     private let chunks = Mutex<Set<ChunkID>>([])
 
     func contains(_ chunk: ChunkID) -> Bool { chunks.withLock { $0.contains(chunk) } }

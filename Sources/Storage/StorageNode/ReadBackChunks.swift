@@ -23,7 +23,7 @@ final class ReadBackChunks: Sendable {
 
     func insert(_ chunk: ChunkID) {
         state.withLock { state in
-            turn(&state)
+            rotateIfDue(&state)
             state.young.insert(chunk)
         }
     }
@@ -39,12 +39,12 @@ final class ReadBackChunks: Sendable {
     ///   ``StorageNodeLimits/readBackMilliseconds``.
     func contains(_ chunk: ChunkID) -> Bool {
         state.withLock { state in
-            turn(&state)
+            rotateIfDue(&state)
             return state.young.contains(chunk) || state.old.contains(chunk)
         }
     }
 
-    private func turn(_ state: inout State) {
+    private func rotateIfDue(_ state: inout State) {
         let now = clocks.monotonic
         let age = now.milliseconds - state.since.milliseconds
         let isOld = age >= StorageNodeLimits.readBackMilliseconds

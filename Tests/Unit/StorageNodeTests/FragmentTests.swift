@@ -200,10 +200,10 @@ import Wire
         await withTaskGroup(of: Void.self) { group in
             for count in 1...2 * CopyLimits.copiesAtOnce {
                 group.addTask {
-                    await slots.take(count: count)
+                    await slots.acquire(count: count)
                     await Task.yield()
                     #expect(slots.takenCount <= CopyLimits.copiesAtOnce)
-                    slots.give(count: count)
+                    slots.release(count: count)
                 }
             }
         }

@@ -140,10 +140,10 @@ import Wire
                 partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
             _ = try await store.write(chunk, owner: [], payload: [1, 2, 3])
             let puller = try puller(store)
-            for _ in 0..<CopyLimits.copiesAtOnce { await puller.slots.take() }
+            for _ in 0..<CopyLimits.copiesAtOnce { await puller.slots.acquire() }
             let copies = Task { await puller.copyAll([chunk: []]) }
             copies.cancel()
-            for _ in 0..<CopyLimits.copiesAtOnce { puller.slots.give() }
+            for _ in 0..<CopyLimits.copiesAtOnce { puller.slots.release() }
             #expect(await copies.value == [chunk: .failed])
             let repair = Task {
                 withUnsafeCurrentTask { $0?.cancel() }

@@ -74,8 +74,8 @@ import Testing
 
     @Test func `last copies have slots when all others are taken`() async {
         let slots = CopySlots()
-        for _ in 0..<CopyLimits.copiesAtOnce { await slots.take() }
-        await slots.take(.lastCopy)
+        for _ in 0..<CopyLimits.copiesAtOnce { await slots.acquire() }
+        await slots.acquire(.lastCopy)
         #expect(slots.takenCount == CopyLimits.copiesAtOnce + 1)
     }
 

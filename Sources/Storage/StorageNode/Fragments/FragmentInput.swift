@@ -96,7 +96,7 @@ extension FragmentInput.Failure {
             self.init(node, ChunkStatus(error).status)
         } else {
             self.init(
-                node: node, holding: ChunkTransfer.isOfTheCopy(error) ? .corrupt : .unreachable)
+                node: node, holding: ChunkTransfer.isSourceCorrupt(error) ? .corrupt : .unreachable)
         }
     }
 }

@@ -53,11 +53,12 @@ struct FragmentPull: Sendable {
 
     /// - Parameter isKnownGood: Accepts a local fragment by its header, without reading its blocks.
     mutating func run(isKnownGood: Bool) async -> Outcome {
-        if puller.slots.handOvers.contains(chunk) { return .unreachable(me) }
-        await puller.slots.take(kind)
+        if puller.slots.fragmentExchanges.contains(chunk) { return .unreachable(me) }
+        await puller.slots.acquire(kind)
         let local =
-            Task.isCancelled ? .cancelled : await puller.local(chunk, kind, verifying: !isKnownGood)
-        puller.slots.give(kind)
+            Task.isCancelled
+            ? .cancelled : await puller.checkLocalCopy(chunk, kind, verifying: !isKnownGood)
+        puller.slots.release(kind)
         let outcome: Outcome
         switch local {
         case .deleted: return .settled
@@ -143,8 +144,8 @@ struct FragmentPull: Sendable {
     private mutating func transfer(
         _ slot: Int, from chosen: [FragmentSurvey.Source], replacing: Bool
     ) async -> Outcome? {
-        await puller.slots.take(kind, count: chosen.count)
-        defer { puller.slots.give(kind, count: chosen.count) }
+        await puller.slots.acquire(kind, count: chosen.count)
+        defer { puller.slots.release(kind, count: chosen.count) }
         let transfer = FragmentTransfer(
             puller: puller, chunk: chunk, profile: survey.profile, slot: slot, sources: chosen,
             kind: kind, replacingIn: replacing ? survey.place : nil)
@@ -171,8 +172,8 @@ struct FragmentPull: Sendable {
 
     /// Replaces a good fragment of another slot, once that slot's owner or keeper has read it back.
     private mutating func exchange(_ held: Int) async -> Outcome {
-        guard puller.slots.handOvers.begin(chunk) else { return .unreachable(me) }
-        defer { puller.slots.handOvers.end(chunk) }
+        guard puller.slots.fragmentExchanges.begin(chunk) else { return .unreachable(me) }
+        defer { puller.slots.fragmentExchanges.end(chunk) }
         survey.holdings[me] = .slot(held)
         let confirmed =
             Mutation.isOn(.slotReplacedUnverified)
