@@ -140,7 +140,7 @@ extension ChunkStore {
         let status = try disk.status(name)
         // Read the table after the `stat`: the store updates it before truncating or removing a
         // file.
-        guard let segment = state.withLock({ $0.segments[number] }), !segment.isLeaving else {
+        guard let segment = state.withLock({ $0.segments[number] }), !segment.isBeingRemoved else {
             return nil
         }
         let bytes = segment.isActive ? segment.bytes : segment.next

@@ -18,7 +18,7 @@ extension ChunkStore {
     package func delete(
         _ chunks: [ChunkID], done: @escaping @Sendable (Result<Void, ChunkStoreError>) -> Void
     ) {
-        bury(chunks, as: .deleted, done: done)
+        enqueueRemoval(chunks, as: .deleted, done: done)
     }
 
     package func delete(_ chunks: [ChunkID]) async throws(ChunkStoreError) {
@@ -36,12 +36,12 @@ extension ChunkStore {
     /// - Parameter chunks: At most ``ChunkStoreLimits/deleteCountMax``.
     package func drop(_ chunks: [ChunkID]) async throws(ChunkStoreError) {
         let result = await withCheckedContinuation { continuation in
-            bury(chunks, as: .dropped) { continuation.resume(returning: $0) }
+            enqueueRemoval(chunks, as: .dropped) { continuation.resume(returning: $0) }
         }
         try result.get()
     }
 
-    private func bury(
+    private func enqueueRemoval(
         _ chunks: [ChunkID], as kind: TombstoneRecord.Kind,
         done: @escaping @Sendable (Result<Void, ChunkStoreError>) -> Void
     ) {
@@ -71,17 +71,17 @@ extension ChunkStore {
                 count += next.chunks.count
                 group = group.dropFirst()
             }
-            let result = Result { () throws(ChunkStoreError) in try bury(part) }
+            let result = Result { () throws(ChunkStoreError) in try writeTombstones(part) }
             offerMaintenance { $0.reclaim() }
             for pending in part { pending.done(result) }
             let isFarBehind = state.withLock {
-                $0.buried.count >= ChunkStoreLimits.buriedMax
+                $0.extentsToFree.count >= ChunkStoreLimits.buriedMax
             }
             if isFarBehind { reclaim() }
         }
     }
 
-    private func bury(_ part: [PendingDelete]) throws(ChunkStoreError) {
+    private func writeTombstones(_ part: [PendingDelete]) throws(ChunkStoreError) {
         // If a chunk is both deleted and dropped, the delete wins.
         var kinds: [ChunkID: TombstoneRecord.Kind] = [:]
         for pending in part {
@@ -127,7 +127,7 @@ extension ChunkStore {
                 let found = record.place?.extent
                 // A concurrent write may have moved the chunk since the lookup.
                 let extent = state.recent[chunk]?.location?.extent ?? found
-                if let found { state.buried.append(found) }
+                if let found { state.extentsToFree.append(found) }
                 switch record.kind {
                 case .deleted:
                     state.recent.put(chunk, .deleted(record.milliseconds), now: now)

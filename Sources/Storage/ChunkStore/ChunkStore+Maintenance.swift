@@ -172,7 +172,7 @@ extension ChunkStore {
     private func readTombstones(inFile number: UInt32) -> [ChunkID]? {
         let log = tombstoneLog.withLock { $0 }
         let records = try? log.records(inFile: number)
-        tombstoneLog.withLock { $0.note(records?.newest, ofFile: number) }
+        tombstoneLog.withLock { $0.setNewestTime(records?.newest, ofFile: number) }
         if records == nil { count { $0.expiryFailures += 1 } }
         return records?.deleted
     }

@@ -9,7 +9,7 @@ struct StaleCopy: Hashable, Sendable {
 }
 
 /// Tracks punched holes until they are on stable storage.
-struct Holes: Sendable {
+struct PunchedHoles: Sendable {
     /// Segments with holes that have not been synced.
     var unsynced: Set<UInt32> = []
     var unsyncedCount = 0
@@ -68,9 +68,9 @@ extension ChunkStore {
             try log.append(records)
             let end = log.end
             state.withLock { state in
-                let named = state.stale.prefix(records.count)
-                for copy in named { state.segments.removeStale(copy.extent) }
-                state.buried += named.map(\.extent)
+                let recorded = state.stale.prefix(records.count)
+                for copy in recorded { state.segments.removeStale(copy.extent) }
+                state.extentsToFree += recorded.map(\.extent)
                 state.stale.removeFirst(records.count)
                 state.tombstones = end
                 state.counters.tombstoneSyncs += 1
@@ -92,12 +92,12 @@ extension ChunkStore {
         return TombstoneRecord.Place(extent: extent, identity: segment.identity)
     }
 
-    private func punch(_ holes: inout Holes) {
-        let (buried, end) = state.withLock { state in
-            defer { state.buried = [] }
-            return (state.buried, state.tombstones)
+    private func punch(_ holes: inout PunchedHoles) {
+        let (extents, end) = state.withLock { state in
+            defer { state.extentsToFree = [] }
+            return (state.extentsToFree, state.tombstones)
         }
-        for (number, dead) in Dictionary(grouping: buried, by: \.segment)
+        for (number, dead) in Dictionary(grouping: extents, by: \.segment)
             .sorted(by: { $0.key < $1.key })
         {
             if removeIfDead(number) {
@@ -148,7 +148,7 @@ extension ChunkStore {
     ///
     /// - Returns: Whether the segment is gone.
     func removeIfDead(_ number: UInt32) -> Bool {
-        guard state.withLock({ $0.segments.leaveIfDead(number) }) else {
+        guard state.withLock({ $0.segments.beginRemovalIfDead(number) }) else {
             return state.withLock { $0.segments[number] == nil }
         }
         files.remove(number)

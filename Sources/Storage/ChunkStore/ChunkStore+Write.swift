@@ -355,7 +355,7 @@ extension ChunkStore {
             state.segments.end(extent, holding: nil)
             switch remains {
             case .nothing: break
-            case .payload: state.buried.append(extent)
+            case .payload: state.extentsToFree.append(extent)
             case .header: Self.addStale(chunk, extent, in: &state)
             }
         }

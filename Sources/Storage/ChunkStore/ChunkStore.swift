@@ -41,7 +41,7 @@ package final class ChunkStore: Sendable {
         /// Replaced or half-written copies that still need a drop record in the tombstone log.
         var stale: [StaleCopy]
         /// Dead extents that are waiting for their holes to be punched.
-        var buried: [Extent] = []
+        var extentsToFree: [Extent] = []
         var isFlushing = false
         /// The index is being copied, and must not change.
         var isIndexFrozen = false
@@ -95,7 +95,7 @@ package final class ChunkStore: Sendable {
     let tombstoneLog: Mutex<TombstoneLog>
     /// Held while holes are punched and synced, and while a segment is sealed or removed. Lock
     /// order: take it before ``tombstoneLog``, never after.
-    let holes: Mutex<Holes>
+    let holes: Mutex<PunchedHoles>
     let committers: [SegmentKind: CommitQueue<PendingCommit>]
     let deletes: CommitQueue<PendingDelete>
     private let readThreads: [DiskThread]
@@ -118,7 +118,7 @@ package final class ChunkStore: Sendable {
         files = recovered.files
         damageRecord = recovered.damage
         tombstoneLog = Mutex(recovered.log)
-        holes = Mutex(Holes(punched: recovered.position))
+        holes = Mutex(PunchedHoles(punched: recovered.position))
         state = Mutex(
             State(
                 segments: recovered.segments, tombstones: recovered.log.end,
@@ -330,14 +330,14 @@ package final class ChunkStore: Sendable {
         try requireIntactFiles()
         let limit = min(max(limit, 1), ChunkStoreLimits.listCountMax)
         let recent = state.withLock { $0.recent.entries(in: partition, after: after) }
-        let goneCount = recent.values.count { $0.location == nil }
+        let removedCount = recent.values.count { $0.location == nil }
         let stored: [ChunkID]
         do {
-            stored = try index.stored(in: partition, after: after, limit: limit + goneCount + 1)
+            stored = try index.stored(in: partition, after: after, limit: limit + removedCount + 1)
         } catch {
             throw indexFailed(error)
         }
-        let isMore = stored.count > limit + goneCount
+        let isMore = stored.count > limit + removedCount
         var chunks = Set(stored)
         for (chunk, entry) in recent {
             if entry.location == nil {

@@ -126,12 +126,12 @@ extension Recovery {
         switch (record.kind, record.place) {
         case (.deleted, _):
             batch[chunk] = .deleted(record.milliseconds)
-            if let location, location.extent != named { bury(chunk, location.extent) }
+            if let location, location.extent != named { queueForFreeing(chunk, location.extent) }
         case (.dropped, nil):
             // A version 1 drop has no extent, and applies to the copy that the index lists.
             if let location {
                 batch[chunk] = .dropped
-                bury(chunk, location.extent)
+                queueForFreeing(chunk, location.extent)
             }
         case (.dropped, let place?):
             let number = place.extent.segment
@@ -142,7 +142,7 @@ extension Recovery {
             if let named { dropped[number, default: []].insert(Self.page(named.offset)) }
         }
         // In a rebuild, the scan of the segments finds whatever is left of these extents.
-        if let named, !isRebuild { bury(chunk, named) }
+        if let named, !isRebuild { queueForFreeing(chunk, named) }
         try flushIfDue()
     }
 
@@ -151,7 +151,7 @@ extension Recovery {
     }
 
     /// Queues an extent for `flushRows` to free.
-    private mutating func bury(_ chunk: ChunkID, _ extent: Extent) {
+    private mutating func queueForFreeing(_ chunk: ChunkID, _ extent: Extent) {
         guard found[extent.segment] != nil else { return }
         dead.append(StaleCopy(chunk: chunk, extent: extent))
     }
@@ -222,7 +222,7 @@ extension Recovery {
         let location = ChunkLocation(of: header, in: number)
         unsynced.insert(number)
         if dropped[number]?.contains(Self.page(header.offset)) ?? false {
-            bury(chunk, location.extent)
+            queueForFreeing(chunk, location.extent)
         } else if !found.isReadable {
             // Keep the extent: a later read may succeed, and it may be the last copy.
             counters.lostChunks += 1
@@ -239,7 +239,7 @@ extension Recovery {
 
     private mutating func takeWhole(_ chunk: ChunkID, at location: ChunkLocation) throws {
         switch try entry(of: chunk) {
-        case .deleted: bury(chunk, location.extent)
+        case .deleted: queueForFreeing(chunk, location.extent)
         case nil, .dropped: batch[chunk] = .stored(location)
         case .stored(let former) where former == location: break
         case .stored(let former):
@@ -247,7 +247,7 @@ extension Recovery {
             // later extent wins.
             let isLater =
                 (former.segment, former.offset) < (location.segment, location.offset)
-            bury(chunk, isLater ? former.extent : location.extent)
+            queueForFreeing(chunk, isLater ? former.extent : location.extent)
             if isLater { batch[chunk] = .stored(location) }
         }
     }
@@ -269,7 +269,7 @@ extension Recovery {
         }
         // Free only the header page: the other pages may since have been allocated to another
         // chunk.
-        bury(
+        queueForFreeing(
             chunk,
             Extent(
                 segment: location.segment, offset: location.offset,
@@ -353,7 +353,7 @@ extension Recovery {
                 !segment.isSealed && found.header.kind != nil && size >= found.header.bytes
                 && !found.isDamaged && !found.hasBadHeader
             if isOpen { segments.activate(number) } else { segments.retire(number) }
-            if !isOpen, segments.leaveIfDead(number) {
+            if !isOpen, segments.beginRemovalIfDead(number) {
                 files.remove(number)
                 try disk.remove(SegmentHeader.fileName(number))
                 segments.removed(number)

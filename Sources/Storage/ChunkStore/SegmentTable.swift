@@ -27,7 +27,7 @@ struct SegmentTable: Sendable {
         /// The number of dead extents that still need a drop record in the tombstone log.
         var staleCount = 0
         /// Its file is being removed.
-        var isLeaving = false
+        var isBeingRemoved = false
         /// The chunk that was written furthest into the file, used to detect truncation; `nil` if
         /// that chunk was removed.
         var tail: ChunkLocation?
@@ -206,11 +206,11 @@ struct SegmentTable: Sendable {
     ///
     /// - Returns: `true`, at most once, if the caller must remove the file and call
     ///   ``removed(_:)``.
-    mutating func leaveIfDead(_ number: UInt32) -> Bool {
-        guard let segment = segments[number], segment.isDead, !segment.isLeaving else {
+    mutating func beginRemovalIfDead(_ number: UInt32) -> Bool {
+        guard let segment = segments[number], segment.isDead, !segment.isBeingRemoved else {
             return false
         }
-        segments[number]?.isLeaving = true
+        segments[number]?.isBeingRemoved = true
         return true
     }
 

@@ -307,7 +307,7 @@ struct TombstoneLog {
     /// current file.
     ///
     /// - Returns: If `isKnown` is `false`, the file's age is unknown. Read the file, pass the
-    ///   result to ``note(_:ofFile:)``, and call this again.
+    ///   result to ``setNewestTime(_:ofFile:)``, and call this again.
     func expired(
         before cutoff: Int64, _ position: TombstonePosition
     ) -> (number: UInt32, isKnown: Bool)? {
@@ -322,7 +322,7 @@ struct TombstoneLog {
 
     /// - Parameter newest: The time of the file's newest record; `nil` if the file is unreadable,
     ///   in which case it is skipped until the next start.
-    mutating func note(_ newest: Int64?, ofFile number: UInt32) {
+    mutating func setNewestTime(_ newest: Int64?, ofFile number: UInt32) {
         guard let place = files.firstIndex(where: { $0.number == number }) else { return }
         files[place].newest = newest ?? .max
     }
