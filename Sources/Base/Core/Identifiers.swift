@@ -128,7 +128,7 @@ package struct UploadID: Identifier128 {
 /// | partition 12 | profile 4 | creation time 32 | random 80 |
 /// ```
 ///
-/// `born` is the creation time. It lets the sweep safely delete unreferenced chunks (decision 7).
+/// `createdSeconds` is the creation time. It lets the sweep safely delete unreferenced chunks (decision 7).
 package struct ChunkID: Identifier128 {
     package let high: UInt64
     package let low: UInt64
@@ -139,12 +139,12 @@ package struct ChunkID: Identifier128 {
 
     /// - Parameter time: By the clock of the node that starts the write; clamped to 1970...2106.
     package init(
-        partition: PartitionID, born time: WallTime,
+        partition: PartitionID, createdAt time: WallTime,
         using random: inout some RandomNumberGenerator
     ) {
         let bits: UInt64 = random.next()
-        let born = UInt32(clamping: time.milliseconds / 1000)
-        self.high = UInt64(partition.idPrefix) << 48 | UInt64(born) << 16 | bits >> 48
+        let createdSeconds = UInt32(clamping: time.milliseconds / 1000)
+        self.high = UInt64(partition.idPrefix) << 48 | UInt64(createdSeconds) << 16 | bits >> 48
         self.low = random.next()
     }
 
@@ -158,7 +158,7 @@ package struct ChunkID: Identifier128 {
 
     /// Seconds since 1970 when the chunk's first writer generated the id, by that writer's clock.
     /// Within a partition, ids sort by it.
-    package var born: UInt32 { UInt32(truncatingIfNeeded: high >> 16) }
+    package var createdSeconds: UInt32 { UInt32(truncatingIfNeeded: high >> 16) }
 }
 
 /// One bucket: random, so that buckets spread over the ranges; never reused after a delete.

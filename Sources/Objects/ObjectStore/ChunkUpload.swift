@@ -98,7 +98,7 @@ struct ChunkUpload {
             slow: slowNodes.slow(now: now), random: &random)
         let chunk = ChunkID(
             partition: choice.partition,
-            born: writing.chunkClock.creationTime(at: writing.clocks.wall), using: &random)
+            createdAt: writing.chunkClock.creationTime(at: writing.clocks.wall), using: &random)
         let fanOut = ChunkFanOut(
             of: chunk, choice: choice, clocks: writing.clocks, avoided: writing.avoided,
             slowNodes: slowNodes, roundTrips: writing.chunks.roundTripMilliseconds)

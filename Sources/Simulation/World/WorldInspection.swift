@@ -327,7 +327,7 @@ struct WorldInspection {
             let listed = (try? store.list(partition, limit: 1_000).chunks) ?? []
             return count
                 + listed.count {
-                    !wanted.contains($0) && Int64($0.born) > now.milliseconds / 1_000
+                    !wanted.contains($0) && Int64($0.createdSeconds) > now.milliseconds / 1_000
                 }
         }
     }

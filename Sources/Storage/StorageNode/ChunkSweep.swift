@@ -190,7 +190,7 @@ struct ChunkSweep: Sendable {
         let listed = try await store.onReadThread { () throws(ChunkStoreError) in
             try store.list(partition, after: after, limit: StorageNodeLimits.sweepBatch)
         }.get()
-        let old = listed.chunks.prefix { $0.born < fence }
+        let old = listed.chunks.prefix { $0.createdSeconds < fence }
         let isMore = listed.isTruncated && old.count == listed.chunks.count
         return (Array(old), isMore ? old.last : nil)
     }

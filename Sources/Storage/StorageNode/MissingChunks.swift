@@ -178,7 +178,7 @@ struct MissingChunks: Sendable {
                 result.unresponsive.append(other)
                 continue
             }
-            for chunk in chunks where Int64(chunk.born) * 1000 < round.bornBefore {
+            for chunk in chunks where Int64(chunk.createdSeconds) * 1000 < round.bornBefore {
                 holders[chunk, default: []].append(other)
             }
         }

@@ -31,7 +31,9 @@ struct SweepBrake: Equatable, Sendable {
 
     /// Whether an unreferenced chunk counts towards the brake. By releasing the hold, an operator
     /// accepts the loss of the chunks that were written before the release.
-    func counts(_ chunk: ChunkID) -> Bool { Int64(chunk.born) * 1000 >= releasedMilliseconds }
+    func counts(_ chunk: ChunkID) -> Bool {
+        Int64(chunk.createdSeconds) * 1000 >= releasedMilliseconds
+    }
 
     /// The problem to report while the brake is engaged. A later release of the hold or restore of
     /// the catalogue makes the count obsolete, and the result `nil`.

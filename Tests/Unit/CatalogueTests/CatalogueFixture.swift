@@ -54,7 +54,7 @@ struct CommandMaker {
         let partition = PartitionID(rawValue: UInt16(random.next() % 4096))!
         return Data(
             ChunkID(
-                partition: partition, born: WallTime(milliseconds: time), using: &random
+                partition: partition, createdAt: WallTime(milliseconds: time), using: &random
             ).bytes)
     }
 

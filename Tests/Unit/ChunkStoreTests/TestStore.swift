@@ -128,6 +128,6 @@ extension ChunkStore {
 func chunk(_ number: UInt64, partition: UInt16 = 7) -> ChunkID {
     var random = SeededRandom(seed: number)
     return ChunkID(
-        partition: PartitionID(rawValue: partition)!, born: WallTime(milliseconds: 0),
+        partition: PartitionID(rawValue: partition)!, createdAt: WallTime(milliseconds: 0),
         using: &random)
 }

@@ -24,7 +24,7 @@ import Wire
         let rows = (0...hiding).map { number in
             let partition = PartitionID(rawValue: number < hiding ? 0 : 1)!
             let chunk = ChunkID(
-                partition: partition, born: WallTime(milliseconds: 1), using: &random)
+                partition: partition, createdAt: WallTime(milliseconds: 1), using: &random)
             return ProtoGarbageRow.with {
                 $0.row = UInt64(number + 1)
                 $0.chunks = [chunk.data]
@@ -50,7 +50,8 @@ import Wire
     {
         var random = SeededRandom(seed: 1)
         let chunk = ChunkID(
-            partition: PartitionID(rawValue: 1)!, born: WallTime(milliseconds: 1), using: &random)
+            partition: PartitionID(rawValue: 1)!, createdAt: WallTime(milliseconds: 1),
+            using: &random)
         let row = ProtoGarbageRow.with {
             $0.row = 1
             $0.chunks = [chunk.data]

@@ -29,16 +29,16 @@ import Testing
         for partition in PartitionID.all {
             let time = Int64.random(in: 0..<4_294_967_296_000, using: &random)
             let chunk = ChunkID(
-                partition: partition, born: WallTime(milliseconds: time), using: &random)
+                partition: partition, createdAt: WallTime(milliseconds: time), using: &random)
             #expect(chunk.partition == partition)
-            #expect(Int64(chunk.born) == time / 1000)
+            #expect(Int64(chunk.createdSeconds) == time / 1000)
             #expect(chunk.high >> 48 & 15 == 0)
         }
         for (time, born) in [(-5_000, 0), (Int64.max, UInt32.max)] {
             let chunk = ChunkID(
-                partition: PartitionID(rawValue: 4095)!, born: WallTime(milliseconds: time),
+                partition: PartitionID(rawValue: 4095)!, createdAt: WallTime(milliseconds: time),
                 using: &random)
-            #expect(chunk.born == born)
+            #expect(chunk.createdSeconds == born)
             #expect(chunk.partition.rawValue == 4095)
         }
         #expect(PartitionID(number: 4096, profile: nil) == nil)

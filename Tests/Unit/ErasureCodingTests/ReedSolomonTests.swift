@@ -115,7 +115,7 @@ import Testing
         var random = SeededRandom(seed: 1)
         let partition = try #require(PartitionID(number: 0x3AB, profile: ErasureProfile("3+2")))
         let chunk = ChunkID(
-            partition: partition, born: WallTime(milliseconds: 7000), using: &random)
+            partition: partition, createdAt: WallTime(milliseconds: 7000), using: &random)
         #expect(chunk.hex.hasPrefix("3ab200000007") && partition.rawValue == 0x23AB)
         #expect(chunk.partition == partition && chunk.profile == ErasureProfile("3+2"))
         #expect(PartitionID(rawValue: 0x2400) == nil && PartitionID(rawValue: 0xF000) == nil)

@@ -24,7 +24,7 @@ import Wire
             var random = SystemRandomNumberGenerator()
             let partition = PartitionID(rawValue: 3)!
             let chunk = ChunkID(
-                partition: partition, born: WallTime(milliseconds: 0), using: &random)
+                partition: partition, createdAt: WallTime(milliseconds: 0), using: &random)
             let deadline = MonotonicTime(
                 milliseconds: SystemClocks().monotonic.milliseconds + seconds * 1000)
             let request = ChunkWriteRequest(

@@ -18,7 +18,7 @@ struct PartitionMapTests {
         var random = SeededRandom(seed: 1)
         for partition in PartitionID.all {
             let chunk = ChunkID(
-                partition: partition, born: WallTime(milliseconds: .max), using: &random)
+                partition: partition, createdAt: WallTime(milliseconds: .max), using: &random)
             #expect(map.place(of: chunk) == place(partition))
         }
     }

@@ -23,7 +23,7 @@ import Testing
 
         let partition = try #require(PartitionID(rawValue: 7))
         let born = WallTime(milliseconds: 1_700_000_000_000)
-        let chunk = ChunkID(partition: partition, born: born, using: &world.time.random)
+        let chunk = ChunkID(partition: partition, createdAt: born, using: &world.time.random)
         let maps = world.nodes.compactMap { $0.process?.follower?.state }
         let map = try #require(maps.first)
         let holders = map[partition].nodes.compactMap { id in

@@ -39,7 +39,9 @@ import Testing
             if !chunks.isEmpty { onQuestion.withLock { $0 }() }
             let found = ranges.withLock { $0[range] } ?? Range()
             if found.isAway && !chunks.isEmpty { throw Away() }
-            let unnamed = chunks.filter { $0.born < found.fence && !found.named.contains($0) }
+            let unnamed = chunks.filter {
+                $0.createdSeconds < found.fence && !found.named.contains($0)
+            }
             return (unnamed, found.fence)
         }
     }
@@ -110,7 +112,7 @@ import Testing
         let chunks = (0..<count).map { number in
             let partition = PartitionID(rawValue: UInt16(number * 37 % PartitionID.count))!
             let time = WallTime(milliseconds: Int64(born) * 1000)
-            return ChunkID(partition: partition, born: time, using: &random)
+            return ChunkID(partition: partition, createdAt: time, using: &random)
         }
         try await withThrowingTaskGroup(of: Void.self) { group in
             for chunk in chunks {

@@ -148,7 +148,7 @@ final class CodedCluster {
         let layout = try #require(
             partition.profile.flatMap { StripeLayout($0, chunkBytes: content.readableBytes) })
         // The low half chooses the sources: zero takes the lowest slots first.
-        let id = ChunkID(partition: partition, born: WallTime(milliseconds: 0), using: &random)
+        let id = ChunkID(partition: partition, createdAt: WallTime(milliseconds: 0), using: &random)
         let chunk = Chunk(
             id: ChunkID(high: id.high, low: 0), bytes: layout.chunkBytes,
             fragments: StripeEncoder.fragments(of: content, layout))

@@ -71,9 +71,9 @@ import Wire
         try await withStore { store, folder in
             var random = SeededRandom(seed: 1)
             let good = ChunkID(
-                partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
+                partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             let bad = ChunkID(
-                partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
+                partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             let payload = (0..<500).map { _ in UInt8(truncatingIfNeeded: random.next()) }
             _ = try await store.write(good, owner: [], payload: [1, 2, 3])
             _ = try await store.write(bad, owner: [], payload: payload)
@@ -89,7 +89,7 @@ import Wire
         try await withStore { store, folder in
             var random = SeededRandom(seed: 4)
             let chunk = ChunkID(
-                partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
+                partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             let payload = (0..<500).map { _ in UInt8(truncatingIfNeeded: random.next()) }
             _ = try await store.write(chunk, owner: [], payload: payload)
             try spoil(payload, in: folder)
@@ -108,7 +108,7 @@ import Wire
         try await withStore { store, _ in
             var random = SeededRandom(seed: 2)
             let chunk = ChunkID(
-                partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
+                partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             _ = try await store.write(chunk, owner: [], payload: [1, 2, 3])
             let puller = try puller(store)
             for (pause, bytesRead) in [(0, 3), (0, 3), (2, 6), (0, 6)] as [(UInt64, UInt64)] {
@@ -126,7 +126,7 @@ import Wire
         try await withStore { store, _ in
             var random = SeededRandom(seed: 3)
             let chunk = ChunkID(
-                partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
+                partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             let away = NodeID(high: 0, low: 2)
             let outcomes = try await puller(store).copyAll([chunk: [away]])
             #expect(outcomes == [chunk: .unreachable(away)])
@@ -137,7 +137,7 @@ import Wire
         try await withStore { store, _ in
             var random = SeededRandom(seed: 5)
             let chunk = ChunkID(
-                partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
+                partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             _ = try await store.write(chunk, owner: [], payload: [1, 2, 3])
             let puller = try puller(store)
             for _ in 0..<CopyLimits.copiesAtOnce { await puller.slots.acquire() }
@@ -158,7 +158,8 @@ import Wire
         try await withStore { store, _ in
             var random = SeededRandom(seed: 6)
             let chunks = (0..<2).map { _ in
-                ChunkID(partition: PartitionID(rawValue: 7)!, born: clocks.wall, using: &random)
+                ChunkID(
+                    partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             }
             _ = try await store.write(chunks[0], owner: [], payload: [1, 2, 3])
             #expect(store.usage.freeBytes < StorageNodeLimits.freeBytesMin)

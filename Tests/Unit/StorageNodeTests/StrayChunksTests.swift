@@ -31,7 +31,7 @@ import Wire
         var random = SeededRandom(seed: 1)
         for partition in partitions {
             let chunk = ChunkID(
-                partition: partition, born: WallTime(milliseconds: 0), using: &random)
+                partition: partition, createdAt: WallTime(milliseconds: 0), using: &random)
             _ = try await store.write(chunk, owner: [], payload: [1])
         }
         var map = ClusterState()

@@ -33,7 +33,8 @@ import Testing
         let partition = try #require(PartitionID(rawValue: 0))
         let counted = [4_000, 5_499, 6_000].map { (time: Int64) in
             brake.counts(
-                ChunkID(partition: partition, born: WallTime(milliseconds: time), using: &random))
+                ChunkID(
+                    partition: partition, createdAt: WallTime(milliseconds: time), using: &random))
         }
         #expect(counted == [false, false, true])
     }

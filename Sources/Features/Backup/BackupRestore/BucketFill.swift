@@ -134,7 +134,8 @@ struct BucketFill {
     private static func absentChunk() -> Data {
         var random = Randomness.system
         guard let partition = PartitionID(rawValue: 0) else { preconditionFailure("0 is valid") }
-        return Data(ChunkID(partition: partition, born: SystemClocks().wall, using: &random).bytes)
+        return Data(
+            ChunkID(partition: partition, createdAt: SystemClocks().wall, using: &random).bytes)
     }
 
     private mutating func showProgress() {

@@ -115,8 +115,8 @@ extension RangeChange {
         let fence = writer.registers[.sweepFence]
         guard fence > 0 else { return nil }
         for chunk in body.chunked.chunks {
-            if let id = ChunkID(bytes: chunk.id), Int64(id.born) < fence {
-                let seconds = fence - Int64(id.born)
+            if let id = ChunkID(bytes: chunk.id), Int64(id.createdSeconds) < fence {
+                let seconds = fence - Int64(id.createdSeconds)
                 var result = ProtoRangeResult()
                 result.failure = .chunkTooOld
                 result.detail = "chunk \(id) was born \(seconds) s before the fence"

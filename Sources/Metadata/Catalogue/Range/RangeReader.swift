@@ -169,8 +169,8 @@ struct RangeReader {
         let named = NamedChunks(connection: connection)
         var found = ProtoUnnamedChunks()
         found.fenceS = UInt32(clamping: fence)
-        for (id, bytes) in zip(ids, query.chunks) where query.ignoresFence || Int64(id.born) < fence
-        {
+        for (id, bytes) in zip(ids, query.chunks)
+        where query.ignoresFence || Int64(id.createdSeconds) < fence {
             if try !named.contains(id) { found.chunks.append(bytes) }
         }
         return Self.bytes { $0.unnamed = found }

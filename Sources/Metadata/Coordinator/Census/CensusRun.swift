@@ -185,7 +185,8 @@ struct CensusRun {
                 again.append(item)
                 continue
             }
-            let written = max(entries[item.entry].modifiedMs, Int64(item.chunk.born) * 1000)
+            let written = max(
+                entries[item.entry].modifiedMs, Int64(item.chunk.createdSeconds) * 1000)
             if verdict.isReadableFromReplicas, verdict.damage == .none, written > recent,
                 queued.contains(item.chunk.data)
             {

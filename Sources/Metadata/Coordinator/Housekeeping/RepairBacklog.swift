@@ -22,7 +22,7 @@ struct RepairCount: Equatable, Sendable {
         guard count.copies > 0 else { return count }
         let first = try await queryLocally(.with { $0.listRepairs.limit = 1 }).repairs.rows.first
         if let chunk = first.flatMap({ ChunkID(bytes: $0.chunk) }) {
-            count.seconds = UInt64(max(0, now.milliseconds / 1_000 - Int64(chunk.born)))
+            count.seconds = UInt64(max(0, now.milliseconds / 1_000 - Int64(chunk.createdSeconds)))
         }
         return count
     }

@@ -23,7 +23,7 @@ struct LostBody: Sendable {
     /// a newer id, and the newest is used.
     private var ordered: [Chunk] {
         Dictionary(chunks.filter(\.isReadable).map { ($0.index, $0) }) {
-            $0.id.born >= $1.id.born ? $0 : $1
+            $0.id.createdSeconds >= $1.id.createdSeconds ? $0 : $1
         }
         .values.sorted { $0.index < $1.index }
     }
@@ -53,7 +53,7 @@ struct LostBody: Sendable {
         let future = now.milliseconds + Self.clockSkewMillisecondsMax
         return written < time
             && chunks.allSatisfy {
-                let created = Int64($0.id.born) * 1000
+                let created = Int64($0.id.createdSeconds) * 1000
                 return created < time.milliseconds || created > future
             }
     }

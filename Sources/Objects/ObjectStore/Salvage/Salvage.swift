@@ -100,7 +100,7 @@ package struct Salvage: Sendable {
     }
 
     private func isBeforeHold(_ chunk: ChunkID) -> Bool {
-        Int64(chunk.born) * 1000 < settings.hold.milliseconds
+        Int64(chunk.createdSeconds) * 1000 < settings.hold.milliseconds
     }
 
     private func reachableNodes() -> [NodeID] {

@@ -143,7 +143,8 @@ struct ChunkListReader {
 extension ChunkID {
     /// The id with its time first. In this order, new chunks come after the existing packs.
     var ageOrder: UInt128 {
-        UInt128(UInt64(born) << 32 | (high >> 48) << 16 | high & 0xFFFF) << 64 | UInt128(low)
+        UInt128(UInt64(createdSeconds) << 32 | (high >> 48) << 16 | high & 0xFFFF) << 64
+            | UInt128(low)
     }
 }
 
