@@ -7,14 +7,14 @@ import Placement
 /// one step ahead, decrypts and verifies every block, and fails over to another copy at the block
 /// where one fails. Erasure-coded chunks are delegated to `FragmentReader`. Used by one task.
 package final class BodyReader {
-    private let reading: ChunkReading
+    private let reading: ChunkReadContext
     private var cursor: ReadCursor
     /// The object offset of the next byte to return. The cursor is up to two steps ahead.
     private var position: Int
     private let blocksMax: Int
     private var dataKey: (wrapped: ProtoWrappedKey, bytes: [UInt8])?
     /// The prefetched step, with the cursor as it was before that step.
-    private var ahead: (step: ReadStep, transfer: Transfer?, before: ReadCursor)?
+    private var prefetched: (step: ReadStep, transfer: Transfer?, before: ReadCursor)?
     /// The nodes whose copy of `chunk` has failed during this read.
     private var failed: (chunk: ChunkID, nodes: Set<NodeID>)?
     /// Where a chunk was found that no replica node could serve. Its remaining blocks are read
@@ -42,7 +42,8 @@ package final class BodyReader {
         }
     }
 
-    init(_ reading: ChunkReading, _ cursor: ReadCursor, blocksMax: Int, stray: StrayCopy? = nil) {
+    init(_ reading: ChunkReadContext, _ cursor: ReadCursor, blocksMax: Int, stray: StrayCopy? = nil)
+    {
         self.stray = stray
         self.reading = reading
         self.cursor = cursor
@@ -51,9 +52,9 @@ package final class BodyReader {
     }
 
     /// A cursor at the next byte to return.
-    var rest: ReadCursor { ahead?.before ?? cursor }
+    var rest: ReadCursor { prefetched?.before ?? cursor }
 
-    deinit { ahead?.transfer?.cancel() }
+    deinit { prefetched?.transfer?.cancel() }
 
     /// - Returns: The next verified bytes; `nil` at the end.
     package func next(fetchesAhead: Bool = true) async throws(ObjectStoreError) -> ByteBuffer? {
@@ -63,11 +64,11 @@ package final class BodyReader {
         switch step {
         case .inline(let inline, let plainBytes, let taken):
             position += taken.count
-            return try open(inline, plainBytes: plainBytes, taken: taken)
+            return try decryptInline(inline, plainBytes: plainBytes, taken: taken)
         case .blocks(let span):
             // Two fetches are in flight, so the link stays busy during a round trip.
             do throws(ObjectStoreError) {
-                if fetchesAhead { try await lookAhead() }
+                if fetchesAhead { try await prefetch() }
             } catch {
                 transfer?.cancel()
                 throw error
@@ -96,26 +97,26 @@ package final class BodyReader {
         guard mayBeConverted, !Task.isCancelled,
             let moved = await reading.relocate?(chunk, position..<cursor.end)
         else { return false }
-        ahead.take()?.transfer?.cancel()
+        prefetched.take()?.transfer?.cancel()
         cursor = moved
         return true
     }
 
     private func takeStep() async throws(ObjectStoreError) -> (ReadStep, Transfer?)? {
-        if let ahead {
-            self.ahead = nil
-            return (ahead.step, ahead.transfer)
+        if let prefetched {
+            self.prefetched = nil
+            return (prefetched.step, prefetched.transfer)
         }
         guard let step = try await nextStep(waitsForParts: true) else { return nil }
         return (step, start(step))
     }
 
     /// Starts the next step's fetch, unless that needs a catalogue lookup of more parts.
-    func lookAhead() async throws(ObjectStoreError) {
-        guard ahead == nil, !Task.isCancelled, cursor.position < cursor.end else { return }
+    func prefetch() async throws(ObjectStoreError) {
+        guard prefetched == nil, !Task.isCancelled, cursor.position < cursor.end else { return }
         let before = cursor
         guard let step = try await nextStep(waitsForParts: false) else { return }
-        ahead = (step, start(step), before)
+        prefetched = (step, start(step), before)
     }
 
     private func nextStep(waitsForParts: Bool) async throws(ObjectStoreError) -> ReadStep? {
@@ -239,7 +240,7 @@ package final class BodyReader {
                     isCorrupt
                     ? .corrupt : reply.failure ?? .unreachable("fewer bytes than were asked for")
                 answer = nil
-                if fetch.isAbandoned, !outcome.isAnswer { continue }
+                if fetch.isAbandoned, !outcome.isResponse { continue }
                 if reply.isInconclusive(hasWrongBlock: isCorrupt) {
                     // Only the node's checksums can tell whether its copy is at fault.
                     reading.counters.count { $0.repeatedReads += 1 }
@@ -260,10 +261,10 @@ package final class BodyReader {
                 span.chunk, block..<span.blocks.upperBound, from: node, into: decryptor)
             if let reply = await fetch.take() { answer = (fetch, reply) }
         }
-        if let stranger = search.stranger {
-            stray = StrayCopy(chunk: span.chunk, node: stranger)
+        if let strayNode = search.strayCandidate {
+            stray = StrayCopy(chunk: span.chunk, node: strayNode)
             for node in search.lacking {
-                reading.chunks.report(badCopyOf: span.chunk, on: node, goodSources: [stranger])
+                reading.chunks.report(badCopyOf: span.chunk, on: node, goodSources: [strayNode])
             }
         }
         return decryptor.output
@@ -277,9 +278,9 @@ package final class BodyReader {
             return holder
         }
         switch search.next(in: reading.cluster.snapshot, now: reading.clocks.monotonic) {
-        case .ask(let node): return node
-        case .giveUp(let error): throw await reading.recording(search.damage, of: chunk, error)
-        case .askHoldersAgain:
+        case .fetch(let node): return node
+        case .fail(let error): throw await reading.recordIfDamaged(search.damage, of: chunk, error)
+        case .retryReplicaNodes:
             failed = nil
             try? await reading.clocks.sleep(for: .milliseconds(ObjectStoreLimits.readRoundPause))
             return nil
@@ -320,7 +321,7 @@ package final class BodyReader {
         return bytes
     }
 
-    private func open(
+    private func decryptInline(
         _ inline: ProtoInlineBody, plainBytes: Int, taken: Range<Int>
     ) throws(ObjectStoreError) -> ByteBuffer {
         guard plainBytes > 0 else { return ByteBuffer() }

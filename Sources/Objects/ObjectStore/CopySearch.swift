@@ -18,10 +18,10 @@ import Messages
 struct CopySearch {
     enum Step: Equatable {
         /// Fetch from this node, which is not a replica node but may have a stray copy.
-        case ask(NodeID)
+        case fetch(NodeID)
         /// Pause, because a map update may be about to arrive, then retry the replica nodes.
-        case askHoldersAgain
-        case giveUp(ObjectStoreError)
+        case retryReplicaNodes
+        case fail(ObjectStoreError)
     }
 
     private let chunk: ChunkID
@@ -30,13 +30,13 @@ struct CopySearch {
     /// The failures of replica nodes, in order of arrival.
     private var failures: [(node: NodeID, failure: ChunkFetchFailure)] = []
     /// The other nodes that remain to be tried; `nil` until their search begins.
-    private var unasked: [NodeID]?
+    private var untried: [NodeID]?
     /// The other node that is being tried.
-    private(set) var stranger: NodeID?
+    private(set) var strayCandidate: NodeID?
     /// When the search of other nodes ends.
     private var deadline = MonotonicTime(milliseconds: .max)
     /// The other nodes that are down or did not respond.
-    private var silent: [NodeID] = []
+    private var unresponsive: [NodeID] = []
     private var isDeleted = false
 
     /// - Parameter random: Shuffles the other nodes. Two nodes that hang use up the search time, so
@@ -47,56 +47,59 @@ struct CopySearch {
     }
 
     /// The replica nodes that responded but have no good copy.
-    var lacking: [NodeID] { Set(failures.filter(\.failure.isAnswer).map(\.node)).sorted() }
+    var lacking: [NodeID] { Set(failures.filter(\.failure.isResponse).map(\.node)).sorted() }
 
     /// The damage to record if the search ends with ``ObjectStoreError/damaged(_:)``.
     var damage: ProtoDamage { failures.contains { $0.failure == .corrupt } ? .corrupt : .noCopy }
 
     mutating func note(_ failure: ChunkFetchFailure, from node: NodeID) {
         if failure == .deleted { isDeleted = true }
-        guard stranger.take() == node else { return failures.append((node, failure)) }
-        if !failure.isAnswer { silent.append(node) }
+        guard strayCandidate.take() == node else { return failures.append((node, failure)) }
+        if !failure.isResponse { unresponsive.append(node) }
     }
 
     /// Returns the next step. Call it when every replica node has failed in the current round.
     mutating func next(in snapshot: ClusterSnapshot, now: MonotonicTime) -> Step {
         if rounds == (snapshot.wasRestored ? 1 : ObjectStoreLimits.readRoundsMax - 1),
-            let node = nextStranger(in: snapshot, now: now)
+            let node = nextStrayCandidate(in: snapshot, now: now)
         {
-            stranger = node
-            return .ask(node)
+            strayCandidate = node
+            return .fetch(node)
         }
-        guard rounds < ObjectStoreLimits.readRoundsMax else { return .giveUp(verdict) }
+        guard rounds < ObjectStoreLimits.readRoundsMax else { return .fail(verdict) }
         rounds += 1
-        return .askHoldersAgain
+        return .retryReplicaNodes
     }
 
-    private mutating func nextStranger(in snapshot: ClusterSnapshot, now: MonotonicTime) -> NodeID?
+    private mutating func nextStrayCandidate(in snapshot: ClusterSnapshot, now: MonotonicTime)
+        -> NodeID?
     {
         // If no replica node has responded, there is no reason to think that the copies are
         // elsewhere.
         let mayBeElsewhere = !lacking.isEmpty || snapshot.wasRestored
         if isDeleted || !mayBeElsewhere || Mutation.isOn(.onlyReplicasAsked) { return nil }
-        if unasked == nil {
+        if untried == nil {
             let others = snapshot.health.filter { node, health in
                 !health.hasLeft && !failures.contains { $0.node == node }
             }
-            silent = others.filter { $0.value.state == .down }.keys.sorted()
-            unasked = others.filter { $0.value.state != .down }.keys.sorted()
-            unasked?.shuffle(using: &random)
+            unresponsive = others.filter { $0.value.state == .down }.keys.sorted()
+            untried = others.filter { $0.value.state != .down }.keys.sorted()
+            untried?.shuffle(using: &random)
             deadline = MonotonicTime(milliseconds: now.milliseconds + ObjectStoreLimits.copySearch)
         }
-        return now < deadline ? unasked?.popLast() : nil
+        return now < deadline ? untried?.popLast() : nil
     }
 
     /// The final error. It reports damage only if every node that could have a copy has responded.
     private var verdict: ObjectStoreError {
         let answers = failures.map { "\($0.node): \($0.failure)" }.joined(separator: "; ")
         let text = "chunk \(chunk): \(answers)"
-        guard !failures.isEmpty, failures.allSatisfy(\.failure.isAnswer) else {
+        guard !failures.isEmpty, failures.allSatisfy(\.failure.isResponse) else {
             return .slowDown(.other(text))
         }
-        guard !isDeleted, let node = silent.first ?? unasked?.last else { return .damaged(text) }
+        guard !isDeleted, let node = unresponsive.first ?? untried?.last else {
+            return .damaged(text)
+        }
         return .slowDown(
             "\(text); a copy may be on a storage node that has not answered, such as \(node)")
     }
@@ -104,7 +107,7 @@ struct CopySearch {
 
 extension ChunkFetchFailure {
     /// Whether the node responded, as opposed to being unreachable.
-    var isAnswer: Bool {
+    var isResponse: Bool {
         if case .unreachable = self { false } else { true }
     }
 }

@@ -25,13 +25,13 @@ package struct ObjectBody: AsyncSequence, Sendable {
         private struct Started: @unchecked Sendable { let reader: BodyReader }
 
         private let started: Mutex<Started?>
-        private let reading: ChunkReading
+        private let reading: ChunkReadContext
         private let cursor: ReadCursor
         private let blocksMax: Int
         private let stray: BodyReader.StrayCopy?
 
         /// - Parameter reader: Has read the first bytes, and may be fetching the next.
-        init(_ reader: BodyReader, _ reading: ChunkReading, blocksMax: Int) {
+        init(_ reader: BodyReader, _ reading: ChunkReadContext, blocksMax: Int) {
             self.reading = reading
             self.blocksMax = blocksMax
             cursor = reader.rest
@@ -89,7 +89,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
         package mutating func next() async throws(ObjectStoreError) -> ByteBuffer? {
             if let first {
                 self.first = nil
-                try await reader?.lookAhead()
+                try await reader?.prefetch()
                 if first.readableBytes > 0 { return first }
             }
             if let download { return try await download.next() }

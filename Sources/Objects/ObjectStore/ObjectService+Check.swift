@@ -22,7 +22,7 @@ extension ObjectService {
             CopyReader.concurrency * ObjectStoreLimits.getStreamBytes
                 * (widestProfile == nil ? 1 : 2), for: caller)
         defer { withExtendedLifetime(reservation) {} }
-        let reader = CopyReader(reading(BucketID(rawValue: 0)), formerMembers: formerMembers)
+        let reader = CopyReader(readContext(BucketID(rawValue: 0)), formerMembers: formerMembers)
         let jobs = entries.flatMap { entry in
             (0..<max(1, entry.body.chunked.chunks.count)).map { (entry, $0) }
         }
@@ -75,12 +75,12 @@ private final class CopyReader: Sendable {
     static let concurrency = 4
     private static let attemptsMax = 3
 
-    private let reading: ChunkReading
+    private let reading: ChunkReadContext
     private let formerMembers: Set<NodeID>
     /// Nodes that did not respond, and are skipped for the rest of this page.
     private let unresponsive = Mutex<Set<NodeID>>([])
 
-    init(_ reading: ChunkReading, formerMembers: Set<NodeID>) {
+    init(_ reading: ChunkReadContext, formerMembers: Set<NodeID>) {
         self.reading = reading
         self.formerMembers = formerMembers
     }
@@ -169,7 +169,7 @@ private final class CopyReader: Sendable {
             if attempt > 0 { try? await reading.clocks.sleep(for: .seconds(1)) }
             if Task.isCancelled || unresponsive.withLock({ $0.contains(node) }) { break }
             let reply = await reading.fetch(chunk, slot: slot, blocks: blocks, from: node).take()
-            if let reply, reply.failure?.isAnswer ?? true { return reply }
+            if let reply, reply.failure?.isResponse ?? true { return reply }
         }
         unresponsive.withLock { _ = $0.insert(node) }
         return ChunkFetchReply(pieces: [], failure: .unreachable("no response"))

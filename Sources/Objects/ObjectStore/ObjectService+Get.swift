@@ -222,7 +222,7 @@ extension ObjectService {
             readBytes + fragmentBytes
                 + (isCopied ? Self.memoryForWrite(of: range.count, widest) : 0), for: caller)
         let cursor = try ReadCursor(found.body, size: found.info.size, range: range)
-        var reading = reading(bucket.id)
+        var reading = readContext(bucket.id)
         reading.encryption = found.encryption
         reading.relocate = { [self, id = bucket.id] failed, rest in
             // If the lookup fails, the reader reports why the chunk could not be read.

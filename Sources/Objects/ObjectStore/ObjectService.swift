@@ -168,8 +168,8 @@ package final class ObjectService: Sendable {
     }
 
     /// The dependencies for reading a body in `bucket`.
-    func reading(_ bucket: BucketID) -> ChunkReading {
-        ChunkReading(
+    func readContext(_ bucket: BucketID) -> ChunkReadContext {
+        ChunkReadContext(
             cluster: cluster, chunks: chunks, clocks: clocks, random: random, avoided: avoided,
             stragglers: stragglers, counters: erasureCounters, keys: keys
         ) { [self] upload, offset throws(ObjectStoreError) in
@@ -181,7 +181,7 @@ package final class ObjectService: Sendable {
     package func reader(
         of body: ProtoBody, size: Int, in bucket: BucketID, _ encryption: BodyEncryption
     ) throws(ObjectStoreError) -> BodyReader {
-        var reading = reading(bucket)
+        var reading = readContext(bucket)
         reading.encryption = encryption
         return BodyReader(
             reading, try ReadCursor(body, size: size, range: 0..<size),

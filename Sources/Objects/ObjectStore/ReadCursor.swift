@@ -47,7 +47,7 @@ struct ReadCursor: Sendable {
     }
 
     /// One part of a multipart object, or the only body of any other object.
-    private struct Segment: Sendable {
+    private struct Part: Sendable {
         let body: ProtoBody
         /// Bytes of the object that it holds.
         let range: Range<Int>
@@ -55,7 +55,7 @@ struct ReadCursor: Sendable {
 
     /// The upload id of a multipart object, under which its parts are stored; otherwise `nil`.
     let upload: Data?
-    private var segments: [Segment] = []
+    private var segments: [Part] = []
     private var segment = 0
     /// The index of the segment's chunk that holds the next byte, and that chunk's object offset.
     private var chunk = 0
@@ -72,7 +72,7 @@ struct ReadCursor: Sendable {
         case .multipart(let multipart): upload = multipart.upload
         case .inline, .chunked:
             upload = nil
-            segments = [Segment(body: body, range: 0..<size)]
+            segments = [Part(body: body, range: 0..<size)]
         case nil: throw .damaged("an object without a body")
         }
     }
@@ -80,7 +80,7 @@ struct ReadCursor: Sendable {
     /// Supplies the parts, in order, after ``Next/needsParts(offset:)``.
     mutating func add(_ parts: [ProtoPart]) throws(ObjectStoreError) {
         segments = parts.map { part in
-            Segment(body: part.body, range: Int(part.offset)..<Int(part.offset + part.size))
+            Part(body: part.body, range: Int(part.offset)..<Int(part.offset + part.size))
         }
         segment = 0
         chunk = 0

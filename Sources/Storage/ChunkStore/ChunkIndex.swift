@@ -145,8 +145,8 @@ final class ChunkIndex: Sendable {
     ///
     /// - Throws: The first problem that SQLite finds.
     func check() throws {
-        let answer = try pool.read { try $0.text("PRAGMA quick_check(1)") } ?? "no answer"
-        guard answer == "ok" else { throw SQLiteError.damage(answer) }
+        let result = try pool.read { try $0.text("PRAGMA quick_check(1)") } ?? "no answer"
+        guard result == "ok" else { throw SQLiteError.damage(result) }
     }
 
     /// The stored chunks of a partition, sorted by id, without tombstones.

@@ -216,6 +216,6 @@ extension ChunkFile {
     func header(at location: ChunkLocation) throws(DiskError) -> ExtentHeader? {
         let bytes = try read(location.offset..<location.offset + location.headerBytes)
         let header = bytes.withUnsafeBytes { try? ExtentHeader.decode($0) }
-        return header.flatMap { $0.fits($0.chunk, location) ? $0 : nil }
+        return header.flatMap { $0.matches($0.chunk, location) ? $0 : nil }
     }
 }

@@ -52,14 +52,14 @@ package struct ChunkReader: Sendable {
         do {
             let count = try file.read(
                 into: buffer, at: location.offset + location.headerBytes + range.lowerBound)
-            guard count == range.count else { throw store.isCorrupt(chunk, at: location) }
+            guard count == range.count else { throw store.corruptionError(chunk, at: location) }
         } catch let error as ChunkStoreError {
             throw error
         } catch {
-            throw store.isUnreadable(chunk, at: location)
+            throw store.readFailureError(chunk, at: location)
         }
         guard verify(blocks, UnsafeRawBufferPointer(buffer)) else {
-            throw store.isCorrupt(chunk, at: location)
+            throw store.corruptionError(chunk, at: location)
         }
         store.count { $0.bytesRead += UInt64(range.count) }
     }
@@ -126,7 +126,7 @@ extension ChunkStore {
     /// - Throws: ``ChunkStoreError/notFound(_:)``, ``ChunkStoreError/deleted(_:)``,
     ///   ``ChunkStoreError/corrupt(_:)`` if the header is corrupt.
     package func open(_ chunk: ChunkID) throws(ChunkStoreError) -> ChunkReader {
-        if let location = known(chunk), let reader = try? reader(chunk, at: location) {
+        if let location = cachedLocation(chunk), let reader = try? reader(chunk, at: location) {
             return reader
         }
         switch try entry(of: chunk) {
@@ -149,7 +149,8 @@ extension ChunkStore {
 
     /// Opens a chunk only if that needs no disk I/O, so it may be called on an event loop.
     package func openCached(_ chunk: ChunkID) -> ChunkReader? {
-        guard let location = known(chunk), let file = files.openFile(location.segment) else {
+        guard let location = cachedLocation(chunk), let file = files.openFile(location.segment)
+        else {
             return nil
         }
         let header = withUnsafeTemporaryAllocation(
@@ -158,13 +159,13 @@ extension ChunkStore {
             guard file.readCached(into: raw, at: location.offset) else { return nil }
             return try? ExtentHeader.decode(UnsafeRawBufferPointer(raw))
         }
-        guard let header, header.fits(chunk, location) else { return nil }
+        guard let header, header.matches(chunk, location) else { return nil }
         count { $0.chunksOpened += 1 }
         return ChunkReader(store: self, header: header, location: location, file: file)
     }
 
     /// The chunk's location according to the recent changes or the cache; it may be stale.
-    private func known(_ chunk: ChunkID) -> ChunkLocation? {
+    private func cachedLocation(_ chunk: ChunkID) -> ChunkLocation? {
         state.withLock { state in
             if let recent = state.recent[chunk] { return recent.location }
             return state.cache.location(of: chunk)
@@ -180,11 +181,11 @@ extension ChunkStore {
             file = try files.file(location.segment)
             bytes = try file.read(location.offset..<location.offset + location.headerBytes)
         } catch {
-            throw isUnreadable(chunk, at: location)
+            throw readFailureError(chunk, at: location)
         }
         let header = bytes.withUnsafeBytes { try? ExtentHeader.decode($0) }
-        guard let header, header.fits(chunk, location) else {
-            throw isCorrupt(chunk, at: location)
+        guard let header, header.matches(chunk, location) else {
+            throw corruptionError(chunk, at: location)
         }
         count { $0.chunksOpened += 1 }
         return ChunkReader(store: self, header: header, location: location, file: file)
@@ -192,7 +193,7 @@ extension ChunkStore {
 
     /// Chooses the error for unexpected bytes at `location`. The chunk may have been deleted or
     /// replaced meanwhile; if it is still listed there, it is recorded as corrupt. Blocks.
-    func isCorrupt(_ chunk: ChunkID, at location: ChunkLocation) -> ChunkStoreError {
+    func corruptionError(_ chunk: ChunkID, at location: ChunkLocation) -> ChunkStoreError {
         do throws(ChunkStoreError) {
             switch try entry(of: chunk) {
             case nil, .dropped: return .notFound(chunk)
@@ -234,14 +235,14 @@ extension ChunkStore {
     }
 
     /// Chooses the error for a failed disk read, which is treated like corruption.
-    func isUnreadable(_ chunk: ChunkID, at location: ChunkLocation) -> ChunkStoreError {
-        isCorrupt(chunk, at: location)
+    func readFailureError(_ chunk: ChunkID, at location: ChunkLocation) -> ChunkStoreError {
+        corruptionError(chunk, at: location)
     }
 }
 
 extension ExtentHeader {
     /// Whether this is the header of `chunk` at `location`.
-    func fits(_ chunk: ChunkID, _ location: ChunkLocation) -> Bool {
+    func matches(_ chunk: ChunkID, _ location: ChunkLocation) -> Bool {
         self.chunk == chunk && offset == location.offset && payloadBytes == location.payloadBytes
             && headerBytes == location.headerBytes && fragment?.slot == location.slot
     }

@@ -30,8 +30,8 @@ struct CorruptCopies: Sendable {
     var problem: String? {
         let waiting = all.subtracting(irreparable).sorted()
         guard !waiting.isEmpty else { return nil }
-        let named = waiting.prefix(ChunkStoreLimits.corruptNamesMax)
-        let rest = waiting.count > named.count ? " and \(waiting.count - named.count) more" : ""
-        return "corrupt chunks: \(named.map(\.hex).joined(separator: ", "))\(rest)"
+        let listed = waiting.prefix(ChunkStoreLimits.corruptNamesMax)
+        let rest = waiting.count > listed.count ? " and \(waiting.count - listed.count) more" : ""
+        return "corrupt chunks: \(listed.map(\.hex).joined(separator: ", "))\(rest)"
     }
 }

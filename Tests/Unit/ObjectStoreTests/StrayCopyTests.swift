@@ -79,15 +79,15 @@ import Testing
             for node in nodes { search.note(.notFound, from: node) }
             return search.next(in: world.cluster.snapshot, now: MonotonicTime(milliseconds: now))
         }
-        #expect(step(after: holders) == .askHoldersAgain)
+        #expect(step(after: holders) == .retryReplicaNodes)
         let first = step(after: holders).asked
         now = ObjectStoreLimits.copySearch - 1
         let second = step(after: first).asked
         #expect(Set(first + second).intersection(others).count == 2)
         now += 1
-        #expect(step(after: second) == .askHoldersAgain)
+        #expect(step(after: second) == .retryReplicaNodes)
         let last = step(after: holders)
-        let error: ObjectStoreError? = if case .giveUp(let error) = last { error } else { nil }
+        let error: ObjectStoreError? = if case .fail(let error) = last { error } else { nil }
         #expect(error?.isDamage == false)
     }
 
@@ -158,20 +158,20 @@ import Testing
             for node in holders { search.note(.notFound, from: node) }
             return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
         }
-        #expect(round() == .askHoldersAgain)
+        #expect(round() == .retryReplicaNodes)
         var step = round()
         var asked: [NodeID] = []
-        while case .ask(let node) = step {
+        while case .fetch(let node) = step {
             asked.append(node)
             search.note(.notFound, from: node)
             step = search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
         }
-        #expect(asked.sorted() == others && step == .askHoldersAgain)
+        #expect(asked.sorted() == others && step == .retryReplicaNodes)
     }
 }
 
 extension CopySearch.Step {
-    fileprivate var asked: [NodeID] { if case .ask(let node) = self { [node] } else { [] } }
+    fileprivate var asked: [NodeID] { if case .fetch(let node) = self { [node] } else { [] } }
 }
 
 extension ObjectStoreError {

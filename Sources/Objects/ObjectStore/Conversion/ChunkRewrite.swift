@@ -120,7 +120,7 @@ extension ObjectService {
     func ciphertextReader(
         of chunk: ProtoChunkRef, at position: Int, key: ProtoWrappedKey
     ) throws(ObjectStoreError) -> BodyReader {
-        var reading = reading(BucketID(rawValue: 0))
+        var reading = readContext(BucketID(rawValue: 0))
         reading.keepsCiphertext = true
         var body = ProtoBody()
         body.chunked.key = key

@@ -32,7 +32,7 @@ extension ObjectService {
         var cursor: ReadCursor
         if let upload = UploadID(bytes: found.body.multipart.upload) {
             cursor = try ReadCursor(found.body, size: found.info.size, range: rest)
-            try cursor.add(try await reading(bucket).parts(upload, rest.lowerBound))
+            try cursor.add(try await readContext(bucket).parts(upload, rest.lowerBound))
         } else {
             var address = ProtoBodyAddress()
             address.bucket = bucket.rawValue

@@ -21,7 +21,7 @@ struct FragmentCheck {
     ///   - span: The whole chunk.
     ///   - key: `nil` checks only that the fragments agree with each other.
     init(
-        _ span: BlockSpan, key: [UInt8]?, _ reading: ChunkReading, formerMembers: Set<NodeID>,
+        _ span: BlockSpan, key: [UInt8]?, _ reading: ChunkReadContext, formerMembers: Set<NodeID>,
         fetch: Fetch
     ) async {
         let nodes = reading.cluster.snapshot.place(of: span.chunk).nodes

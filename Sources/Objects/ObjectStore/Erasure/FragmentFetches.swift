@@ -32,7 +32,7 @@ final class FragmentFetches: HedgedFetch {
 
     init(
         _ plan: FragmentPlan, _ layout: StripeLayout, into assembler: SpanAssembler,
-        _ reading: ChunkReading, verifiesTags: Bool
+        _ reading: ChunkReadContext, verifiesTags: Bool
     ) {
         self.plan = plan
         receivers = plan.fetches.map {
@@ -67,7 +67,7 @@ final class FragmentFetches: HedgedFetch {
         let isComplete = receiver.isComplete
         let isInconclusive = reply.isInconclusive(hasWrongBlock: receiver.isCorrupt)
         let (isLast, waiter) = state.withLock { state in
-            let isSlow = state.abandoned.contains(index) && !failure.isAnswer
+            let isSlow = state.abandoned.contains(index) && !failure.isResponse
             state.outcomes[index] =
                 if isComplete {
                     .complete

@@ -18,7 +18,7 @@ final class FragmentReader {
     /// data.
     private static let noSlot = ErasureProfile.widthMax
 
-    private let reading: ChunkReading
+    private let reading: ChunkReadContext
     private(set) var search: FragmentSearch
     /// The nodes whose repair has been requested; `nil` if this reader requests no repairs.
     private var reported: Set<NodeID>?
@@ -26,7 +26,7 @@ final class FragmentReader {
     private var needsChecks = false
 
     init(
-        _ reading: ChunkReading, _ span: BlockSpan, requestsRepair: Bool = true
+        _ reading: ChunkReadContext, _ span: BlockSpan, requestsRepair: Bool = true
     ) throws(ObjectStoreError) {
         let chunkBytes = Limits.encryptedBytes(ofPlain: span.chunkBytes)
         guard let layout = span.chunk.profile.flatMap({ StripeLayout($0, chunkBytes: chunkBytes) })
@@ -72,7 +72,7 @@ final class FragmentReader {
                 rounds += 1
             } else {
                 let verdict = search.verdict(in: reading.cluster.snapshot)
-                throw await reading.recording(search.damage, of: search.chunk, verdict)
+                throw await reading.recordIfDamaged(search.damage, of: search.chunk, verdict)
             }
             if let output = assembler.output {
                 requestRepairs()
@@ -112,7 +112,7 @@ final class FragmentReader {
                 reading.counters.count { $0.hedgedReads += 1 }
             case .failed(let failure):
                 search.note(failure, from: fetch.node, asked: fetch.slot)
-                if !failure.isAnswer {
+                if !failure.isResponse {
                     reading.avoided.note(fetch.node, now: reading.clocks.monotonic)
                 }
             }
@@ -166,7 +166,7 @@ final class FragmentReader {
     private func survey() async {
         let snapshot = reading.cluster.snapshot
         var random = reading.random
-        var nodes = search.unasked(in: snapshot).filter { snapshot.health[$0]?.state != .down }
+        var nodes = search.unprobed(in: snapshot).filter { snapshot.health[$0]?.state != .down }
             .shuffled(using: &random)[...]
         let end = reading.clocks.monotonic.milliseconds + ObjectStoreLimits.copySearch
         while !nodes.isEmpty, !Task.isCancelled, reading.clocks.monotonic.milliseconds < end {

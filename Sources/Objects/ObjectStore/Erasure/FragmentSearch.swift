@@ -152,14 +152,14 @@ struct FragmentSearch {
     }
 
     /// The storage nodes that have neither failed nor reported a slot.
-    func unasked(in snapshot: ClusterSnapshot) -> [NodeID] {
+    func unprobed(in snapshot: ClusterSnapshot) -> [NodeID] {
         snapshot.health.filter { !$1.hasLeft && failures[$0] == nil && reportedSlots[$0] == nil }
             .keys.sorted()
     }
 
-    /// The nodes that did not respond, and those of ``unasked(in:)``.
+    /// The nodes that did not respond, and those of ``unprobed(in:)``.
     func unresponsive(in snapshot: ClusterSnapshot) -> [NodeID] {
-        failures.filter { !$1.isAnswer }.keys.sorted() + unasked(in: snapshot)
+        failures.filter { !$1.isResponse }.keys.sorted() + unprobed(in: snapshot)
     }
 
     var isDeleted: Bool { failures.values.contains(.deleted) }

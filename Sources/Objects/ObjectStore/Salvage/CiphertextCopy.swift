@@ -49,7 +49,7 @@ struct CiphertextCopy: Sendable {
         let ring = objects.keys
         var key = ring.wrap(try ring.unwrap(lost.key), random: objects.random)
         key.customerKey = lost.key.customerKey
-        var reading = objects.reading(owner.bucket.id)
+        var reading = objects.readContext(owner.bucket.id)
         reading.keepsCiphertext = true
         let reader = BodyReader(
             reading, try ReadCursor(piece.body, size: piece.size, range: 0..<piece.size),

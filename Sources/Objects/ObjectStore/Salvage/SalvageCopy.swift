@@ -102,19 +102,20 @@ struct SalvageCopy: Sendable {
 
     private func source(_ pieces: [SalvagePlan.Piece]) -> sending LostSource {
         // Pieces are never multipart bodies, so the reader never uses this dummy bucket id.
-        LostSource(pieces[...], reading: objects.reading(BucketID(rawValue: 0)), observer: observer)
+        LostSource(
+            pieces[...], reading: objects.readContext(BucketID(rawValue: 0)), observer: observer)
     }
 }
 
 /// The decrypted bytes of several bodies, one after the other.
 private struct LostSource: ByteSource {
     private var pieces: ArraySlice<SalvagePlan.Piece>
-    private let reading: ChunkReading
+    private let reading: ChunkReadContext
     private let observer: any SalvageObserver
     private var reader: BodyReader?
 
     init(
-        _ pieces: ArraySlice<SalvagePlan.Piece>, reading: ChunkReading,
+        _ pieces: ArraySlice<SalvagePlan.Piece>, reading: ChunkReadContext,
         observer: any SalvageObserver
     ) {
         self.pieces = pieces

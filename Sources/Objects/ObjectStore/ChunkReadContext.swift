@@ -3,7 +3,7 @@ import Messages
 
 /// The dependencies and options of one read, which ``ObjectService`` passes to `BodyReader` and
 /// `FragmentReader`.
-struct ChunkReading: Sendable {
+struct ChunkReadContext: Sendable {
     let cluster: any ClusterStateClient
     let chunks: any ChunkClient
     let clocks: any Clocks
@@ -47,7 +47,7 @@ struct ChunkReading: Sendable {
     /// Records the damage if `error` says that the chunk is damaged.
     ///
     /// - Returns: The error for the reader.
-    func recording(
+    func recordIfDamaged(
         _ damage: ProtoDamage, of chunk: ChunkID, _ error: ObjectStoreError
     ) async -> ObjectStoreError {
         guard case .damaged(let text) = error, let reason = await recordDamage?(damage, chunk)
