@@ -32,7 +32,7 @@ extension ChunkStore {
 
     /// Records damage that the store cannot see itself.
     package func noteDamage(_ reason: String) async {
-        await runMaintenance { $0.damageRecord.raise(reason) }
+        await runMaintenance { $0.damageRecord.record(reason) }
     }
 
     /// Clears `damage` after a repair has fetched all that other nodes have. The repair must have

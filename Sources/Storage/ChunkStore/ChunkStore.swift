@@ -302,7 +302,7 @@ package final class ChunkStore: Sendable {
     func indexFailed(_ error: any Error) -> ChunkStoreError {
         let reason = "the index failed: \(error)"
         if Recovery.isDamage(error) {
-            try? IndexDoubt.note(error, at: Recovery.markerPath(ofIndex: indexPath))
+            try? IndexDamage.record(error, at: Recovery.markerPath(ofIndex: indexPath))
             stop(for: reason)
         }
         poison(reason)

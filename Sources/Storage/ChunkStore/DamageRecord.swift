@@ -32,7 +32,7 @@ final class DamageRecord: Sendable {
 
     /// Records a finding. On a full disk the record stays in memory, with `isDurable` false.
     /// Blocks.
-    func raise(_ reason: String) {
+    func record(_ reason: String) {
         serial.withLock { serial in
             serial += 1
             let reason = current?.reason ?? reason

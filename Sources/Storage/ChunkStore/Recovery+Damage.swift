@@ -15,14 +15,14 @@ extension Recovery {
         for (number, segment) in found.sorted(by: { $0.key < $1.key }) {
             let file = try files.file(number)
             let size = try file.size()
-            let isCut =
+            let isTruncated =
                 !segment.header.isSealed && size < segment.header.bytes
                 || tails[number].map { (try? file.lacksEnd(of: $0)) == true } ?? false
-            if isCut { damage.raise("\(SegmentHeader.fileName(number)) was truncated") }
+            if isTruncated { damage.record("\(SegmentHeader.fileName(number)) was truncated") }
             let isShort = size < sums.segments[number]?.end ?? 0
             found[number]!.next = min(segment.next, size)
-            if isCut { found[number]!.isDamaged = true }
-            guard isCut || isShort || segment.hasBadHeader else { continue }
+            if isTruncated { found[number]!.isDamaged = true }
+            guard isTruncated || isShort || segment.hasBadHeader else { continue }
             suspects.append(number)
             chunkCount &+= sums.segments[number]?.chunkCount ?? 0
             guard chunkCount >= ChunkStoreLimits.suspectChunksMax else { continue }
@@ -57,7 +57,7 @@ extension Recovery {
         }
         if let gap, let identity = found[number]?.header.identity {
             try index.recordGap(SegmentMark(segment: number, identity: identity, offset: gap))
-            damage.raise("\(SegmentHeader.fileName(number)) was truncated or overwritten")
+            damage.record("\(SegmentHeader.fileName(number)) was truncated or overwritten")
             counters.lostChunks += UInt64(lost.count)
             found[number]!.isDamaged = true
             try index.write(IndexBatch(entries: lost))
@@ -79,7 +79,7 @@ extension Recovery {
         var first: UInt32?
         let lost = try index.forget(segments: numbers) { [damage] number in
             if first == nil {
-                damage.raise("\(SegmentHeader.fileName(number)) was deleted or emptied")
+                damage.record("\(SegmentHeader.fileName(number)) was deleted or emptied")
             }
             first = first ?? number
         }
@@ -94,7 +94,7 @@ extension Recovery {
         let name = TombstoneLog.fileName(position.file)
         let status = try disk.status(name)
         if let change = try FileStatus.change(to: status, of: nil, bytes: position.offset) {
-            damage.raise("the tombstone file \(name) was \(change)")
+            damage.record("the tombstone file \(name) was \(change)")
         }
     }
 }

@@ -11,7 +11,7 @@ extension Recovery {
         isRebuild = marks.isEmpty && position == .start
         let markOf = Dictionary(marks.map { ($0.segment, $0) }, uniquingKeysWith: { $1 })
         let numbers = names.compactMap { SegmentHeader.number(ofFile: $0) }.sorted()
-        for number in numbers { found[number] = try look(at: number, markOf[number]) }
+        for number in numbers { found[number] = try inspectSegment(at: number, markOf[number]) }
         try checkTombstones()
         try recoverTombstones(names, markOf, isAllNeeded: !hasEnds)
         try forgetMissing(marks)
@@ -39,7 +39,7 @@ extension Recovery {
     /// Reads the header of a segment file, and determines where its scan starts.
     ///
     /// - Returns: `nil` if the file had neither a header nor extents, and was removed.
-    private mutating func look(
+    private mutating func inspectSegment(
         at number: UInt32, _ mark: SegmentMark?
     ) throws -> FoundSegment? {
         let file = try files.file(number)
@@ -98,7 +98,7 @@ extension Recovery {
                     numbers: names.compactMap { TombstoneLog.number(ofFile: $0) },
                     from: position, isAllNeeded: isAllNeeded, unreadable
                 ) { record, isNew in
-                    if let place = record.place, isHere(place) {
+                    if let place = record.place, segmentExists(place) {
                         found[place.extent.segment]!.raise(place.extent.range.upperBound)
                     }
                     if isNew { try apply(record, markOf) }
@@ -113,7 +113,7 @@ extension Recovery {
     }
 
     /// Whether the record's segment still exists, and not just another one with the same number.
-    private func isHere(_ place: TombstoneRecord.Place) -> Bool {
+    private func segmentExists(_ place: TombstoneRecord.Place) -> Bool {
         found[place.extent.segment]?.header.identity == place.identity
     }
 
@@ -122,11 +122,13 @@ extension Recovery {
     ) throws {
         let chunk = record.chunk
         let location = try entry(of: chunk)?.location
-        let named = record.place.flatMap { isHere($0) ? $0.extent : nil }
+        let recordedExtent = record.place.flatMap { segmentExists($0) ? $0.extent : nil }
         switch (record.kind, record.place) {
         case (.deleted, _):
             batch[chunk] = .deleted(record.milliseconds)
-            if let location, location.extent != named { queueForFreeing(chunk, location.extent) }
+            if let location, location.extent != recordedExtent {
+                queueForFreeing(chunk, location.extent)
+            }
         case (.dropped, nil):
             // A version 1 drop has no extent, and applies to the copy that the index lists.
             if let location {
@@ -139,10 +141,12 @@ extension Recovery {
             if location?.extent == place.extent, identity == place.identity {
                 batch[chunk] = .dropped
             }
-            if let named { dropped[number, default: []].insert(Self.page(named.offset)) }
+            if let recordedExtent {
+                dropped[number, default: []].insert(Self.page(recordedExtent.offset))
+            }
         }
         // In a rebuild, the scan of the segments finds whatever is left of these extents.
-        if let named, !isRebuild { queueForFreeing(chunk, named) }
+        if let recordedExtent, !isRebuild { queueForFreeing(chunk, recordedExtent) }
         try flushIfDue()
     }
 
@@ -159,8 +163,8 @@ extension Recovery {
     /// Removes the index rows of segments whose files are missing. Repair restores their chunks
     /// from other nodes.
     private mutating func forgetMissing(_ marks: [SegmentMark]) throws {
-        let named = Set(try index.sums().segments.keys).union(marks.map(\.segment))
-        let missing: [UInt32] = named.filter { found[$0] == nil }.sorted()
+        let referenced = Set(try index.sums().segments.keys).union(marks.map(\.segment))
+        let missing: [UInt32] = referenced.filter { found[$0] == nil }.sorted()
         try forgetSegments(missing)
         if let last = missing.last { segments.skipNumbers(through: last) }
     }
@@ -181,7 +185,7 @@ extension Recovery {
         let isVerifying = !segment.header.isSealed || isRebuild
         let (end, unreadableFrom) = try scan.run(from: segment.mark, isVerifying: isVerifying) {
             extent in
-            try take(extent, in: number, isSealed: segment.header.isSealed)
+            try recoverExtent(extent, in: number, isSealed: segment.header.isSealed)
         }
         found[number]!.raise(end)
         found[number]!.unreadableFrom = unreadableFrom
@@ -203,10 +207,10 @@ extension Recovery {
             _ = try scan.run(from: start, isVerifying: false) { extent in
                 let location: ChunkLocation = ChunkLocation(of: extent.header, in: number)
                 guard try entry(of: extent.header.chunk) != .stored(location),
-                    try scan.isWhole(extent.header)
+                    try scan.isIntact(extent.header)
                 else { return }
                 found[number]?.raise(location.extent.range.upperBound)
-                try take(extent, in: number, isSealed: segment.header.isSealed)
+                try recoverExtent(extent, in: number, isSealed: segment.header.isSealed)
             }
         }
         try flushRows()
@@ -214,7 +218,7 @@ extension Recovery {
     }
 
     /// Decides what to do with an extent that a scan has found.
-    private mutating func take(
+    private mutating func recoverExtent(
         _ found: SegmentScan.Found, in number: UInt32, isSealed: Bool
     ) throws {
         let header = found.header
@@ -226,18 +230,18 @@ extension Recovery {
         } else if !found.isReadable {
             // Keep the extent: a later read may succeed, and it may be the last copy.
             counters.lostChunks += 1
-            damage.raise("\(SegmentHeader.fileName(number)) has unreadable pages")
-        } else if found.isWhole {
+            damage.record("\(SegmentHeader.fileName(number)) has unreadable pages")
+        } else if found.isIntact {
             // Only an unsealed segment can hold bytes that were never synced.
             if !isSealed { try files.file(number).writeAgain(location.extent.range) }
-            try takeWhole(chunk, at: location)
+            try recoverIntact(chunk, at: location)
         } else {
-            try takeTorn(chunk, at: location, isSealed: isSealed)
+            try recoverTorn(chunk, at: location, isSealed: isSealed)
         }
         try flushIfDue()
     }
 
-    private mutating func takeWhole(_ chunk: ChunkID, at location: ChunkLocation) throws {
+    private mutating func recoverIntact(_ chunk: ChunkID, at location: ChunkLocation) throws {
         switch try entry(of: chunk) {
         case .deleted: queueForFreeing(chunk, location.extent)
         case nil, .dropped: batch[chunk] = .stored(location)
@@ -253,7 +257,7 @@ extension Recovery {
     }
 
     /// Handles an extent whose payload does not match its checksums.
-    private mutating func takeTorn(
+    private mutating func recoverTorn(
         _ chunk: ChunkID, at location: ChunkLocation, isSealed: Bool
     ) throws {
         counters.tornExtents += 1
@@ -265,7 +269,7 @@ extension Recovery {
         // from other nodes.
         if isSealed, entry == nil {
             counters.lostChunks += 1
-            damage.raise("\(SegmentHeader.fileName(location.segment)) has corrupt chunks")
+            damage.record("\(SegmentHeader.fileName(location.segment)) has corrupt chunks")
         }
         // Free only the header page: the other pages may since have been allocated to another
         // chunk.

@@ -100,7 +100,7 @@ struct Recovery {
         if isNew, isUsed { counters.indexRebuilds = 1 }
         if isLost, isUsed {
             // Without the old index, there is no way to tell whether segments are missing too.
-            damage.raise("the index was lost and has been rebuilt")
+            damage.record("the index was lost and has been rebuilt")
         }
         try recover(names)
         try restoreVersion()
@@ -161,7 +161,7 @@ struct Recovery {
         return nil
     }
 
-    /// The file in which ``IndexDoubt`` records that the index needs a check or rebuild.
+    /// The file in which ``IndexDamage`` records that the index needs a check or rebuild.
     static func markerPath(ofIndex path: String) -> String { path + ".damaged" }
 
     /// - Returns: The index, whether it was newly created, and whether the old one was lost to
@@ -173,14 +173,14 @@ struct Recovery {
         try FileSync.removeDatabase(ChunkStore.conversionPath(ofIndex: path))
         let marker = markerPath(ofIndex: path)
         let isMissing = try FileStatus(path: path)?.bytes ?? 0 == 0
-        let doubt = IndexDoubt(at: marker)
+        let indexDamage = IndexDamage(at: marker)
         var isLost = true
-        if doubt != .certain, !isMissing, !SQLiteConnection.hasDamagedLog(at: path) {
+        if indexDamage != .certain, !isMissing, !SQLiteConnection.hasDamagedLog(at: path) {
             do {
                 let index = try ChunkIndex(path: path, defersWrites: isDiskFull)
                 // A transient disk error looks like damage, and a rebuild takes hours, so check
                 // first.
-                if doubt == .possible { try index.check() }
+                if indexDamage == .possible { try index.check() }
                 unlink(marker)
                 let position = try index.marks().tombstones
                 // An index that predates the remaining tombstone files is an old copy that was
@@ -298,7 +298,7 @@ extension ChunkStore {
             // Recovery can find damage late, when it counts the index's rows. Mark the index and
             // try once more.
             guard Recovery.isDamage(error) else { throw error }
-            try IndexDoubt.note(error, at: Recovery.markerPath(ofIndex: indexPath))
+            try IndexDamage.record(error, at: Recovery.markerPath(ofIndex: indexPath))
             return try recover()
         }
     }

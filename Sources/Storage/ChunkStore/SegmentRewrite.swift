@@ -112,7 +112,7 @@ extension ChunkStore {
                 try move(ChunkReader(store: self, header: header, location: location, file: file))
                 return location.extent.range.upperBound
             }
-            guard let next = try scan.nextPlace(after: place) else { return nil }
+            guard let next = try scan.nextDataPage(after: place) else { return nil }
             place = next
         }
         return place

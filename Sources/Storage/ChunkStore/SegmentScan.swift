@@ -7,7 +7,7 @@ struct SegmentScan {
     struct Found {
         let header: ExtentHeader
         /// Whether the payload matches its checksums; `true` if the scan does not verify payloads.
-        let isWhole: Bool
+        let isIntact: Bool
         /// Whether all reads of this extent succeeded.
         let isReadable: Bool
     }
@@ -40,19 +40,19 @@ struct SegmentScan {
                     unreadableFrom = unreadableFrom ?? offset
                 }
                 if Mutation.isOn(.scanStopsAtHole) { break }
-                guard let next = try nextPlace(after: offset) else { break }
+                guard let next = try nextDataPage(after: offset) else { break }
                 offset = next
                 continue
             }
             let bytes = Extent.bytes(
                 headerBytes: header.headerBytes, payloadBytes: header.payloadBytes)
-            let isWhole = try !isVerifying || isWhole(header)
+            let isComplete = try !isVerifying || isIntact(header)
             let isReadable = unreadable.failureCount == failuresBefore
-            try found(Found(header: header, isWhole: isWhole, isReadable: isReadable))
+            try found(Found(header: header, isIntact: isComplete, isReadable: isReadable))
             if !isReadable { unreadableFrom = unreadableFrom ?? offset }
-            if isWhole || !isReadable { end = max(end, min(offset + bytes, size)) }
+            if isComplete || !isReadable { end = max(end, min(offset + bytes, size)) }
             // The length in the header of a torn extent cannot be trusted.
-            offset += isWhole ? bytes : ChunkStoreLimits.alignment
+            offset += isComplete ? bytes : ChunkStoreLimits.alignment
         }
         return (end, unreadableFrom)
     }
@@ -62,7 +62,7 @@ struct SegmentScan {
         var offset = ChunkStoreLimits.segmentHeaderBytes
         while offset + ExtentHeader.fixedBytes <= size {
             if let header = try header(at: offset) { return header.segment }
-            guard let next = try nextPlace(after: offset) else { return nil }
+            guard let next = try nextDataPage(after: offset) else { return nil }
             offset = next
         }
         return nil
@@ -82,13 +82,13 @@ struct SegmentScan {
     }
 
     /// The first page after the one at `offset` that is not a hole; `nil` if there is none.
-    func nextPlace(after offset: Int) throws -> Int? {
+    func nextDataPage(after offset: Int) throws -> Int? {
         let next = offset + ChunkStoreLimits.alignment
         guard next < size, let data = try file.nextData(from: next) else { return nil }
         return data / ChunkStoreLimits.alignment * ChunkStoreLimits.alignment
     }
 
-    func isWhole(_ header: ExtentHeader) throws -> Bool {
+    func isIntact(_ header: ExtentHeader) throws -> Bool {
         let start = header.offset + header.headerBytes
         guard start + header.payloadBytes <= size else { return false }
         for (block, checksum) in header.checksums.enumerated() {

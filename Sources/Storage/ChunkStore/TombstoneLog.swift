@@ -100,19 +100,19 @@ struct TombstoneLog {
         if file == nil { try rotate() }
         if spare == nil {
             let number = end.file + 1
-            spare = (number, try make(number))
+            spare = (number, try createFile(number))
         }
     }
 
     private mutating func rotate() throws(DiskError) {
         let number = spare?.number ?? max(files.last?.number ?? 0, end.file) + 1
-        if let spare { file = spare.file } else { file = try make(number) }
+        if let spare { file = spare.file } else { file = try createFile(number) }
         spare = nil
         end = TombstonePosition(file: number, offset: SegmentHeader.byteCount)
         files.append((number, 0))
     }
 
-    private func make(_ number: UInt32) throws(DiskError) -> any ChunkFile {
+    private func createFile(_ number: UInt32) throws(DiskError) -> any ChunkFile {
         let file = try disk.create(Self.fileName(number), bytes: fileBytes)
         let header = SegmentHeader(
             kind: nil, number: number, store: store, identity: StorageIdentity(high: 0, low: 0),
@@ -129,7 +129,7 @@ struct TombstoneLog {
         let number: UInt32
         let file: any ChunkFile
         /// Whether records may be appended.
-        let isOpen: Bool
+        let isAppendable: Bool
         var newest: Int64 = 0
         /// The offset after its last record; `nil` if it has none.
         var end: Int?
@@ -176,12 +176,12 @@ struct TombstoneLog {
                 try file.sync()
             }
             // Do not append to a file with unreadable pages: a partial write to such a page fails.
-            let isOpen = try isOurs(bytes, number) && size >= fileBytes && isWhole
-            var one = Found(number: number, file: file, isOpen: isOpen)
+            let isAppendable = try hasCurrentHeader(bytes, number) && size >= fileBytes && isWhole
+            var one = Found(number: number, file: file, isAppendable: isAppendable)
             damaged += try Self.read(bytes, of: &one, after: position, found: found)
             all.append(one)
         }
-        try goOn(after: all, position)
+        try resume(after: all, position)
         return damaged
     }
 
@@ -198,7 +198,7 @@ struct TombstoneLog {
     }
 
     /// - Returns: Whether the header is valid, belongs to this file and has the current version.
-    private func isOurs(_ bytes: [UInt8], _ number: UInt32) throws -> Bool {
+    private func hasCurrentHeader(_ bytes: [UInt8], _ number: UInt32) throws -> Bool {
         do throws(HeaderProblem) {
             let header = try SegmentHeader.decode(bytes, versions: 1...Self.version)
             return header.store == store && header.number == number
@@ -214,7 +214,7 @@ struct TombstoneLog {
 
     /// Makes the last file with records the current one, and an empty file after it the spare.
     /// Other empty files after it are removed.
-    private mutating func goOn(
+    private mutating func resume(
         after all: [Found], _ position: TombstonePosition
     ) throws(DiskError) {
         let used = all.lastIndex { $0.end != nil } ?? -1
@@ -222,7 +222,7 @@ struct TombstoneLog {
         if used >= 0 {
             let last = all[used]
             end = TombstonePosition(file: last.number, offset: last.end!)
-            file = last.isOpen ? last.file : nil
+            file = last.isAppendable ? last.file : nil
         }
         // The index is ahead of the log if records were lost or damaged. New records must come
         // after its position, or the next recovery would skip them.
@@ -231,7 +231,7 @@ struct TombstoneLog {
             end = position
         }
         for one in all[(used + 1)...] {
-            if one.isOpen, spare == nil, one.number > end.file {
+            if one.isAppendable, spare == nil, one.number > end.file {
                 spare = (one.number, one.file)
             } else {
                 try disk.remove(Self.fileName(one.number))
@@ -335,7 +335,7 @@ struct TombstoneLog {
             0..<min(try file.size(), max(fileBytes, ChunkStoreLimits.tombstoneFileBytes)),
             of: file, named: Self.fileName(number))
         var chunks: [ChunkID] = []
-        var found = Found(number: number, file: file, isOpen: false)
+        var found = Found(number: number, file: file, isAppendable: false)
         _ = try Self.read(bytes, of: &found, after: .start) { record, _ in
             if record.kind == .deleted { chunks.append(record.chunk) }
         }

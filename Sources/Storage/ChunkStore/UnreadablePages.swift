@@ -45,14 +45,16 @@ final class UnreadablePages {
             } catch {
                 failureCount += 1
                 pages.insert(Page(file: name, number: start / page))
-                guard count <= ChunkStoreLimits.unreadablePagesMax else { throw giveUp(error) }
+                guard count <= ChunkStoreLimits.unreadablePagesMax else {
+                    throw limitExceeded(error)
+                }
                 bytes += [UInt8](repeating: 0, count: next - start)
             }
         }
         return bytes
     }
 
-    private func giveUp(_ error: DiskError) -> DiskError {
+    private func limitExceeded(_ error: DiskError) -> DiskError {
         guard case .failed(let cause) = error else { return error }
         return .failed("the disk failed to read \(count) pages, the last with \(cause)")
     }

@@ -4,7 +4,7 @@ import SQLite
 
 /// Whether the chunk index was found damaged. The verdict is stored as one byte in a file beside
 /// the index, and tells the next start whether to check or rebuild it.
-enum IndexDoubt: UInt8 {
+enum IndexDamage: UInt8 {
     case none
     /// SQLite reported damage, which it also does for a transient disk error. Check the index
     /// first.
@@ -20,10 +20,10 @@ enum IndexDoubt: UInt8 {
         self = bytes.first.flatMap(Self.init(rawValue:)) ?? .certain
     }
 
-    static func note(_ error: any Error, at path: String) throws(DurableFileError) {
+    static func record(_ error: any Error, at path: String) throws(DurableFileError) {
         let isCertain =
             error is ChunkIndex.ImpossibleRow || (error as? SQLiteError)?.isChecksumFailure == true
-        let doubt: Self = isCertain ? .certain : .possible
-        try DurableFile.replace(path, with: [doubt.rawValue])
+        let damage: Self = isCertain ? .certain : .possible
+        try DurableFile.replace(path, with: [damage.rawValue])
     }
 }
