@@ -82,7 +82,7 @@ extension StoredBody {
 /// source ─▶ MD5, checksum ─▶ 64 KiB blocks, encrypted ─▶ pieces of 4 blocks ─▶ R replicas
 /// ```
 package struct BodyWriter: Sendable {
-    let writing: ChunkWriting
+    let writing: ChunkWriteContext
     let keys: KeyRing
     let load: (any CatalogueLoadClient)?
     let md5Lanes = MD5Lanes()

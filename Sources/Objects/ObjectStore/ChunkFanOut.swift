@@ -20,7 +20,7 @@ final class ChunkFanOut: Sendable {
         let node: NodeID
         var stream: (any ChunkWriteStream)?
         /// Also set when the node has timed out.
-        var hasAnswered = false
+        var hasReplied = false
         /// When its send queue became full, in monotonic milliseconds; `nil` while it has space.
         var blockedSince: UInt64?
     }
@@ -35,15 +35,15 @@ final class ChunkFanOut: Sendable {
         var sentAt: UInt64?
         var quorumAt: UInt64?
         /// The deadline for all replies; set when the last byte is queued.
-        var answerBy: UInt64?
+        var replyDeadline: UInt64?
         var isCancelled = false
         var awaitsDecision = false
         var waiter: CheckedContinuation<Void, Never>?
 
-        var isBlocked: Bool { replicas.contains { $0.blockedSince != nil && !$0.hasAnswered } }
+        var isBlocked: Bool { replicas.contains { $0.blockedSince != nil && !$0.hasReplied } }
 
         /// Removes and returns the waiting writer, if it can be resumed.
-        mutating func ready() -> CheckedContinuation<Void, Never>? {
+        mutating func takeWaiterIfReady() -> CheckedContinuation<Void, Never>? {
             guard isReady else { return nil }
             defer { waiter = nil }
             return waiter
@@ -91,7 +91,7 @@ final class ChunkFanOut: Sendable {
         let nodes = state.withLock { $0.replicas.map(\.node) }
         for (index, node) in nodes.enumerated() {
             let stream = client.write(request(index), to: node) { [self] reply in
-                answered(index, reply)
+                handleReply(index, reply)
             }
             state.withLock { $0.replicas[index].stream = stream }
         }
@@ -107,11 +107,11 @@ final class ChunkFanOut: Sendable {
         let live: [(Int, any ChunkWriteStream)] = state.withLock { state in
             if end {
                 state.sentAt = now
-                state.answerBy = now + ObjectStoreLimits.writeAnswer
+                state.replyDeadline = now + ObjectStoreLimits.writeAnswer
             }
             guard state.decision == nil else { return [] }
             return state.replicas.enumerated().compactMap { index, replica in
-                replica.hasAnswered ? nil : replica.stream.map { (index, $0) }
+                replica.hasReplied ? nil : replica.stream.map { (index, $0) }
             }
         }
         for (index, stream) in live {
@@ -140,7 +140,7 @@ final class ChunkFanOut: Sendable {
     var fullNodes: [NodeID] { state.withLock { $0.fullNodes } }
 
     var hasStragglers: Bool {
-        state.withLock { !$0.isCancelled && $0.replicas.contains { !$0.hasAnswered } }
+        state.withLock { !$0.isCancelled && $0.replicas.contains { !$0.hasReplied } }
     }
 
     /// Cancels the writes to all nodes.
@@ -149,7 +149,8 @@ final class ChunkFanOut: Sendable {
             state.withLock { state in
                 state.isCancelled = true
                 return Effects(
-                    waiter: state.ready(), cancelled: state.replicas.compactMap(\.stream))
+                    waiter: state.takeWaiterIfReady(),
+                    cancelled: state.replicas.compactMap(\.stream))
             })
     }
 
@@ -179,7 +180,7 @@ final class ChunkFanOut: Sendable {
 
     // MARK: Events
 
-    private func answered(_ index: Int, _ reply: ChunkWriteReply) {
+    private func handleReply(_ index: Int, _ reply: ChunkWriteReply) {
         let now = clocks.monotonic
         // Replies after a cancellation must not count against the node.
         let (node, isCancelled) = state.withLock { ($0.replicas[index].node, $0.isCancelled) }
@@ -192,10 +193,10 @@ final class ChunkFanOut: Sendable {
         }
         perform(
             state.withLock { state in
-                guard !state.replicas[index].hasAnswered, !state.isCancelled else {
+                guard !state.replicas[index].hasReplied, !state.isCancelled else {
                     return Effects()
                 }
-                state.replicas[index].hasAnswered = true
+                state.replicas[index].hasReplied = true
                 switch reply {
                 case .acked:
                     if let quorumAt = state.quorumAt,
@@ -220,7 +221,7 @@ final class ChunkFanOut: Sendable {
         perform(
             state.withLock { state in
                 state.replicas[index].blockedSince = nil
-                return Effects(waiter: state.ready())
+                return Effects(waiter: state.takeWaiterIfReady())
             })
     }
 
@@ -243,14 +244,14 @@ final class ChunkFanOut: Sendable {
     private func checkStragglers(since quorumAt: UInt64, _ state: inout State, _ now: MonotonicTime)
         -> Effects?
     {
-        let late = state.replicas.filter { !$0.hasAnswered }
+        let late = state.replicas.filter { !$0.hasReplied }
         if now.milliseconds >= quorumAt + ObjectStoreLimits.writeGrace {
             // Avoid these nodes. Otherwise every write would wait for them, and their send queues
             // would hold memory outside the budget.
             for replica in late { avoided.note(replica.node, now: now) }
             var effects = commitWithout(late, &state, now)
             effects.cancelled = late.compactMap(\.stream)
-            for index in state.replicas.indices { state.replicas[index].hasAnswered = true }
+            for index in state.replicas.indices { state.replicas[index].hasReplied = true }
             return effects
         }
         let areUnresponsive = late.allSatisfy { replica in
@@ -268,7 +269,7 @@ final class ChunkFanOut: Sendable {
         -> Effects
     {
         for replica in late { slowNodes.noteLate(replica.node, isStalled: true, now: now) }
-        return handle(.gracePassed, &state, now)
+        return handle(.graceExpired, &state, now)
     }
 
     private func isStalled(_ replica: Replica, _ state: State, _ now: MonotonicTime) -> Bool {
@@ -290,23 +291,23 @@ final class ChunkFanOut: Sendable {
         }
         guard state.decision == nil else { return Effects() }
         let time = now.milliseconds
-        let pending = state.replicas.indices.filter { !state.replicas[$0].hasAnswered }
+        let pending = state.replicas.indices.filter { !state.replicas[$0].hasReplied }
         var overdue: [Int] = []
-        if let answerBy = state.answerBy {
-            if answerBy <= time { overdue = pending }
+        if let replyDeadline = state.replyDeadline {
+            if replyDeadline <= time { overdue = pending }
         } else {
             let stalled = pending.filter { isStalled(state.replicas[$0], state, now) }
             // Drop stalled nodes at once if a quorum is still making progress. If not, the cause
             // may lie elsewhere, so they get the longer timeout.
-            let isWorthIt = pending.count - stalled.count >= ackedCountMin
+            let hasQuorumWithoutStalled = pending.count - stalled.count >= ackedCountMin
             overdue = stalled.filter { index in
                 guard let since = state.replicas[index].blockedSince else { return false }
-                return isWorthIt || since + ObjectStoreLimits.writeStallAll <= time
+                return hasQuorumWithoutStalled || since + ObjectStoreLimits.writeStallAll <= time
             }
         }
         var effects = Effects()
         for index in overdue {
-            state.replicas[index].hasAnswered = true
+            state.replicas[index].hasReplied = true
             avoided.note(state.replicas[index].node, now: now)
             slowNodes.noteLate(state.replicas[index].node, isStalled: true, now: now)
             if let stream = state.replicas[index].stream { effects.cancelled.append(stream) }
@@ -333,8 +334,8 @@ final class ChunkFanOut: Sendable {
         case .startGrace:
             state.quorumAt = now.milliseconds
             let stalled = slowNodes.stalled(now: now)
-            if state.replicas.allSatisfy({ $0.hasAnswered || stalled.contains($0.node) }) {
-                return commitWithout(state.replicas.filter { !$0.hasAnswered }, &state, now)
+            if state.replicas.allSatisfy({ $0.hasReplied || stalled.contains($0.node) }) {
+                return commitWithout(state.replicas.filter { !$0.hasReplied }, &state, now)
             }
         case .commit(let missing):
             // Cancel only blocked streams. A straggler that has all its bytes may still finish,
@@ -346,7 +347,7 @@ final class ChunkFanOut: Sendable {
             effects.cancelled = state.replicas.compactMap(\.stream)
             state.decision = .lost(state.failures.joined(separator: "; "))
         }
-        effects.waiter = state.ready()
+        effects.waiter = state.takeWaiterIfReady()
         return effects
     }
 

@@ -7,17 +7,17 @@ import NIOCore
 /// one chunk is sent, the previous one waits for its acknowledgements, so at most two are in flight
 /// whatever the body's size. Used by one task.
 struct ChunkSeries {
-    private let writing: ChunkWriting
+    private let writing: ChunkWriteContext
     private let keys: KeyRing
     private var owner: OwnerRecord
     private var current: (upload: ChunkUpload, plainBytes: Int)?
     private var previous: (upload: ChunkUpload, plainBytes: Int)?
-    private var settled: [(id: ChunkID, nodes: [NodeID])] = []
+    private var durable: [(id: ChunkID, nodes: [NodeID])] = []
     private(set) var refs: [ProtoChunkRef] = []
     /// The copies that were not acknowledged. The commit queues them for repair.
     private(set) var missing: [ProtoMissingCopy] = []
 
-    init(_ writing: ChunkWriting, keys: KeyRing, owner: OwnerRecord) {
+    init(_ writing: ChunkWriteContext, keys: KeyRing, owner: OwnerRecord) {
         self.writing = writing
         self.keys = keys
         self.owner = owner
@@ -38,7 +38,7 @@ struct ChunkSeries {
     mutating func send(_ bytes: ByteBuffer, end: Bool) async throws {
         try await current?.upload.send(bytes, end: end)
         guard end else { return }
-        try await settlePrevious()
+        try await waitForPrevious()
         previous = current
         current = nil
     }
@@ -46,11 +46,11 @@ struct ChunkSeries {
     /// Waits until all chunks are durable.
     mutating func finish() async throws {
         precondition(current == nil, "the last chunk was sent")
-        try await settlePrevious()
+        try await waitForPrevious()
     }
 
-    private mutating func settlePrevious() async throws {
-        guard let lacking = try await previous?.upload.settle(), let previous else { return }
+    private mutating func waitForPrevious() async throws {
+        guard let lacking = try await previous?.upload.waitForQuorum(), let previous else { return }
         let chunk = previous.upload.chunk
         let id = Data(chunk.bytes)
         refs.append(
@@ -65,7 +65,7 @@ struct ChunkSeries {
                     $0.node = Data(node.bytes)
                 })
         }
-        settled.append((chunk, previous.upload.nodes))
+        durable.append((chunk, previous.upload.nodes))
         self.previous = nil
     }
 
@@ -73,8 +73,8 @@ struct ChunkSeries {
     func discard() {
         current?.upload.discard()
         previous?.upload.discard()
-        writing.discard(settled)
+        writing.discard(durable)
     }
 
-    var chunks: [(id: ChunkID, nodes: [NodeID])] { settled }
+    var chunks: [(id: ChunkID, nodes: [NodeID])] { durable }
 }

@@ -2,7 +2,7 @@ import Core
 import NIOCore
 
 /// The dependencies and shared state that all chunk writes of an ``ObjectService`` use.
-struct ChunkWriting: Sendable {
+struct ChunkWriteContext: Sendable {
     let cluster: any ClusterStateClient
     let chunks: any ChunkClient
     let clocks: any Clocks
@@ -52,15 +52,15 @@ struct ChunkUpload {
         }
     }
 
-    private let writing: ChunkWriting
+    private let writing: ChunkWriteContext
     private let encryptedBytes: Int
     private let owner: [UInt8]
     private let layout: ChunkLayout
     private var attempt: Attempt
     /// The bytes sent so far, for a retry; `nil` once they exceed the limit or the chunk is
     /// durable.
-    private var kept: [ByteBuffer]? = []
-    private var keptBytes = 0
+    private var retryBuffer: [ByteBuffer]? = []
+    private var sentBytes = 0
     private var isEnded = false
     private var attempts = 1
 
@@ -69,7 +69,7 @@ struct ChunkUpload {
     private var fanOut: ChunkFanOut { attempt.fanOut }
 
     init(
-        _ writing: ChunkWriting, encryptedBytes: Int, owner: [UInt8], layout: ChunkLayout
+        _ writing: ChunkWriteContext, encryptedBytes: Int, owner: [UInt8], layout: ChunkLayout
     ) throws(ObjectStoreError) {
         precondition(encryptedBytes > 0 && encryptedBytes <= Limits.encryptedChunkBytesMax)
         self.writing = writing
@@ -81,7 +81,7 @@ struct ChunkUpload {
     }
 
     private static func begin(
-        _ writing: ChunkWriting, encryptedBytes: Int, owner: [UInt8], _ layout: ChunkLayout
+        _ writing: ChunkWriteContext, encryptedBytes: Int, owner: [UInt8], _ layout: ChunkLayout
     ) throws(ObjectStoreError) -> Attempt {
         let now = writing.clocks.monotonic
         var snapshot: ClusterSnapshot = writing.cluster.snapshot
@@ -162,40 +162,42 @@ struct ChunkUpload {
     /// Sends whole blocks, and waits until the nodes can take more.
     mutating func send(_ bytes: ByteBuffer, end: Bool) async throws {
         precondition(!isEnded, "nothing comes after the end")
-        keptBytes += bytes.readableBytes
-        if keptBytes > ObjectStoreLimits.keptBytesMax(for: chunk.profile) { kept = nil }
-        kept?.append(bytes)
+        sentBytes += bytes.readableBytes
+        if sentBytes > ObjectStoreLimits.retryBufferBytesMax(for: chunk.profile) {
+            retryBuffer = nil
+        }
+        retryBuffer?.append(bytes)
         isEnded = end
         if case .lost(let why) = try await attempt.send(bytes, end: end) {
-            try await sendAgain(why)
+            try await resend(why)
         }
     }
 
     /// Waits until a write quorum has stored the chunk, and retries elsewhere if necessary.
     ///
     /// - Returns: The nodes that did not acknowledge it.
-    mutating func settle() async throws -> [NodeID] {
+    mutating func waitForQuorum() async throws -> [NodeID] {
         precondition(isEnded, "the chunk was sent")
         while true {
             switch try await fanOut.decision() {
             case .committed(let missing):
                 writing.watch.finish(fanOut)
-                kept = nil
+                retryBuffer = nil
                 if chunk.profile != nil {
                     writing.counters.count { $0.codedChunks += 1 }
                 } else if attempt.isFallback {
                     writing.counters.count { $0.fallbackChunks += 1 }
                 }
                 return missing
-            case .lost(let why): try await sendAgain(why)
+            case .lost(let why): try await resend(why)
             }
         }
     }
 
-    private mutating func sendAgain(_ reason: String) async throws {
+    private mutating func resend(_ reason: String) async throws {
         var reason = reason
         attempts: while true {
-            guard let kept else {
+            guard let retryBuffer else {
                 throw try await failure("no write quorum for a chunk: \(reason)")
             }
             guard attempts < ObjectStoreLimits.chunkAttemptsMax else {
@@ -213,8 +215,8 @@ struct ChunkUpload {
             attempt = try Self.begin(writing, encryptedBytes: encryptedBytes, owner: owner, layout)
             if wasCoded { attempt.isFallback = fanOut.chunk.profile == nil }
             chunk = fanOut.chunk
-            for (index, bytes) in kept.enumerated() {
-                let end = isEnded && index == kept.count - 1
+            for (index, bytes) in retryBuffer.enumerated() {
+                let end = isEnded && index == retryBuffer.count - 1
                 if case .lost(let why) = try await attempt.send(bytes, end: end) {
                     reason = why
                     continue attempts

@@ -60,7 +60,7 @@ package final class ObjectService: Sendable {
         accountQuotas = AccountQuotas(clocks: clocks)
         budget = MemoryBudget(bytesMax: memoryBytesMax, clocks: clocks)
         writer = BodyWriter(
-            writing: ChunkWriting(
+            writing: ChunkWriteContext(
                 cluster: cluster, chunks: chunks, clocks: clocks, random: random,
                 avoided: avoided, watch: watch, stragglers: stragglers),
             keys: keys, load: load)

@@ -15,10 +15,10 @@ package enum ObjectStoreLimits {
     /// The encrypted bytes of a chunk that are buffered for a retry in another partition. This
     /// exceeds a stream's window and queue, which can fill before a moving partition refuses the
     /// write.
-    package static let keptBytesMax = 2 << 20
+    package static let retryBufferBytesMax = 2 << 20
     /// Each fragment has its own window, so more is sent before a refusal arrives.
-    static func keptBytesMax(for profile: ErasureProfile?) -> Int {
-        profile == nil ? keptBytesMax : 2 * keptBytesMax
+    static func retryBufferBytesMax(for profile: ErasureProfile?) -> Int {
+        profile == nil ? retryBufferBytesMax : 2 * retryBufferBytesMax
     }
     /// The most sets of K fragments that a read tries when reconstructed blocks fail verification.
     static let fragmentSetsMax = 32
@@ -153,7 +153,7 @@ package enum ObjectStoreLimits {
             Limits.chunkBytesMax % (sendBlocksMax * Limits.blockBytes) == 0,
             "pieces divide a chunk")
         precondition(
-            sendBlocksMax * Limits.encryptedBlockBytes <= keptBytesMax,
+            sendBlocksMax * Limits.encryptedBlockBytes <= retryBufferBytesMax,
             "the first piece of a chunk can be sent again")
         precondition(
             chunkBytesMin >= sendBlocksMax * Limits.blockBytes

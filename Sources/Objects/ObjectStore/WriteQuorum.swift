@@ -15,12 +15,12 @@ package struct WriteQuorum: Hashable, Sendable {
         case acked(NodeID)
         /// The node did not store the copy, or the outcome is unknown.
         case failed(NodeID)
-        case gracePassed
+        case graceExpired
     }
 
     package enum Action: Hashable, Sendable {
         case none
-        /// Wait briefly for the other nodes, then send ``Event/gracePassed``.
+        /// Wait briefly for the other nodes, then send ``Event/graceExpired``.
         case startGrace
         /// Enough copies are durable. `missing`, in the order of the replicas, need repair.
         case commit(missing: [NodeID])
@@ -32,7 +32,7 @@ package struct WriteQuorum: Hashable, Sendable {
     /// Disjoint sets. A node in neither has not replied yet.
     private var acked: Set<NodeID> = []
     private var failed: Set<NodeID> = []
-    private var hasGrace = false
+    private var isGraceStarted = false
     private var isDecided = false
     private let ackedCountMin: Int
 
@@ -64,7 +64,7 @@ package struct WriteQuorum: Hashable, Sendable {
         case .failed(let node):
             guard isPending(node) else { return .none }
             failed.insert(node)
-        case .gracePassed:
+        case .graceExpired:
             guard acked.count >= ackedCountMin else { return .none }
             return commit()
         }
@@ -75,8 +75,8 @@ package struct WriteQuorum: Hashable, Sendable {
         }
         guard acked.count >= ackedCountMin else { return .none }
         if pendingCount == 0 { return commit() }
-        guard !hasGrace else { return .none }
-        hasGrace = true
+        guard !isGraceStarted else { return .none }
+        isGraceStarted = true
         return .startGrace
     }
 

@@ -18,36 +18,36 @@ extension ChunkStore {
     /// the new locations, and acknowledge.
     func commit(_ group: [PendingCommit], kind: SegmentKind) {
         waitForIndex()
-        var answers: [(ChunkWriteDone, Outcome)] = []
-        answers.reserveCapacity(group.count)
+        var completions: [(ChunkWriteDone, Outcome)] = []
+        completions.reserveCapacity(group.count)
         var placed: [Placed] = []
         for pending in group {
             do throws(ChunkStoreError) {
                 if let write = try place(pending, kind: kind) {
                     placed.append(write)
                 } else {
-                    drop(pending)
-                    answers.append((pending.done, .success(.known)))
+                    cancel(pending)
+                    completions.append((pending.done, .success(.known)))
                 }
             } catch {
-                drop(pending)
-                answers.append((pending.done, .failure(error)))
+                cancel(pending)
+                completions.append((pending.done, .failure(error)))
             }
         }
         let failed = writeImages(placed)
         let written = placed.indices.filter { failed[$0] == nil }.map { placed[$0] }
         for (index, error) in failed {
-            end(placed[index])
-            answers.append((placed[index].pending.done, .failure(error)))
+            abandon(placed[index])
+            completions.append((placed[index].pending.done, .failure(error)))
         }
         do throws(ChunkStoreError) {
             if kind == .small, !disk.isCopyOnWrite { try prefill(after: written.map(\.extent)) }
             try sync(Set(written.map(\.extent.segment)))
-            answers += publish(written)
+            completions += publish(written)
         } catch {
             for write in written {
-                end(write)
-                answers.append((write.pending.done, .failure(error)))
+                abandon(write)
+                completions.append((write.pending.done, .failure(error)))
             }
         }
         let imageBytes = group.reduce(0) { sum, pending in
@@ -58,7 +58,7 @@ extension ChunkStore {
             state.waitingImageBytes -= imageBytes
             return state.recent.isDue(now: clocks.monotonic.milliseconds)
         }
-        for (done, outcome) in answers { done(outcome) }
+        for (done, outcome) in completions { done(outcome) }
         if isDue { offerMaintenance { $0.flush() } }
     }
 
@@ -77,32 +77,32 @@ extension ChunkStore {
         case .image(let image):
             let entry = try entry(of: pending.chunk)
             let fragment = image.header.fragment
-            let isKnown = try isKnown(
+            let isKnown = try isAlreadyStored(
                 pending.chunk, slot: fragment?.slot, bytes: pending.payloadBytes, entry: entry,
                 replacing: pending.replaces)
             if isKnown { return nil }
-            if let fragment { try allow(fragment) }
+            if let fragment { try ensureVersion(for: fragment) }
             let extent = try take(pending.extentBytes, kind: kind)
             return Placed(pending: pending, extent: extent, former: entry?.location)
         }
     }
 
     /// Ends a write that was not placed, releasing its reservation or, if streamed, its extent.
-    private func drop(_ pending: PendingCommit) {
+    private func cancel(_ pending: PendingCommit) {
         state.withLock { state in
-            Self.end(pending.chunk, in: &state)
+            Self.unregisterWrite(pending.chunk, in: &state)
             if case .image = pending.source {
                 state.segments.breakPromise(pending.extentBytes)
             }
         }
         if case .streamed(let extent) = pending.source {
-            giveUp(extent, of: pending.chunk, .header)
+            abandon(extent, of: pending.chunk, .header)
         }
     }
 
-    private func end(_ write: Placed) {
-        state.withLock { Self.end(write.pending.chunk, in: &$0) }
-        giveUp(write.extent, of: write.pending.chunk, .header)
+    private func abandon(_ write: Placed) {
+        state.withLock { Self.unregisterWrite(write.pending.chunk, in: &$0) }
+        abandon(write.extent, of: write.pending.chunk, .header)
     }
 
     /// Writes the buffered small chunks, combining adjacent extents into one write.
@@ -175,10 +175,10 @@ extension ChunkStore {
     /// another write of its chunk becomes a stale copy, as does a copy that was replaced.
     private func publish(_ written: [Placed]) -> [(ChunkWriteDone, Outcome)] {
         let now = clocks.monotonic.milliseconds
-        let (answers, isAnyStale) = state.withLock { state in
-            let answers = written.map { write -> (ChunkWriteDone, Outcome) in
+        let (completions, isAnyStale) = state.withLock { state in
+            let completions = written.map { write -> (ChunkWriteDone, Outcome) in
                 let pending = write.pending
-                let writing = state.writing[pending.chunk] ?? Writing()
+                let writing = state.writing[pending.chunk] ?? InFlightWrites()
                 let outcome: Outcome
                 if writing.isDeleted {
                     outcome = .failure(.deleted(pending.chunk))
@@ -210,13 +210,13 @@ extension ChunkStore {
                 } else {
                     Self.addStale(pending.chunk, write.extent, in: &state)
                 }
-                Self.end(pending.chunk, in: &state)
+                Self.unregisterWrite(pending.chunk, in: &state)
                 return (pending.done, outcome)
             }
-            return (answers, !state.stale.isEmpty)
+            return (completions, !state.stale.isEmpty)
         }
         if isAnyStale { offerMaintenance { $0.reclaim() } }
-        return answers
+        return completions
     }
 
     /// Applies backpressure: flushes the index on the commit thread if it has fallen far behind.

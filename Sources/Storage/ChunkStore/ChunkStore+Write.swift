@@ -82,14 +82,14 @@ extension ChunkStore {
             guard payload.count <= ChunkStoreLimits.smallBytesMax else {
                 throw .invalid(chunk, "too long for a small write")
             }
-            let headerBytes = try check(
+            let headerBytes = try validate(
                 chunk, bytes: payload.count, owner: owner, fragment: fragment)
             var checksums = BlockChecksums()
             checksums.update(payload)
             if let checksum, checksum != checksums.whole { throw .checksumMismatch(chunk) }
             let extentBytes = Extent.bytes(
                 headerBytes: headerBytes, payloadBytes: payload.count)
-            try begin(
+            try registerWrite(
                 chunk, slot: fragment?.slot, extentBytes: extentBytes, imageBytes: extentBytes)
             let header = ExtentHeader(
                 chunk: chunk, segment: StorageIdentity(high: 0, low: 0), offset: 0,
@@ -102,7 +102,7 @@ extension ChunkStore {
             let kind = SegmentKind(of: chunk, payloadBytes: payload.count)
             guard committers[kind]!.offer(pending) else {
                 state.withLock { state in
-                    Self.end(chunk, in: &state)
+                    Self.unregisterWrite(chunk, in: &state)
                     state.segments.breakPromise(extentBytes)
                     state.waitingImageBytes -= extentBytes
                 }
@@ -134,7 +134,7 @@ extension ChunkStore {
     {
         ExtentPages(
             of: chunk,
-            headerBytes: try check(chunk, bytes: bytes, owner: owner, fragment: fragment),
+            headerBytes: try validate(chunk, bytes: bytes, owner: owner, fragment: fragment),
             payloadBytes: bytes, pool: pageMemory)
     }
 
@@ -150,27 +150,27 @@ extension ChunkStore {
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil,
         replacing: Bool = false, pages: ExtentPages? = nil, isRewrite: Bool = false
     ) throws(ChunkStoreError) -> ChunkWrite? {
-        let headerBytes = try check(chunk, bytes: bytes, owner: owner, fragment: fragment)
+        let headerBytes = try validate(chunk, bytes: bytes, owner: owner, fragment: fragment)
         let extentBytes = Extent.bytes(headerBytes: headerBytes, payloadBytes: bytes)
-        try begin(
+        try registerWrite(
             chunk, slot: fragment?.slot, extentBytes: extentBytes, imageBytes: 0,
             isRewrite: isRewrite)
-        var isTaken = false
+        var hasExtent = false
         defer {
-            if !isTaken {
+            if !hasExtent {
                 state.withLock { state in
-                    Self.end(chunk, in: &state)
+                    Self.unregisterWrite(chunk, in: &state)
                     state.segments.breakPromise(extentBytes)
                 }
             }
         }
         let found = try entry(of: chunk)
-        if try isKnown(
+        if try isAlreadyStored(
             chunk, slot: fragment?.slot, bytes: bytes, entry: found, replacing: replacing)
         {
             return nil
         }
-        if let fragment { try allow(fragment) }
+        if let fragment { try ensureVersion(for: fragment) }
         let kind = SegmentKind(of: chunk, payloadBytes: bytes)
         let extent =
             kind == .large
@@ -185,12 +185,12 @@ extension ChunkStore {
         do {
             file = try files.file(extent.segment)
         } catch {
-            giveUp(extent, of: chunk, .nothing)
-            isTaken = true
-            state.withLock { Self.end(chunk, in: &$0) }
+            abandon(extent, of: chunk, .nothing)
+            hasExtent = true
+            state.withLock { Self.unregisterWrite(chunk, in: &$0) }
             throw diskFailed(error)
         }
-        isTaken = true
+        hasExtent = true
         let header = ExtentHeader(
             chunk: chunk, segment: segment, offset: extent.offset, payloadBytes: bytes,
             checksums: [], owner: owner, fragment: fragment)
@@ -208,7 +208,7 @@ extension ChunkStore {
     /// Validates the arguments of a write.
     ///
     /// - Returns: The size of the extent's header.
-    private func check(
+    private func validate(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil
     ) throws(ChunkStoreError) -> Int {
         guard bytes > 0, bytes <= Limits.encryptedChunkBytesMax else {
@@ -225,7 +225,7 @@ extension ChunkStore {
     }
 
     /// Registers the write as in flight and reserves its space.
-    private func begin(
+    private func registerWrite(
         _ chunk: ChunkID, slot: Int? = nil, extentBytes: Int, imageBytes: Int,
         isRewrite: Bool = false
     ) throws(ChunkStoreError) {
@@ -244,12 +244,12 @@ extension ChunkStore {
                 state.segments.promise(extentBytes, capacity: space.capacityBytes ?? .max)
             else { throw .full }
             state.waitingImageBytes = waiting
-            state.writing[chunk, default: Writing(slot: slot)].count += 1
+            state.writing[chunk, default: InFlightWrites(slot: slot)].count += 1
         }
     }
 
     /// Unregisters a write that has ended.
-    static func end(_ chunk: ChunkID, in state: inout State) {
+    static func unregisterWrite(_ chunk: ChunkID, in state: inout State) {
         guard var writing = state.writing[chunk] else {
             preconditionFailure("a write ends once")
         }
@@ -260,7 +260,7 @@ extension ChunkStore {
     /// Checks a write against the chunk's current entry.
     ///
     /// - Returns: `true` if the chunk is already stored and the write has nothing to do.
-    func isKnown(
+    func isAlreadyStored(
         _ chunk: ChunkID, slot: Int? = nil, bytes: Int, entry: ChunkEntry?, replacing: Bool
     ) throws(ChunkStoreError) -> Bool {
         switch entry {
@@ -289,12 +289,12 @@ extension ChunkStore {
             while true {
                 let extent = state.withLock { $0.segments.take(bytes, kind: kind) }
                 if let extent { return extent }
-                try makeSegment(kind, isRewrite: isRewrite)
+                try createSegment(kind, isRewrite: isRewrite)
             }
         }
     }
 
-    private func makeSegment(_ kind: SegmentKind, isRewrite: Bool) throws(ChunkStoreError) {
+    private func createSegment(_ kind: SegmentKind, isRewrite: Bool) throws(ChunkStoreError) {
         let number = state.withLock { $0.segments.takeNumber() }
         var random = Randomness.system
         let header = SegmentHeader(
@@ -339,7 +339,7 @@ extension ChunkStore {
     }
 
     /// What an abandoned write may have left in its extent.
-    enum Remains {
+    enum ExtentContent {
         case nothing
         /// Payload without a header, which no scan mistakes for a chunk. It needs no drop record,
         /// so a power loss may keep it from being freed.
@@ -350,7 +350,7 @@ extension ChunkStore {
 
     /// Releases the extent of a write that stored no chunk, and schedules the cleanup of its
     /// content.
-    func giveUp(_ extent: Extent, of chunk: ChunkID, _ remains: Remains) {
+    func abandon(_ extent: Extent, of chunk: ChunkID, _ remains: ExtentContent) {
         state.withLock { state in
             state.segments.end(extent, holding: nil)
             switch remains {

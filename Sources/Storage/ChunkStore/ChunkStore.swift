@@ -12,7 +12,7 @@ import Synchronization
 /// defines the terms and invariants.
 package final class ChunkStore: Sendable {
     /// The in-flight writes of one chunk.
-    struct Writing {
+    struct InFlightWrites {
         var count = 0
         /// The fragment's slot, which all these writes share; `nil` for a replicated chunk.
         var slot: Int?
@@ -29,7 +29,7 @@ package final class ChunkStore: Sendable {
         /// Durable changes that the index does not have yet.
         var recent = RecentChanges()
         var cache = LocationCache()
-        var writing: [ChunkID: Writing] = [:]
+        var writing: [ChunkID: InFlightWrites] = [:]
         /// Every tombstone log record before this position is reflected in `recent` or in the
         /// index.
         var tombstones: TombstonePosition
@@ -248,7 +248,7 @@ package final class ChunkStore: Sendable {
 
     /// Whether there is buffer memory for another large write. Repair writes skip this check,
     /// because they are limited elsewhere.
-    package var takesLargeWrites: Bool { !pageMemory.isExhausted }
+    package var acceptsLargeWrites: Bool { !pageMemory.isExhausted }
 
     /// Lowers the limits on write buffers, for a process with many stores.
     package func divideMemory(by divisor: Int) {

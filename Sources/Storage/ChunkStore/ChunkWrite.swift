@@ -93,7 +93,7 @@ package final class ChunkWrite: Sendable {
             replaces: replaces, source: .streamed(extent), done: done)
         let kind = SegmentKind(of: chunk, payloadBytes: header.payloadBytes)
         if !store.committers[kind]!.offer(pending) {
-            giveBack(hasHeader: true)
+            releaseExtent(hasHeader: true)
             done(.failure(.overloaded))
         }
     }
@@ -104,10 +104,10 @@ package final class ChunkWrite: Sendable {
     /// - Throws: Also ``ChunkStoreError/overloaded`` if that thread's queue is full.
     package func commit() async throws(ChunkStoreError) -> ChunkWriteOutcome {
         let result: ChunkStore.Outcome = await withCheckedContinuation { continuation in
-            let isTaken = store.onWriteThread(for: chunk) { [self] in
+            let isAccepted = store.onWriteThread(for: chunk) { [self] in
                 commit { continuation.resume(returning: $0) }
             }
-            if !isTaken {
+            if !isAccepted {
                 abort()
                 continuation.resume(returning: .failure(.overloaded))
             }
@@ -122,11 +122,11 @@ package final class ChunkWrite: Sendable {
             pages.release()
             return (!state.isEnded, state.hasHeader)
         }
-        if isFirst { giveBack(hasHeader: hasHeader) }
+        if isFirst { releaseExtent(hasHeader: hasHeader) }
     }
 
-    private func giveBack(hasHeader: Bool) {
-        store.state.withLock { ChunkStore.end(chunk, in: &$0) }
-        store.giveUp(extent, of: chunk, hasHeader ? .header : .payload)
+    private func releaseExtent(hasHeader: Bool) {
+        store.state.withLock { ChunkStore.unregisterWrite(chunk, in: &$0) }
+        store.abandon(extent, of: chunk, hasHeader ? .header : .payload)
     }
 }

@@ -23,7 +23,7 @@ final class CommitQueue<Item: Sendable>: Sendable {
 
     /// - Returns: `false` if the queue is closed or holds ``ChunkStoreLimits/jobCountMax`` items.
     func offer(_ item: Item) -> Bool {
-        let (isTaken, isFirst) = state.withLock { state -> (Bool, Bool) in
+        let (isAccepted, isFirst) = state.withLock { state -> (Bool, Bool) in
             if state.isClosed || state.waiting.count >= ChunkStoreLimits.jobCountMax {
                 return (false, false)
             }
@@ -32,7 +32,7 @@ final class CommitQueue<Item: Sendable>: Sendable {
             return (true, !state.isScheduled)
         }
         if isFirst { schedule() }
-        return isTaken
+        return isAccepted
     }
 
     private func schedule() {

@@ -81,7 +81,7 @@ package final class ExtentPages: Sendable {
     /// - Parameter offset: The extent's offset in the file.
     func flush(to file: any ChunkFile, at offset: Int) throws(DiskError) {
         for (memory, start) in state.withLock({ exchange(&$0.full, with: []) }) {
-            defer { pool.give(memory) }
+            defer { pool.recycle(memory) }
             try file.writePages(
                 memory.pages(PageMemory.pageBytes..<memory.bytes.count), at: offset + start)
         }
@@ -112,7 +112,7 @@ package final class ExtentPages: Sendable {
             return state.memory.take()
         }
         guard let memory else { return }
-        pool.give(memory)
+        pool.recycle(memory)
         pool.writeCount.subtract(1, ordering: .relaxed)
     }
 }
@@ -153,7 +153,7 @@ final class PageMemoryPool: Sendable {
 
     func take() -> PageMemory { kept.withLock { $0.popLast() } ?? PageMemory() }
 
-    func give(_ memory: PageMemory) {
+    func recycle(_ memory: PageMemory) {
         kept.withLock { kept in
             if kept.count < max(1, share(of: ChunkStoreLimits.writeWindowsKeptMax)) {
                 kept.append(memory)

@@ -179,7 +179,7 @@ private final class SystemChunkFile: ChunkFile {
     func writePages(_ pages: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) {
         Invariant.check(Int(bitPattern: pages.baseAddress) % ChunkStoreLimits.alignment == 0)
         Invariant.check(pages.count % ChunkStoreLimits.alignment == 0)
-        let done = try writePast(pages, at: offset)
+        let done = try writeDirect(pages, at: offset)
         if done == pages.count { return }
         // Direct I/O is unsupported or stopped part way, so write the rest through the page cache.
         try write([pages.part(done..<pages.count)], at: offset + done)
@@ -189,7 +189,7 @@ private final class SystemChunkFile: ChunkFile {
     /// Writes with direct I/O, bypassing the page cache.
     ///
     /// - Returns: The number of bytes written, which is short if direct I/O is not possible.
-    private func writePast(
+    private func writeDirect(
         _ pages: UnsafeRawBufferPointer, at offset: Int
     ) throws(DiskError) -> Int {
         guard let direct = directDescriptor() else { return 0 }

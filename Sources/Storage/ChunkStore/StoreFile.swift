@@ -38,7 +38,7 @@ extension ChunkStore {
     /// Raises the store's version as far as the fragment requires; called before each fragment
     /// write. Each version is written once per start, whatever the file seems to hold, because an
     /// earlier process may have failed to sync it. Blocks.
-    func allow(_ fragment: FragmentInfo) throws(ChunkStoreError) {
+    func ensureVersion(for fragment: FragmentInfo) throws(ChunkStoreError) {
         let needed =
             StripeLayout.isSmall(chunkBytes: fragment.chunkBytes)
             ? StoreFile.smallChunkVersion : StoreFile.fragmentVersion

@@ -56,14 +56,14 @@ enum ChunkReceiver {
         let partition = announced.chunk.partition
         let slot = announced.fragment?.slot
         switch gate.begin(partition, slot: slot, writerEpoch: announced.epoch) {
-        case .admitted: take(announced, call, store, gate)
+        case .admitted: startWrite(announced, call, store, gate)
         case .refused: refuse(call, .staleEpoch, gate)
         case .stopping: refuse(call, .stopping, gate)
         case .behind:
             call.run { call in
                 _ = await gate.reached(announced.epoch, atMost: StorageNodeLimits.mapWait)
                 switch gate.begin(partition, slot: slot, writerEpoch: announced.epoch) {
-                case .admitted: take(announced, call, store, gate)
+                case .admitted: startWrite(announced, call, store, gate)
                 case .stopping: refuse(call, .stopping, gate)
                 case .refused, .behind: refuse(call, .staleEpoch, gate)
                 }
@@ -79,31 +79,31 @@ enum ChunkReceiver {
             })
     }
 
-    private static func take(
+    private static func startWrite(
         _ announced: Announcement, _ call: ServerCall, _ store: ChunkStore, _ gate: WriteGate
     ) {
-        let answer = WriteAnswer(call: call, gate: gate, announced: announced)
+        let responder = WriteResponder(call: call, gate: gate, announced: announced)
         let isOfLargeChunk = announced.fragment.map {
             !StripeLayout.isSmall(chunkBytes: $0.chunkBytes)
         }
         if announced.bytes <= ChunkStoreLimits.smallBytesMax, isOfLargeChunk != true {
-            SmallWrite(announced, store: store, answer: answer).start()
+            SmallWrite(announced, store: store, responder: responder).start()
             return
         }
         do {
-            try LargeWrite(announced, store: store, answer: answer).start()
+            try LargeWrite(announced, store: store, responder: responder).start()
         } catch {
-            answer.give(.failure(error))
+            responder.respond(.failure(error))
         }
     }
 }
 
 /// Ends an admitted write exactly once: sends the response and notifies the ``WriteGate``.
-final class WriteAnswer: Sendable {
+final class WriteResponder: Sendable {
     let call: ServerCall
     private let gate: WriteGate
     private let announced: ChunkReceiver.Announcement
-    private let isGiven = Atomic(false)
+    private let isEnded = Atomic(false)
 
     init(call: ServerCall, gate: WriteGate, announced: ChunkReceiver.Announcement) {
         self.call = call
@@ -111,7 +111,7 @@ final class WriteAnswer: Sendable {
         self.announced = announced
     }
 
-    func give(_ result: Result<ChunkWriteOutcome, ChunkStoreError>) {
+    func respond(_ result: Result<ChunkWriteOutcome, ChunkStoreError>) {
         guard end() else { return }
         if case .failure(let error) = result { announced.logIfMismatch(error) }
         let epoch = gate.epoch.rawValue
@@ -129,10 +129,10 @@ final class WriteAnswer: Sendable {
     }
 
     /// Ends the write without a response, because the gateway has cancelled or disconnected.
-    func drop() { _ = end() }
+    func abandon() { _ = end() }
 
     private func end() -> Bool {
-        guard !isGiven.exchange(true, ordering: .relaxed) else { return false }
+        guard !isEnded.exchange(true, ordering: .relaxed) else { return false }
         gate.end(announced.chunk.partition)
         return true
     }
@@ -142,25 +142,25 @@ final class WriteAnswer: Sendable {
 private final class SmallWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore
-    private let answer: WriteAnswer
+    private let responder: WriteResponder
     private let buffer = Mutex(ByteBuffer())
     private let checksum: Mutex<ChunkChecksum>
 
     init(
-        _ announced: ChunkReceiver.Announcement, store: ChunkStore, answer: WriteAnswer
+        _ announced: ChunkReceiver.Announcement, store: ChunkStore, responder: WriteResponder
     ) {
         self.announced = announced
         self.store = store
-        self.answer = answer
+        self.responder = responder
         checksum = Mutex(announced.checksum)
     }
 
-    func start() { answer.call.readBody(lendsBytes: true) { [self] event in receive(event) } }
+    func start() { responder.call.readBody(lendsBytes: true) { [self] event in receive(event) } }
 
     private func receive(_ event: BodyEvent) {
         switch event {
         case .bytes(let received):
-            answer.call.consumed(received.readableBytes)
+            responder.call.consumed(received.readableBytes)
             var bytes = checksum.withLock { $0.payload(of: received) }
             let count = buffer.withLock { buffer in
                 // Usually the whole body arrives at once, and `.end` follows before the lent buffer
@@ -174,28 +174,28 @@ private final class SmallWrite: Sendable {
                 return buffer.readableBytes
             }
             if count > announced.bytes {
-                answer.give(.failure(.invalid(announced.chunk, "more bytes than announced")))
+                responder.respond(.failure(.invalid(announced.chunk, "more bytes than announced")))
             }
         case .end:
             let bytes = buffer.withLock { exchange(&$0, with: ByteBuffer()) }
             guard bytes.readableBytes == announced.bytes else {
-                return answer.give(
+                return responder.respond(
                     .failure(.invalid(announced.chunk, "fewer bytes than announced")))
             }
             let sent: UInt32?
             do {
                 sent = try checksum.withLock { $0 }.value(for: announced.chunk)
             } catch {
-                return answer.give(.failure(error))
+                return responder.respond(.failure(error))
             }
-            let answer = self.answer
+            let answer = self.responder
             bytes.withUnsafeReadableBytes { raw in
                 store.write(
                     announced.chunk, owner: announced.owner, payload: raw,
                     fragment: announced.fragment, checksum: sent
-                ) { answer.give($0) }
+                ) { answer.respond($0) }
             }
-        case .failed: answer.drop()
+        case .failed: responder.abandon()
         }
     }
 }
@@ -205,7 +205,7 @@ private final class SmallWrite: Sendable {
 private final class LargeWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore
-    private let answer: WriteAnswer
+    private let responder: WriteResponder
     /// Set by the first job and used by the later ones. All run in order on one thread.
     private let write = Mutex<ChunkWrite?>(nil)
     private let checksum: Mutex<ChunkChecksum>
@@ -213,15 +213,15 @@ private final class LargeWrite: Sendable {
     private let credit = Mutex(WriteCredit())
 
     init(
-        _ announced: ChunkReceiver.Announcement, store: ChunkStore, answer: WriteAnswer
+        _ announced: ChunkReceiver.Announcement, store: ChunkStore, responder: WriteResponder
     ) throws(ChunkStoreError) {
-        guard store.takesLargeWrites else { throw .overloaded }
+        guard store.acceptsLargeWrites else { throw .overloaded }
         pages = try store.makePages(
             for: announced.chunk, bytes: announced.bytes, owner: announced.owner,
             fragment: announced.fragment)
         self.announced = announced
         self.store = store
-        self.answer = answer
+        self.responder = responder
         checksum = Mutex(announced.checksum)
     }
 
@@ -230,13 +230,13 @@ private final class LargeWrite: Sendable {
             let begun = try store.beginWrite(
                 announced.chunk, bytes: announced.bytes, owner: announced.owner,
                 fragment: announced.fragment, pages: pages)
-            guard let begun else { return answer.give(.success(.known)) }
+            guard let begun else { return responder.respond(.success(.known)) }
             write.withLock { $0 = begun }
             // Return the first flow-control credit only now, so that the sender still has its bytes
             // if the write is refused.
             returnCredit { $0.flushed() }
         }
-        answer.call.readBody(lendsBytes: true) { [self] event in receive(event) }
+        responder.call.readBody(lendsBytes: true) { [self] event in receive(event) }
     }
 
     private func receive(_ event: BodyEvent) {
@@ -247,11 +247,11 @@ private final class LargeWrite: Sendable {
                 guard let actual = write.withLock({ $0?.checksum }) else { return }
                 let sent = try checksum.withLock { $0 }.value(for: announced.chunk)
                 guard sent ?? actual == actual else { throw .checksumMismatch(announced.chunk) }
-                taken()?.commit { [answer] in answer.give($0) }
+                takeWrite()?.commit { [responder] in responder.respond($0) }
             }
         case .failed:
-            _ = store.onWriteThread(for: announced.chunk) { [self] in taken()?.abort() }
-            answer.drop()
+            _ = store.onWriteThread(for: announced.chunk) { [self] in takeWrite()?.abort() }
+            responder.abandon()
         }
     }
 
@@ -271,10 +271,10 @@ private final class LargeWrite: Sendable {
 
     private func returnCredit(_ change: (inout WriteCredit) -> Int) {
         let bytes = credit.withLock { change(&$0) }
-        if bytes > 0 { answer.call.consumed(bytes) }
+        if bytes > 0 { responder.call.consumed(bytes) }
     }
 
-    private func taken() -> ChunkWrite? {
+    private func takeWrite() -> ChunkWrite? {
         write.withLock { write in
             defer { write = nil }
             return write
@@ -288,11 +288,11 @@ private final class LargeWrite: Sendable {
             do throws(ChunkStoreError) {
                 try body()
             } catch {
-                taken()?.abort()
-                answer.give(.failure(error))
+                takeWrite()?.abort()
+                responder.respond(.failure(error))
             }
         }
-        if !isTaken { answer.give(.failure(.overloaded)) }
+        if !isTaken { responder.respond(.failure(.overloaded)) }
     }
 }
 

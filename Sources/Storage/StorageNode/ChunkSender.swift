@@ -136,12 +136,12 @@ enum ChunkSender {
     }
 
     /// Extends `bytes` by the size of `blocks`, and lets `read` fill the new space.
-    static func fill<Answer>(
+    static func fill<Output>(
         _ bytes: inout ByteBuffer, _ blocks: Range<Int>, _ reader: ChunkReader,
-        _ read: (UnsafeMutableRawBufferPointer) -> Answer
-    ) -> Answer {
+        _ read: (UnsafeMutableRawBufferPointer) -> Output
+    ) -> Output {
         let count = reader.byteRange(of: blocks).count
-        var answer: Answer?
+        var answer: Output?
         bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { raw in
             answer = read(UnsafeMutableRawBufferPointer(rebasing: raw[..<count]))
             return count

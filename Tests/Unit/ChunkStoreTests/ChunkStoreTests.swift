@@ -11,9 +11,9 @@ import Testing
         var writes = try (0..<UInt64(ChunkStoreLimits.writeWindowsMax)).map {
             try #require(try store.beginWrite(chunk($0), bytes: 5, owner: []))
         }
-        #expect(!store.takesLargeWrites)
+        #expect(!store.acceptsLargeWrites)
         writes.removeLast().abort()
-        #expect(store.takesLargeWrites)
+        #expect(store.acceptsLargeWrites)
         for write in writes { write.abort() }
         await store.close()
     }

@@ -31,7 +31,7 @@ import Testing
 
     @Test func `a straggler is waited for only during the grace period`() {
         #expect(
-            play([.acked(nodes[2]), .acked(nodes[0]), .gracePassed, .acked(nodes[1])])
+            play([.acked(nodes[2]), .acked(nodes[0]), .graceExpired, .acked(nodes[1])])
                 == [.none, .startGrace, .commit(missing: [nodes[1]]), .none])
     }
 
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test func `the grace period has no effect before a quorum`() {
-        #expect(play([.acked(nodes[0]), .gracePassed]) == [.none, .none])
+        #expect(play([.acked(nodes[0]), .graceExpired]) == [.none, .none])
     }
 
     @Test func `an absent node counts as a missing copy`() {
@@ -79,8 +79,8 @@ import Testing
             let node = replicas.randomElement(using: &random) ?? nodes[0]
             let dice = Int.random(in: 0..<5, using: &random)
             let event: WriteQuorum.Event =
-                dice == 0 ? .gracePassed : dice < 4 ? .acked(node) : .failed(node)
-            let isNews = event != .gracePassed && answers[node] == nil
+                dice == 0 ? .graceExpired : dice < 4 ? .acked(node) : .failed(node)
+            let isNews = event != .graceExpired && answers[node] == nil
             if isNews { answers[node] = dice < 4 }
             let acked = answers.values.filter { $0 }.count
             let failed = answers.count - acked
@@ -89,7 +89,7 @@ import Testing
             if !isDecided {
                 if isNews, count - failed < min {
                     expected = .lost
-                } else if acked >= min, event == .gracePassed || answers.count == count {
+                } else if acked >= min, event == .graceExpired || answers.count == count {
                     expected = .commit(missing: missing)
                 } else if isNews, acked >= min, !hasGrace {
                     expected = .startGrace

@@ -93,7 +93,7 @@ package struct RestoreWriter: Sendable {
                 try await upload.send(
                     piece.withUnsafeBytes { ByteBuffer(bytes: $0) }, end: rest.isEmpty)
             }
-            let lacking = try await upload.settle()
+            let lacking = try await upload.waitForQuorum()
             return ChunkRewrite.Written(chunk: upload.chunk, nodes: upload.nodes, lacking: lacking)
         } catch {
             upload.discard()

@@ -51,7 +51,7 @@ struct ChunkRewrite {
                 try await upload.send(blocks, end: left == 0)
                 if left > 0 { next = try await reading { try await reader.next() } }
             }
-            let lacking = try await upload.settle()
+            let lacking = try await upload.waitForQuorum()
             let written = Written(chunk: upload.chunk, nodes: upload.nodes, lacking: lacking)
             try checkRedundancy(of: written)
             return written
