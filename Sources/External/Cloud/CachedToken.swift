@@ -9,15 +9,15 @@ struct BearerToken: Sendable, CustomStringConvertible, CustomDebugStringConverti
     var description: String { "bearer token" }
     var debugDescription: String { description }
 
-    /// - Parameter life: The token's lifetime. It is refreshed ``CloudLimits/refreshBefore`` before
+    /// - Parameter lifetime: The token's lifetime. It is refreshed ``CloudLimits/refreshBefore`` before
     ///   it expires, or halfway through a lifetime of less than twice that.
-    init?(_ text: String, life: Duration, now: WallTime) {
+    init?(_ text: String, lifetime: Duration, now: WallTime) {
         // The token becomes a header value, so it must not contain a line break.
         guard !text.isEmpty, text.utf8.count <= 16 << 10,
             text.utf8.allSatisfy({ $0 > 32 && $0 < 127 })
         else { return nil }
         self.text = text
-        let use = life - min(CloudLimits.refreshBefore, life / 2)
+        let use = lifetime - min(CloudLimits.refreshBefore, lifetime / 2)
         refreshAt = WallTime(
             milliseconds: now.milliseconds + Int64(clamping: use.wholeMilliseconds))
     }
@@ -35,7 +35,7 @@ final class TokenCache: Sendable {
     }
 
     /// The cache needs no limit: only a handful of audiences exist.
-    func keep(_ token: BearerToken, for audience: String) {
+    func store(_ token: BearerToken, for audience: String) {
         tokens.withLock { $0[audience] = token }
     }
 

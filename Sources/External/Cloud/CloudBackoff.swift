@@ -8,10 +8,11 @@ package struct CloudBackoff: Sendable {
 
     package init() {}
 
-    /// - Parameter chance: A random number in `0..<1`.
-    package mutating func next(after error: CloudError, chance: Double) -> Duration {
+    /// - Parameter randomFraction: A random number in `0..<1`.
+    package mutating func next(after error: CloudError, randomFraction: Double) -> Duration {
         failureCount += 1
-        let delay = CloudLimits.backoff.fullJitter(afterRetries: failureCount, chance: chance)
+        let delay = CloudLimits.backoff.fullJitter(
+            afterRetries: failureCount, chance: randomFraction)
         return max(delay, error.retryAfter ?? .zero)
     }
 }

@@ -98,7 +98,7 @@ package final class CloudClients: Sendable {
         let deadline = shell.round(CloudLimits.detectionTime)
         let found = await withTaskGroup(of: Cloud?.self) { group in
             for cloud in Cloud.allCases {
-                group.addTask { await self.answers(cloud, deadline) ? cloud : nil }
+                group.addTask { await self.probe(cloud, deadline) ? cloud : nil }
             }
             var found: [Cloud] = []
             for await cloud in group { found += cloud.map { [$0] } ?? [] }
@@ -113,7 +113,7 @@ package final class CloudClients: Sendable {
 
     /// Whether the metadata service responds as that of `cloud` does. A failure is not an error:
     /// two of the three probes always fail.
-    private func answers(_ cloud: Cloud, _ deadline: CloudDeadline) async -> Bool {
+    private func probe(_ cloud: Cloud, _ deadline: CloudDeadline) async -> Bool {
         let endpoints = shell.endpoints
         let request =
             switch cloud {
@@ -126,14 +126,14 @@ package final class CloudClients: Sendable {
             let reply = try? await shell.send(
                 request, deadline, limit: CloudLimits.callTime)
         else { return false }
-        return Self.isAnswer(reply, of: cloud)
+        return Self.isMetadataResponse(reply, of: cloud)
     }
 
-    static func isAnswer(_ reply: CloudReply, of cloud: Cloud) -> Bool {
-        guard reply.isFine else { return false }
+    static func isMetadataResponse(_ reply: CloudReply, of cloud: Cloud) -> Bool {
+        guard reply.isSuccess else { return false }
         switch cloud {
         case .aws:
-            guard let token = reply.word() else { return false }
+            guard let token = reply.textLine() else { return false }
             // Another server at this address may respond to a PUT with an HTML page.
             return token.utf8.count >= 8 && !token.contains(" ") && !token.contains("<")
         case .gcp: return GCPMetadata.isGoogle(reply)

@@ -11,7 +11,7 @@ package struct CloudDeadline: Sendable, Equatable {
     }
 
     /// The remaining time; `nil` once the deadline has passed.
-    func left(_ now: MonotonicTime) -> Duration? {
+    func remaining(_ now: MonotonicTime) -> Duration? {
         now < at ? .milliseconds(at.milliseconds - now.milliseconds) : nil
     }
 }
@@ -23,7 +23,7 @@ package struct CloudShell: Sendable {
     package let clocks: any Clocks
     private let transport: any CloudTransport
     private let sleep: @Sendable (Duration) async -> Void
-    private let chance: @Sendable () -> Double
+    private let randomFraction: @Sendable () -> Double
     private let calls = Calls()
 
     private final class Calls: Sendable {
@@ -32,18 +32,18 @@ package struct CloudShell: Sendable {
 
     /// - Parameters:
     ///   - sleep: Returns early when its task is cancelled.
-    ///   - chance: Returns a random number in `0..<1`.
+    ///   - randomFraction: Returns a random number in `0..<1`.
     package init(
         endpoints: CloudEndpoints, transport: any CloudTransport = HTTPSender.shared,
         clocks: any Clocks = SystemClocks(),
         sleep: @escaping @Sendable (Duration) async -> Void = { try? await Task.sleep(for: $0) },
-        chance: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
+        randomFraction: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
     ) {
         self.endpoints = endpoints
         self.transport = transport
         self.clocks = clocks
         self.sleep = sleep
-        self.chance = chance
+        self.randomFraction = randomFraction
     }
 
     package func round(_ limit: Duration = CloudLimits.roundTime) -> CloudDeadline {
@@ -66,33 +66,35 @@ package struct CloudShell: Sendable {
     func send(
         _ request: CloudRequest, _ deadline: CloudDeadline, limit: Duration
     ) async throws(CloudError) -> CloudReply {
-        guard let left = deadline.left(clocks.monotonic) else { throw .late(request.name) }
+        guard let left = deadline.remaining(clocks.monotonic) else { throw .late(request.name) }
         return try await transport.send(request, within: min(left, limit))
     }
 
     /// Calls the metadata service, and retries after no response, a 429 or a 5xx.
     ///
-    /// - Parameter repeats: Further statuses to treat as transient.
+    /// - Parameter retryStatuses: Further statuses to treat as transient.
     package func metadata(
-        _ request: CloudRequest, _ deadline: CloudDeadline, repeats: Set<Int> = []
+        _ request: CloudRequest, _ deadline: CloudDeadline, retryStatuses: Set<Int> = []
     ) async throws(CloudError) -> CloudReply {
         var backoff = Backoff(from: CloudLimits.retryPause, to: CloudLimits.roundTime)
         for attempt in 1...CloudLimits.metadataTries {
             let isLast = attempt == CloudLimits.metadataTries
-            var wanted: Duration?
+            var retryAfter: Duration?
             do throws(CloudError) {
                 let reply = try await send(request, deadline, limit: CloudLimits.metadataTime)
-                let passes = reply.status == 429 || reply.status >= 500
-                guard !isLast, passes || repeats.contains(reply.status) else { return reply }
-                wanted = reply.retryAfter
+                let isTransient = reply.status == 429 || reply.status >= 500
+                guard !isLast, isTransient || retryStatuses.contains(reply.status) else {
+                    return reply
+                }
+                retryAfter = reply.retryAfter
             } catch {
                 guard !isLast, error.isTransient, error != .cancelled else { throw error }
             }
-            let rest = max(wanted ?? .zero, backoff.next() * (0.5 + chance() / 2))
-            guard let left = deadline.left(clocks.monotonic), rest < left else {
+            let delay = max(retryAfter ?? .zero, backoff.next() * (0.5 + randomFraction() / 2))
+            guard let left = deadline.remaining(clocks.monotonic), delay < left else {
                 throw .late(request.name)
             }
-            await sleep(rest)
+            await sleep(delay)
             if Task.isCancelled { throw .cancelled }
         }
         preconditionFailure("the last try returns or throws")

@@ -10,12 +10,12 @@ enum JSONReply {
         do {
             return try JSONDecoder().decode(type, from: Data(reply.body))
         } catch DecodingError.keyNotFound(let key, _) {
-            throw .malformed(host, what: "no \(Words.short(key.stringValue))")
+            throw .malformed(host, what: "no \(ErrorText.sanitized(key.stringValue))")
         } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(
             _, let context)
         {
             let path = context.codingPath.map(\.stringValue).joined(separator: ".")
-            throw .malformed(host, what: "wrong type at \(Words.short(path))")
+            throw .malformed(host, what: "wrong type at \(ErrorText.sanitized(path))")
         } catch {
             throw .malformed(host, what: "invalid JSON")
         }

@@ -51,10 +51,10 @@ package struct PodIdentity: Sendable, Equatable {
         region: String, _ shell: CloudShell, _ deadline: CloudDeadline
     ) async throws(CloudError) -> AWSCredentials {
         let request =
-            usesWebIdentity ? try assumeRole(at: shell.endpoints.sts(region)) : try askAgent()
+            usesWebIdentity ? try assumeRole(at: shell.endpoints.sts(region)) : try agentRequest()
         let reply = try await shell.send(request, deadline, limit: CloudLimits.callTime)
         let host = request.endpoint.authority
-        guard reply.isFine else {
+        guard reply.isSuccess else {
             throw AWSFault.error(reply, service: host, permission: "the trust of its role")
         }
         return usesWebIdentity
@@ -74,14 +74,14 @@ package struct PodIdentity: Sendable, Equatable {
         var request = AWSSigning.query(endpoint, form, replyBytesMax: CloudLimits.metadataBytesMax)
         request.target = "/\(PercentCoding.encoded(try required(.azureTenant)))/oauth2/v2.0/token"
         let reply = try await shell.send(request, deadline, limit: CloudLimits.callTime)
-        guard reply.isFine else {
+        guard reply.isSuccess else {
             throw .refused(
                 endpoint.authority, status: reply.status, detail: AzureFault.detail(reply))
         }
         let grant = try JSONReply.decode(AzureGrant.self, reply, from: endpoint.authority)
         guard
             let token = BearerToken(
-                grant.token, life: .seconds(grant.seconds), now: shell.clocks.wall)
+                grant.token, lifetime: .seconds(grant.seconds), now: shell.clocks.wall)
         else { throw .malformed(endpoint.authority, what: "no token") }
         return token
     }
@@ -95,7 +95,7 @@ package struct PodIdentity: Sendable, Equatable {
         return AWSSigning.query(endpoint, form, replyBytesMax: CloudLimits.metadataBytesMax)
     }
 
-    private func askAgent() throws(CloudError) -> CloudRequest {
+    private func agentRequest() throws(CloudError) -> CloudRequest {
         let (endpoint, rest) = try Self.destination(try required(.agentURL), of: .agentURL)
         let headers =
             values[.agentTokenFile] == nil
@@ -142,7 +142,7 @@ package struct PodIdentity: Sendable, Equatable {
     private func token(in variable: Variable) throws(CloudError) -> String {
         let file = FileHandle(forReadingAtPath: try required(variable))
         guard let data = try? file?.read(upToCount: Self.tokenBytesMax + 1),
-            let token = CloudReply(status: 200, body: Array(data)).word(max: Self.tokenBytesMax)
+            let token = CloudReply(status: 200, body: Array(data)).textLine(max: Self.tokenBytesMax)
         else {
             throw .podIdentity("the file in \(variable.rawValue) is unreadable or holds no token")
         }

@@ -86,7 +86,7 @@ package final class StorageIdentity: Sendable {
         guard pod.hasAzureIdentity else { return try await clients.azure.token(audience, deadline) }
         if let known = clients.azure.tokens.token(audience, now: shell.clocks.wall) { return known }
         let token = try await pod.azureToken(audience, shell, deadline)
-        clients.azure.tokens.keep(token, for: audience)
+        clients.azure.tokens.store(token, for: audience)
         return token
     }
 
@@ -96,7 +96,7 @@ package final class StorageIdentity: Sendable {
         if let configured {
             // It becomes part of a host name.
             guard AWSMetadata.isRegion(configured) else {
-                throw .notFound("the AWS region '\(Words.short(configured))'")
+                throw .notFound("the AWS region '\(ErrorText.sanitized(configured))'")
             }
             return configured
         }

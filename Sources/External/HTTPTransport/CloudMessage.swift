@@ -117,12 +117,12 @@ package struct CloudReply: Sendable, Equatable {
         self.body = body
     }
 
-    package var isFine: Bool { (200..<300).contains(status) }
+    package var isSuccess: Bool { (200..<300).contains(status) }
 
     /// The body as a line of text, without spaces around it.
     ///
     /// - Returns: `nil` for what is not printable ASCII or longer than `max`.
-    package func word(max: Int = 4096) -> String? {
+    package func textLine(max: Int = 4096) -> String? {
         let text = body.drop { $0 == 32 || $0 == 10 || $0 == 13 }
         let end = text.lastIndex { $0 != 32 && $0 != 10 && $0 != 13 }.map { $0 + 1 }
         let word = text[..<(end ?? text.startIndex)]

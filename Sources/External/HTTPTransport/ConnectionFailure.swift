@@ -57,7 +57,7 @@ package enum ConnectionFailure {
         case is HTTPParserError: "the response is not HTTP"
         case is NIOTooManyBytesError: "the response is too large"
         case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError: reason(ofTLS: "\(error)")
-        default: Words.short(error.localizedDescription)
+        default: ErrorText.sanitized(error.localizedDescription)
         }
     }
 

@@ -46,7 +46,7 @@ package struct HTTPSender: Sendable {
             for (name, value) in response.headers where reply.headers[name.lowercased()] == nil {
                 reply.headers[name.lowercased()] = value
             }
-            if let receive, reply.isFine {
+            if let receive, reply.isSuccess {
                 for try await piece in response.body {
                     isReceiving = true
                     try await receive(piece)

@@ -32,13 +32,13 @@ package struct S3Fault: Equatable, Sendable {
 
     /// CompleteMultipartUpload may report an error in the body of a 200.
     package init?(in reply: CloudReply, method: String) {
-        if reply.isFine, method != "POST" { return nil }
+        if reply.isSuccess, method != "POST" { return nil }
         status = reply.status
         if let root = try? XMLReader.read(reply.body), root.name == "Error" {
             code = (root.text(of: "Code") ?? "").prefix(64).printable
             message = (root.text(of: "Message") ?? "").prefix(300).printable
         } else {
-            if reply.isFine { return nil }
+            if reply.isSuccess { return nil }
             (code, message) = ("error", "the response has no error document")
         }
     }

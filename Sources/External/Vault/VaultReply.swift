@@ -27,7 +27,7 @@ struct VaultReply: Sendable {
 
     /// - Throws: The failure that the status stands for.
     func decode<Value: Decodable>(_ type: Value.Type) throws(VaultError) -> Value {
-        guard http.isFine else { throw failure }
+        guard http.isSuccess else { throw failure }
         guard let value = try? JSONDecoder().decode(type, from: Data(http.body)) else {
             throw malformed
         }

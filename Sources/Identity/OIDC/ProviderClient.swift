@@ -39,7 +39,7 @@ struct ProviderClient: Sendable {
     }
 
     func decode<Value: Decodable>(_ name: String, _ reply: CloudReply) throws(OIDCError) -> Value {
-        guard reply.isFine else {
+        guard reply.isSuccess else {
             throw issuer.unavailable("the request for its \(name) got status \(reply.status)")
         }
         guard let value = Value.decoded(json: reply.body) else {

@@ -79,7 +79,7 @@ private let readers: [@Sendable (CloudReply) throws -> Void] = [
     { reply in
         _ = GCPLifecycle.notice(stopState: reply)
         _ = GCPLifecycle.notice(preempted: reply)
-        _ = reply.word()
+        _ = reply.textLine()
         _ = reply.retryAfter
     },
     { _ = JSONReply.seconds(String(decoding: $0.body, as: UTF8.self)) },

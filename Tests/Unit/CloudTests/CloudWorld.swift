@@ -63,7 +63,7 @@ struct CloudWorld {
             sleep: { pause in
                 sleeps.append(pause)
                 clocks.advance(pause)
-            }, chance: { 0.5 })
+            }, randomFraction: { 0.5 })
     }
 
     var paths: [String] { transport.requests.map { "\($0.method) \($0.name)" } }

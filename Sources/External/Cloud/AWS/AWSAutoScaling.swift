@@ -56,7 +56,7 @@ enum AWSAutoScaling {
         guard let group = item.text(of: "AutoScalingGroupName"),
             let state = item.text(of: "LifecycleState")
         else { throw .malformed(host, what: "no group or lifecycle state") }
-        return Member(group: group, lifecycleState: Words.short(state))
+        return Member(group: group, lifecycleState: ErrorText.sanitized(state))
     }
 
     private static func request(
@@ -79,7 +79,8 @@ extension AWSClient {
     func hook(_ name: String, _ deadline: CloudDeadline) async throws(CloudError)
         -> AWSAutoScaling.Hook
     {
-        guard let own = try await own(deadline), let group = own.tags[AWSAutoScaling.groupTag]
+        guard let own = try await ownInstance(deadline),
+            let group = own.tags[AWSAutoScaling.groupTag]
         else { throw .notFound("an Auto Scaling group of this instance") }
         return AWSAutoScaling.Hook(name: name, group: group, instanceID: own.id)
     }

@@ -20,12 +20,12 @@ package final class AWSClient: Sendable {
 
     package func identity(_ deadline: CloudDeadline) async throws(CloudError) -> CloudIdentity {
         let reply = try await metadata(AWSMetadata.identityPath, deadline)
-        try checkFine(reply, AWSMetadata.identityPath)
+        try requireSuccess(reply, AWSMetadata.identityPath)
         return try AWSMetadata.identity(reply, metadataHost)
     }
 
-    private func checkFine(_ reply: CloudReply, _ path: String) throws(CloudError) {
-        if reply.isFine { return }
+    private func requireSuccess(_ reply: CloudReply, _ path: String) throws(CloudError) {
+        if reply.isSuccess { return }
         if reply.status >= 500 || reply.status == 429 {
             throw .unavailable(
                 metadataHost, status: reply.status, detail: "", after: reply.retryAfter)
@@ -39,17 +39,17 @@ package final class AWSClient: Sendable {
         _ path: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudReply {
         let token = try await sessionToken(deadline)
-        let reply = try await ask(path, token, deadline)
+        let reply = try await sendMetadataRequest(path, token, deadline)
         guard reply.status == 401 else { return reply }
         session.withLock { $0 = nil }
-        let again = try await ask(path, try await sessionToken(deadline), deadline)
+        let again = try await sendMetadataRequest(path, try await sessionToken(deadline), deadline)
         guard again.status != 401 else {
             throw .credentialsRefused(metadataHost, detail: "even with a new session")
         }
         return again
     }
 
-    private func ask(
+    private func sendMetadataRequest(
         _ path: String, _ token: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudReply {
         let request = AWSMetadata.get(shell.endpoints.awsMetadata, path, session: token)
@@ -70,9 +70,9 @@ package final class AWSClient: Sendable {
         let reply = try await shell.metadata(
             AWSMetadata.session(shell.endpoints.awsMetadata), deadline)
         if reply.status >= 500 || reply.status == 429 {
-            try checkFine(reply, "api/token")
+            try requireSuccess(reply, "api/token")
         }
-        guard reply.isFine, let token = reply.word(), !token.contains(" ") else {
+        guard reply.isSuccess, let token = reply.textLine(), !token.contains(" ") else {
             throw .notThisCloud(.aws)
         }
         return token
@@ -99,7 +99,7 @@ package final class AWSClient: Sendable {
     {
         let roles = try await metadata(AWSMetadata.rolesPath, deadline)
         if roles.status == 404 { throw .noIdentity(.aws, detail: "no role") }
-        try checkFine(roles, AWSMetadata.rolesPath)
+        try requireSuccess(roles, AWSMetadata.rolesPath)
         let names = String(decoding: roles.body.prefix(1024), as: UTF8.self).split(separator: "\n")
         guard let role = names.first, role.utf8.allSatisfy(Self.isRoleByte) else {
             throw .noIdentity(.aws, detail: "no role")
@@ -107,7 +107,7 @@ package final class AWSClient: Sendable {
         let path = AWSMetadata.rolesPath + role
         let reply = try await metadata(path, deadline)
         if reply.status == 404 { throw .noIdentity(.aws, detail: "role \(role) is not ready") }
-        try checkFine(reply, path)
+        try requireSuccess(reply, path)
         return try AWSMetadata.credentials(reply, metadataHost)
     }
 
@@ -142,7 +142,7 @@ package final class AWSClient: Sendable {
             let signed = AWSSigning.sign(
                 request, credentials, region: region, service: service, now: shell.clocks.wall)
             let reply = try await shell.once(signed, deadline)
-            if reply.isFine { return (reply, attempt) }
+            if reply.isSuccess { return (reply, attempt) }
             let error = AWSFault.error(
                 reply, service: request.endpoint.authority, permission: permission)
             guard case .credentialsRefused = error, attempt == 1 else { throw error }

@@ -18,7 +18,7 @@ enum AWSFault {
 
     static func error(_ reply: CloudReply, service: String, permission: String) -> CloudError {
         let (code, message) = fault(reply)
-        let detail = Words.short(message.isEmpty ? code : "\(code): \(message)")
+        let detail = ErrorText.sanitized(message.isEmpty ? code : "\(code): \(message)")
         switch code {
         case "UnauthorizedOperation", "AccessDenied", "AccessDeniedException":
             return .denied(permission: permission, detail: detail)

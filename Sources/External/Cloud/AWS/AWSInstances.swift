@@ -122,7 +122,7 @@ extension AWSClient {
     }
 
     /// This instance's own entry; `nil` while EC2 does not list it yet.
-    package func own(_ deadline: CloudDeadline) async throws(CloudError) -> CloudInstance? {
+    package func ownInstance(_ deadline: CloudDeadline) async throws(CloudError) -> CloudInstance? {
         let identity = try await identity(deadline)
         let endpoint = shell.endpoints.ec2(identity.region)
         let (reply, _) = try await signed(
@@ -137,9 +137,9 @@ extension AWSClient {
 extension CloudInstanceList {
     /// - Returns: `false` if the list is full, so that no further page should be requested.
     mutating func append(_ more: [CloudInstance]) -> Bool {
-        let room = CloudLimits.instancesMax - instances.count
-        instances += more.prefix(room)
-        guard more.count > room else { return true }
+        let capacity = CloudLimits.instancesMax - instances.count
+        instances += more.prefix(capacity)
+        guard more.count > capacity else { return true }
         note(partial: "more than \(CloudLimits.instancesMax) instances")
         return false
     }

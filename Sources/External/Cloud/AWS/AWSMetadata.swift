@@ -72,7 +72,7 @@ enum AWSMetadata {
     ) throws(CloudError) -> AWSCredentials {
         let grant = try JSONReply.decode(Grant.self, reply, from: host)
         if let code = grant.code, code != "Success" {
-            throw .noIdentity(.aws, detail: Words.short(code))
+            throw .noIdentity(.aws, detail: ErrorText.sanitized(code))
         }
         guard let key = grant.accessKey, let secret = grant.secret, let token = grant.token,
             let seconds = grant.expiration.flatMap(JSONReply.seconds)

@@ -36,8 +36,9 @@ package final class AzureClient: Sendable {
         _ target: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudReply {
         let reply = try await shell.metadata(
-            AzureMetadata.get(shell.endpoints.azureMetadata, target), deadline, repeats: [410])
-        if reply.isFine { return reply }
+            AzureMetadata.get(shell.endpoints.azureMetadata, target), deadline, retryStatuses: [410]
+        )
+        if reply.isSuccess { return reply }
         throw AzureFault.metadata(reply, metadataHost)
     }
 
@@ -49,15 +50,15 @@ package final class AzureClient: Sendable {
             shell.endpoints.azureMetadata, audience: audience, clientID: clientID)
         // 404 and 410 mean that the service is being updated ("How to use managed identities …",
         // section "Retry guidance").
-        let reply = try await shell.metadata(request, deadline, repeats: [404, 410])
-        guard reply.isFine else {
+        let reply = try await shell.metadata(request, deadline, retryStatuses: [404, 410])
+        guard reply.isSuccess else {
             if reply.status == 400 || reply.status == 403 {
                 throw .noIdentity(.azure, detail: AzureFault.detail(reply))
             }
             throw AzureFault.metadata(reply, metadataHost)
         }
         let token = try AzureMetadata.bearer(reply, metadataHost, now: shell.clocks.wall)
-        tokens.keep(token, for: audience)
+        tokens.store(token, for: audience)
         return token
     }
 
@@ -74,7 +75,7 @@ package final class AzureClient: Sendable {
             var outgoing = request
             outgoing.headers.append(.init(name: "authorization", value: "Bearer \(token.text)"))
             let reply = try await shell.once(outgoing, deadline)
-            if reply.isFine { return (reply, attempt) }
+            if reply.isSuccess { return (reply, attempt) }
             let error = AzureFault.error(
                 reply, service: request.endpoint.authority, permission: permission)
             guard case .credentialsRefused = error, attempt == 1 else { throw error }

@@ -29,7 +29,7 @@ enum AzureFault {
 
     static func detail(_ reply: CloudReply) -> String {
         let (code, message) = fault(reply)
-        return Words.short([code, message].filter { !$0.isEmpty }.joined(separator: ": "))
+        return ErrorText.sanitized([code, message].filter { !$0.isEmpty }.joined(separator: ": "))
     }
 
     static func error(_ reply: CloudReply, service: String, permission: String) -> CloudError {

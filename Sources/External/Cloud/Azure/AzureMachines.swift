@@ -46,7 +46,7 @@ enum AzureMachines {
     {
         guard let link, !link.isEmpty else { return nil }
         guard let (endpoint, target) = CloudEndpoint.split(link) else {
-            throw .foreignLink(Words.short(String(link.prefix(100))))
+            throw .foreignLink(ErrorText.sanitized(String(link.prefix(100))))
         }
         guard endpoint == request.endpoint, target.hasPrefix("/") else {
             throw .foreignLink(endpoint.description)
@@ -123,7 +123,7 @@ enum AzureMachines {
         switch machine.properties?.provisioningState?.lowercased() {
         case "succeeded", "updating", nil: .running
         case "creating": .pending
-        case let other?: .gone(Words.short(other))
+        case let other?: .gone(ErrorText.sanitized(other))
         }
     }
 

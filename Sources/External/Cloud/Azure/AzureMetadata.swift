@@ -110,7 +110,7 @@ enum AzureMetadata {
         let token = try JSONReply.decode(Token.self, reply, from: host)
         let left = token.expires_on.value.subtractingReportingOverflow(now.milliseconds / 1000)
         let life = Duration.seconds(left.overflow ? 0 : max(0, min(left.partialValue, 172_800)))
-        guard let bearer = BearerToken(token.access_token, life: life, now: now) else {
+        guard let bearer = BearerToken(token.access_token, lifetime: life, now: now) else {
             throw .malformed(host, what: "no token")
         }
         return bearer

@@ -11,33 +11,33 @@ package final class GCPClient: Sendable {
     var metadataHost: String { shell.endpoints.gcpMetadata.authority }
 
     package func identity(_ deadline: CloudDeadline) async throws(CloudError) -> CloudIdentity {
-        let project = try await word("project/project-id", deadline)
+        let project = try await text("project/project-id", deadline)
         guard GCPMetadata.isProject(project) else {
             throw .malformed(metadataHost, what: "no project")
         }
-        let zone = GCPMetadata.lastPart(try await word("instance/zone", deadline))
+        let zone = GCPMetadata.lastPart(try await text("instance/zone", deadline))
         return CloudIdentity(
-            cloud: .gcp, instanceID: try await word("instance/id", deadline),
-            instanceName: try await word("instance/name", deadline),
+            cloud: .gcp, instanceID: try await text("instance/id", deadline),
+            instanceName: try await text("instance/name", deadline),
             region: GCPMetadata.region(ofZone: zone), zone: zone,
-            address: try await word("instance/network-interfaces/0/ip", deadline),
+            address: try await text("instance/network-interfaces/0/ip", deadline),
             account: project,
-            group: try await optionalWord("instance/attributes/created-by", deadline))
+            group: try await optionalText("instance/attributes/created-by", deadline))
     }
 
-    func word(_ path: String, _ deadline: CloudDeadline) async throws(CloudError) -> String {
-        guard let word = try await optionalWord(path, deadline) else {
+    func text(_ path: String, _ deadline: CloudDeadline) async throws(CloudError) -> String {
+        guard let text = try await optionalText(path, deadline) else {
             throw .malformed(metadataHost, what: "no \(path)")
         }
-        return word
+        return text
     }
 
     /// - Returns: `nil` for a value that is not set (404).
-    private func optionalWord(
+    private func optionalText(
         _ path: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> String? {
         let reply = try await metadata(path, deadline)
-        return reply.status == 404 ? nil : reply.word()
+        return reply.status == 404 ? nil : reply.textLine()
     }
 
     /// Reads one value from the metadata server, and throws unless the status is 2xx or 404.
@@ -50,7 +50,7 @@ package final class GCPClient: Sendable {
 
     func checked(_ reply: CloudReply, _ path: String) throws(CloudError) -> CloudReply {
         guard GCPMetadata.isGoogle(reply) else { throw .notThisCloud(.gcp) }
-        if reply.isFine || reply.status == 404 { return reply }
+        if reply.isSuccess || reply.status == 404 { return reply }
         if reply.status >= 500 || reply.status == 429 {
             throw .unavailable(
                 metadataHost, status: reply.status, detail: "", after: reply.retryAfter)
@@ -64,7 +64,7 @@ package final class GCPClient: Sendable {
         let reply = try await metadata(path, deadline)
         if reply.status == 404 { throw .noIdentity(.gcp, detail: "no default service account") }
         let token = try GCPMetadata.token(reply, metadataHost, now: shell.clocks.wall)
-        tokens.keep(token, for: path)
+        tokens.store(token, for: path)
         return token
     }
 
@@ -81,7 +81,7 @@ package final class GCPClient: Sendable {
             var outgoing = request
             outgoing.headers.append(.init(name: "authorization", value: "Bearer \(token.text)"))
             let reply = try await shell.once(outgoing, deadline)
-            if reply.isFine { return (reply, attempt) }
+            if reply.isSuccess { return (reply, attempt) }
             let error = GCPFault.error(
                 reply, service: request.endpoint.authority, permission: permission)
             guard case .credentialsRefused = error, attempt == 1 else { throw error }

@@ -24,7 +24,8 @@ enum GCPFault {
         let reasons = fault?.errors?.compactMap(\.reason) ?? []
         let word = reasons.first ?? fault?.status ?? ""
         let message = fault?.message ?? ""
-        let detail = Words.short([word, message].filter { !$0.isEmpty }.joined(separator: ": "))
+        let detail = ErrorText.sanitized(
+            [word, message].filter { !$0.isEmpty }.joined(separator: ": "))
         let isRate = reasons.contains { rateReasons.contains($0) }
         switch reply.status {
         case 401: return .credentialsRefused(service, detail: detail)

@@ -63,14 +63,15 @@ enum GCPInstances {
         let document = try JSONReply.decode(Document.self, reply, from: host)
         var page = Page(
             instances: [], nextToken: document.nextPageToken,
-            unreachables: (document.unreachables ?? []).prefix(100).map(Words.short), warnings: [])
+            unreachables: (document.unreachables ?? []).prefix(100).map(ErrorText.sanitized),
+            warnings: [])
         if page.nextToken?.isEmpty == true { page.nextToken = nil }
         // Sorted, so that the list has a stable order.
         for (name, scope) in (document.items ?? [:]).sorted(by: { $0.key < $1.key }) {
             page.instances += (scope.instances ?? []).map { instance($0, scope: name) }
             // Every zone without instances has this warning.
             if let code = scope.warning?.code, code != "NO_RESULTS_ON_PAGE" {
-                page.warnings.append(Words.short("\(name): \(code)"))
+                page.warnings.append(ErrorText.sanitized("\(name): \(code)"))
             }
         }
         return page
@@ -81,7 +82,7 @@ enum GCPInstances {
             switch from.status {
             case "RUNNING": .running
             case "PROVISIONING", "STAGING": .pending
-            default: .gone(Words.short(from.status.lowercased()))
+            default: .gone(ErrorText.sanitized(from.status.lowercased()))
             }
         let interfaces = from.networkInterfaces ?? []
         let addresses = interfaces.compactMap(\.networkIP) + interfaces.compactMap(\.ipv6Address)
@@ -98,7 +99,7 @@ extension GCPClient {
     package func instances(
         cluster: String, _ deadline: CloudDeadline
     ) async throws(CloudError) -> CloudInstanceList {
-        let project = try await word("project/project-id", deadline)
+        let project = try await text("project/project-id", deadline)
         guard GCPMetadata.isProject(project) else {
             throw .malformed(metadataHost, what: "no project")
         }

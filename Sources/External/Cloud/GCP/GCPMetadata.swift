@@ -30,7 +30,7 @@ enum GCPMetadata {
     ) throws(CloudError) -> BearerToken {
         let token = try JSONReply.decode(Token.self, reply, from: host)
         let life = Duration.seconds(max(0, min(token.expires_in, 86400)))
-        guard let bearer = BearerToken(token.access_token, life: life, now: now) else {
+        guard let bearer = BearerToken(token.access_token, lifetime: life, now: now) else {
             throw .malformed(host, what: "no token")
         }
         return bearer

@@ -50,7 +50,7 @@ package final class AWSLifecycle: LifecycleWatch {
         state reply: CloudReply, _ host: String
     ) throws(CloudError) -> LifecycleNotice? {
         if reply.status == 404 { return nil }
-        guard reply.isFine, let word = reply.word(max: 100) else {
+        guard reply.isSuccess, let word = reply.textLine(max: 100) else {
             throw .unavailable(host, status: reply.status, detail: "", after: reply.retryAfter)
         }
         guard word == "Terminated" else { return nil }
@@ -67,13 +67,13 @@ package final class AWSLifecycle: LifecycleWatch {
         spot reply: CloudReply, _ host: String
     ) throws(CloudError) -> LifecycleNotice? {
         if reply.status == 404 { return nil }
-        guard reply.isFine else {
+        guard reply.isSuccess else {
             throw .unavailable(host, status: reply.status, detail: "", after: reply.retryAfter)
         }
         let action = try JSONReply.decode(SpotAction.self, reply, from: host)
         // A hibernated or stopped instance keeps its disks, but its processes stop running.
         return LifecycleNotice(
-            kind: .interruption, detail: "Spot: \(Words.short(action.action))",
+            kind: .interruption, detail: "Spot: \(ErrorText.sanitized(action.action))",
             deadline: JSONReply.seconds(action.time).map { WallTime(milliseconds: $0 * 1000) })
     }
 

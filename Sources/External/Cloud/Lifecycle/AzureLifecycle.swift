@@ -118,6 +118,6 @@ package final class AzureLifecycle: LifecycleWatch {
             name: name)
         guard let request else { return }
         let reply = try await client.shell.metadata(request, deadline)
-        guard reply.isFine else { throw AzureFault.metadata(reply, client.metadataHost) }
+        guard reply.isSuccess else { throw AzureFault.metadata(reply, client.metadataHost) }
     }
 }

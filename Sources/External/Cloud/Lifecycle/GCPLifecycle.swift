@@ -23,14 +23,15 @@ package struct GCPLifecycle: LifecycleWatch {
 
     /// The status is 404 unless the machine is being stopped.
     static func notice(stopState reply: CloudReply) -> LifecycleNotice? {
-        guard reply.isFine, let word = reply.word(max: 100), word.hasPrefix("PENDING_") else {
+        guard reply.isSuccess, let word = reply.textLine(max: 100), word.hasPrefix("PENDING_")
+        else {
             return nil
         }
         return LifecycleNotice(kind: .stopping, detail: "the stop state is \(word)")
     }
 
     static func notice(preempted reply: CloudReply) -> LifecycleNotice? {
-        guard reply.isFine, reply.word(max: 100) == "TRUE" else { return nil }
+        guard reply.isSuccess, reply.textLine(max: 100) == "TRUE" else { return nil }
         return LifecycleNotice(kind: .interruption, detail: "the VM is preempted")
     }
 

@@ -110,7 +110,7 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
     }
 
     static func check(_ response: SignedClient.Response, of client: SignedClient) throws {
-        guard !response.isFine else { return }
+        guard !response.isSuccess else { return }
         if response.status == 405 {
             throw BackupError.source(
                 "the gateway at \(client.endpoint) runs an older release, which has no backups: "

@@ -39,7 +39,7 @@ extension SignedClient {
                     + "command: finish the upgrade, or use a gateway that is upgraded. "
                     + "`dstnode node list` shows each node's version")
         }
-        guard response.isFine else {
+        guard response.isSuccess else {
             throw CommandFailure(
                 "\(endpoint)\(path): \(response.status) \(Self.errorText(response.text))")
         }

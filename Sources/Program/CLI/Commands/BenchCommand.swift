@@ -52,7 +52,7 @@ struct BenchCommand: AsyncParsableCommand {
         let more = try parseGateways()
         let servers = try serverPIDs()
         let made = try await client.send("PUT", "/\(bucket)")
-        guard made.isFine || made.status == 409 else {
+        guard made.isSuccess || made.status == 409 else {
             throw ValidationError("cannot create the bucket: \(SignedClient.errorText(made.text))")
         }
         // Any response shows that the gateway is reachable.

@@ -82,16 +82,16 @@ struct ProveCommand: AsyncParsableCommand {
         }
         let key = "/\(Self.bucket)/proof-\(Hex.encode(bytes.prefix(8)))"
         let made = try await gateways[0].send("PUT", "/\(Self.bucket)")
-        guard made.isFine || made.status == 409 else { return describe("PUT bucket", made) }
+        guard made.isSuccess || made.status == 409 else { return describe("PUT bucket", made) }
         let put = try await gateways[0].send("PUT", key, body: bytes)
-        guard put.isFine else { return describe("PUT", put) }
+        guard put.isSuccess else { return describe("PUT", put) }
         for gateway in gateways {
             let got = try await gateway.send("GET", key)
-            guard got.isFine else { return describe("GET \(gateway.endpoint)", got) }
+            guard got.isSuccess else { return describe("GET \(gateway.endpoint)", got) }
             guard got.body == bytes else { return "\(gateway.endpoint) returned different bytes" }
         }
         let deleted = try await gateways[0].send("DELETE", key)
-        return deleted.isFine ? nil : describe("DELETE", deleted)
+        return deleted.isSuccess ? nil : describe("DELETE", deleted)
     }
 
     private func describe(_ what: String, _ response: SignedClient.Response) -> String {

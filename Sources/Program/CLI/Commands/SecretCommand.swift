@@ -70,7 +70,7 @@ struct SecretCommand: AsyncParsableCommand {
                 }
                 if error.kind != lastKind { Terminal.complain("\(error)") }
                 lastKind = error.kind
-                let pause = backoff.next(after: error, chance: Double.random(in: 0..<1))
+                let pause = backoff.next(after: error, randomFraction: Double.random(in: 0..<1))
                 guard ContinuousClock.now + pause < end else {
                     Terminal.complain(
                         "could not fetch the secret within \(timeout); nothing was written")

@@ -46,7 +46,7 @@ struct IAMClient {
             "POST", "/", headers: [("content-type", "application/x-www-form-urlencoded")],
             body: Array((["Action=\(action)"] + pairs.sorted()).joined(separator: "&").utf8),
             replyBytesMax: Self.bounds.bytesMax)
-        guard response.isFine else {
+        guard response.isSuccess else {
             throw CommandFailure(
                 "\(action): \(response.status) \(SignedClient.errorText(response.text))")
         }

@@ -25,7 +25,7 @@ struct MCAnonymousCommand: ParsableCommand {
             let path = try MCSession.path(ofBucket: place.bucket) + "?policy"
             let stored = try await session.send("GET", path, tolerating: ["NoSuchBucketPolicy"])
             var policy = try AnonymousPolicy(
-                stored.isFine ? stored.body : nil, bucket: place.bucket)
+                stored.isSuccess ? stored.body : nil, bucket: place.bucket)
             policy.set(level, prefix: place.prefix)
             let document = policy.document
             try await session.send(document == nil ? "DELETE" : "PUT", path, body: document ?? [])

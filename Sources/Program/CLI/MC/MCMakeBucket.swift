@@ -77,14 +77,14 @@ struct MCMakeBucket: AsyncParsableCommand {
         // In us-east-1, a repeated CreateBucket succeeds.
         let existing = try await session.send(
             "GET", path + "?location", tolerating: ["NoSuchBucket", "AccessDenied"])
-        if existing.isFine { return false }
+        if existing.isSuccess { return false }
         let body =
             ["", "us-east-1"].contains(region)
             ? [] : Self.document("CreateBucketConfiguration", "LocationConstraint", region)
         return try await session.send(
             "PUT", path, headers: withLock ? [("x-amz-bucket-object-lock-enabled", "true")] : [],
             body: body, tolerating: ["BucketAlreadyOwnedByYou"]
-        ).isFine
+        ).isSuccess
     }
 
     private static func document(_ root: String, _ name: String, _ value: String) -> [UInt8] {

@@ -44,7 +44,7 @@ struct MCReady: AsyncParsableCommand {
         let connection = try MCSession(server, options).connection
         do {
             let reply = try await connection.get(path, within: limit)
-            return reply.isFine ? nil : reply.word() ?? "status \(reply.status)"
+            return reply.isSuccess ? nil : reply.textLine() ?? "status \(reply.status)"
         } catch {
             return error.reason
         }

@@ -97,7 +97,7 @@ final class DiskRun: Sendable {
         let base = try NodeBase(
             disks.host.host(ofDisk: facts.path, in: directory), directory: directory,
             shared: disks.shared)
-        if disks.savesZone { AutomaticZone.keep(base.configuration.zone, for: base) }
+        if disks.savesZone { AutomaticZone.save(base.configuration.zone, for: base) }
         let node = disks.makeNode(for: facts, on: base)
         var failure: (any Error)?
         do {

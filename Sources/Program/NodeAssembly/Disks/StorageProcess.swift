@@ -23,7 +23,7 @@ struct StorageProcess: NodeProcess {
         let isZoneAutomatic = host.configuration.isZoneAutomatic
         if isZoneAutomatic {
             host.configuration.zone = try await AutomaticZone.find(
-                host, kept: survey.usable.compactMap(\.zone).first)
+                host, saved: survey.usable.compactMap(\.zone).first)
         }
         NodeMetrics.registerProcess(in: host.metrics)
         let disks = DiskSet(host, survey: survey, shared: nil, savesZone: isZoneAutomatic)

@@ -50,7 +50,8 @@ struct LaunchWatch: Sendable {
                 // The hook may have ended, so its state is read again.
                 troubles.say("cannot answer the launch hook", error)
                 pause = min(
-                    backoff.next(after: error, chance: .random(in: 0..<1)), Self.retryPauseMax)
+                    backoff.next(after: error, randomFraction: .random(in: 0..<1)),
+                    Self.retryPauseMax)
             }
             try? await clocks.sleep(for: pause)
         }

@@ -10,14 +10,14 @@ enum AutomaticZone {
     static let triesMax = 10
     static let pause = Duration.seconds(2)
 
-    /// - Parameter kept: The zone of the last start.
+    /// - Parameter saved: The zone of the last start.
     /// - Throws: ``UnknownZone``.
-    static func find(_ host: NodeHost, kept: String?) async throws -> String {
+    static func find(_ host: NodeHost, saved: String?) async throws -> String {
         var last = CloudError.noCloud
         // With a zone on disk one try is enough.
-        for attempt in 1...(kept == nil ? triesMax : 1) {
+        for attempt in 1...(saved == nil ? triesMax : 1) {
             do throws(CloudError) {
-                let zone = try await ask(host.clouds)
+                let zone = try await fetch(host.clouds)
                 host.logger.info("zone detected", metadata: ["zone": "\(zone)"])
                 return zone
             } catch {
@@ -27,14 +27,14 @@ enum AutomaticZone {
                         "zone lookup failed", metadata: ["error": "\(error)"])
                 }
             }
-            if kept == nil { try await Task.sleep(for: pause) }
+            if saved == nil { try await Task.sleep(for: pause) }
         }
-        guard let kept else { throw UnknownZone(reason: "\(last)") }
-        host.logger.info("using the zone saved at the last start", metadata: ["zone": "\(kept)"])
-        return kept
+        guard let saved else { throw UnknownZone(reason: "\(last)") }
+        host.logger.info("using the zone saved at the last start", metadata: ["zone": "\(saved)"])
+        return saved
     }
 
-    private static func ask(_ clouds: CloudClients) async throws(CloudError) -> String {
+    private static func fetch(_ clouds: CloudClients) async throws(CloudError) -> String {
         let cloud = try await clouds.detect()
         let zone = try await clouds.identity(of: cloud, clouds.shell.round()).zone
         guard isZone(zone) else { throw .malformed("the metadata service", what: "no zone") }
@@ -51,7 +51,7 @@ enum AutomaticZone {
     }
 
     /// Saves the node's zone for its next start. Blocks.
-    static func keep(_ zone: String, for base: NodeBase) {
+    static func save(_ zone: String, for base: NodeBase) {
         guard zone != read(in: base.directory.path) else { return }
         do {
             try DurableFile.replace(base.directory.path(of: "zone"), with: Array(zone.utf8))

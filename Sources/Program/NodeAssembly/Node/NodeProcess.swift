@@ -22,7 +22,7 @@ extension NodeBase: NodeProcess {
     mutating func resolveZone() async throws {
         guard configuration.isZoneAutomatic else { return }
         host.configuration.zone = try await AutomaticZone.find(
-            host, kept: AutomaticZone.read(in: directory.path))
-        AutomaticZone.keep(configuration.zone, for: self)
+            host, saved: AutomaticZone.read(in: directory.path))
+        AutomaticZone.save(configuration.zone, for: self)
     }
 }
