@@ -8,7 +8,7 @@ import NodeAssembly
 enum DeterministicProcess {
     static let variable = "SWIFT_DETERMINISTIC_HASHING"
     /// The running binary, even if its file has been replaced since the start.
-    static let program = "/proc/self/exe"
+    static let executablePath = "/proc/self/exe"
 
     /// Returns if hashing is already deterministic. Otherwise re-executes the same command with the
     /// variable set.
@@ -20,7 +20,7 @@ enum DeterministicProcess {
         setenv(variable, "1", 1)
         var words = CommandLine.arguments.map { strdup($0) }
         words.append(nil)
-        execv(program, words)
+        execv(executablePath, words)
         throw CannotRestart(reason: String(cString: strerror(errno)))
     }
 

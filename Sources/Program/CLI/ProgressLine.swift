@@ -14,14 +14,14 @@ struct ProgressLine: Sendable {
             Terminal.progress(String(text.printable.prefix(Self.columns - 1)))
         } else if loggedAt.duration(to: .now) >= Self.logInterval {
             loggedAt = .now
-            Terminal.complain(text.printable)
+            Terminal.printError(text.printable)
         }
     }
 
     /// Prints a line that stays.
     static func note(_ text: String) {
         Terminal.endProgress()
-        Terminal.complain(text.printable)
+        Terminal.printError(text.printable)
     }
 
     private static var columns: Int {

@@ -11,15 +11,17 @@ enum Terminal {
         return poll(&output, 1, 0) > 0
     }
 
-    static func say(_ text: String) { write(inert(text) + "\n", to: STDOUT_FILENO) }
+    static func print(_ text: String) { write(escapingControls(text) + "\n", to: STDOUT_FILENO) }
 
-    static func complain(_ text: String) { write(inert(text) + "\n", to: STDERR_FILENO) }
+    static func printError(_ text: String) {
+        write(escapingControls(text) + "\n", to: STDERR_FILENO)
+    }
 
     /// Prints indented JSON with sorted keys, so that outputs can be compared.
-    static func sayJSON(_ value: some Encodable) throws {
+    static func printJSON(_ value: some Encodable) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        say(String(decoding: try encoder.encode(value), as: UTF8.self))
+        print(String(decoding: try encoder.encode(value), as: UTF8.self))
     }
 
     /// Rewrites the progress line on a terminal. Prints nothing otherwise.
@@ -36,7 +38,7 @@ enum Terminal {
         guard isatty(STDIN_FILENO) == 1 else {
             throw CommandFailure("nothing was changed: run it again with --yes to \(action)")
         }
-        complain("Type \"yes\" to \(action):")
+        printError("Type \"yes\" to \(action):")
         guard readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes" else {
             throw CommandFailure("cancelled: nothing was changed")
         }
@@ -44,7 +46,7 @@ enum Terminal {
 
     /// Escapes control characters other than line feeds. The escapes are those of JSON, so JSON
     /// keeps its meaning.
-    static func inert(_ text: String) -> String {
+    static func escapingControls(_ text: String) -> String {
         text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
             .map { String($0).printable }.joined(separator: "\n")
     }

@@ -47,7 +47,7 @@ private final class OneAnswer: Sendable {
 
 @Suite struct PlainGetTests {
     private func ask(_ address: HostPort, within limit: Duration = .seconds(5)) async -> String {
-        switch await PlainGet.ask(address, "/health", within: limit) {
+        switch await PlainGet.getOnThread(address, "/health", within: limit) {
         case .success(let answer): "\(answer.status) \(answer.text)"
         case .failure(let failure): "\(failure)"
         }

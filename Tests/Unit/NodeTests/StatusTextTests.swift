@@ -159,7 +159,7 @@ import Testing
         #expect(!text.split(separator: "\n").contains { $0.hasPrefix("all is well") })
         #expect(text.contains(#"s1\u001b[2J  storage"#))
         #expect(text.hasSuffix(#"  b\nall is well\u009b"#))
-        #expect(Terminal.inert("a\r\n\u{1B}]0;b\u{7}") == "a\\r\n\\u001b]0;b\\u0007")
+        #expect(Terminal.escapingControls("a\r\n\u{1B}]0;b\u{7}") == "a\\r\n\\u001b]0;b\\u0007")
     }
 
     @Test func `a stopped gateway is no problem, a stopped node of another role is`() {

@@ -32,7 +32,7 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
                 return Self(client: client, id: try BackupID(parsing: record.id), record: record)
             }
             if !hasWaited {
-                Terminal.complain(
+                Terminal.printError(
                     "waiting for another backup to finish; `dstnode backup cancel` ends it")
             }
             hasWaited = true

@@ -4,7 +4,7 @@ import Foundation
 /// One GET over plain HTTP, using only blocking system calls. Every node pays for a container
 /// health check every few seconds, and starting an HTTP client would be most of that cost.
 enum PlainGet {
-    struct Answer: Sendable {
+    struct Response: Sendable {
         let status: Int
         let text: String
     }
@@ -19,11 +19,11 @@ enum PlainGet {
     private static let lookupGrace = Duration.milliseconds(250)
 
     /// Sends the request on its own thread, which is abandoned if a name lookup outlasts the limit.
-    static func ask(
+    static func getOnThread(
         _ address: HostPort, _ path: String, within limit: Duration
-    ) async -> Result<Answer, Failure> {
+    ) async -> Result<Response, Failure> {
         let (results, sink) = AsyncStream.makeStream(
-            of: Result<Answer, Failure>.self, bufferingPolicy: .bufferingOldest(1))
+            of: Result<Response, Failure>.self, bufferingPolicy: .bufferingOldest(1))
         let deadline = ContinuousClock.now + limit
         Thread.detachNewThread {
             sink.yield(Result { () throws(Failure) in try get(address, path, until: deadline) })
@@ -40,7 +40,7 @@ enum PlainGet {
     /// Blocks. The time limit does not apply to the name lookup.
     static func get(
         _ address: HostPort, _ path: String, until deadline: ContinuousClock.Instant
-    ) throws(Failure) -> Answer {
+    ) throws(Failure) -> Response {
         let descriptor = try connected(address, until: deadline)
         defer { close(descriptor) }
         // The response ends when the connection closes.
@@ -55,7 +55,7 @@ enum PlainGet {
             guard count > 0 else { throw failure("send") }
             bytes = bytes.dropFirst(count)
         }
-        return try answer(try response(descriptor, until: deadline))
+        return try parse(try response(descriptor, until: deadline))
     }
 
     private static func connected(
@@ -107,13 +107,13 @@ enum PlainGet {
         throw Failure(description: "the response is too large")
     }
 
-    private static func answer(_ bytes: [UInt8]) throws(Failure) -> Answer {
+    private static func parse(_ bytes: [UInt8]) throws(Failure) -> Response {
         let text = String(decoding: bytes, as: UTF8.self)
         let words = text.prefix { $0 != "\r\n" && $0 != "\n" }.split(separator: " ")
         guard words.count >= 2, words[0].hasPrefix("HTTP/1."), let status = Int(words[1]),
             let end = text.range(of: "\r\n\r\n")
         else { throw Failure(description: "the response is not HTTP") }
-        return Answer(
+        return Response(
             status: status,
             text: text[end.upperBound...].trimmingCharacters(in: .whitespacesAndNewlines))
     }

@@ -20,6 +20,6 @@ struct ReportOptions: ParsableArguments {
     }
 
     func show<Value: Encodable>(result: Value, text: (Value) -> String) throws {
-        if json { try Terminal.sayJSON(result) } else { Terminal.say(text(result)) }
+        if json { try Terminal.printJSON(result) } else { Terminal.print(text(result)) }
     }
 }

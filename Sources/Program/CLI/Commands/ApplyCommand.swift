@@ -25,7 +25,7 @@ struct ApplyCommand: AsyncParsableCommand {
         let body = try read().json
         let route = dryRun ? adminAPI.provision.plan : adminAPI.provision.apply
         let report = try await options.client().call(route.sending(bytes: body))
-        if options.json { try Terminal.sayJSON(report) } else { show(report) }
+        if options.json { try Terminal.printJSON(report) } else { show(report) }
         if !report.conflicts.isEmpty { throw ExitCode.failure }
     }
 
@@ -38,7 +38,7 @@ struct ApplyCommand: AsyncParsableCommand {
                 path: path == "-" ? "/dev/stdin" : path,
                 environment: ProcessInfo.processInfo.environment)
         } catch {
-            Terminal.complain("\(error)\nthe file is invalid; nothing was changed")
+            Terminal.printError("\(error)\nthe file is invalid; nothing was changed")
             throw ExitCode(EX_CONFIG)
         }
     }
@@ -47,19 +47,19 @@ struct ApplyCommand: AsyncParsableCommand {
         for change in report.changes {
             let verb = dryRun ? "would \(change.action)" : "\(change.action)d"
             let settings = change.settings.joined(separator: ", ")
-            Terminal.say(
+            Terminal.print(
                 "\(verb) \(change.kind) \(change.name)" + (settings.isEmpty ? "" : ": \(settings)"))
         }
-        for warning in report.warnings { Terminal.complain("warning: \(warning)") }
-        for conflict in report.conflicts { Terminal.complain("conflict: \(conflict)") }
+        for warning in report.warnings { Terminal.printError("warning: \(warning)") }
+        for conflict in report.conflicts { Terminal.printError("conflict: \(conflict)") }
         let count = report.changes.count
         if !report.conflicts.isEmpty {
-            Terminal.complain(count == 0 ? "nothing was changed" : "the rest was not applied")
+            Terminal.printError(count == 0 ? "nothing was changed" : "the rest was not applied")
         } else if count == 0 {
-            Terminal.say("nothing to change")
+            Terminal.print("nothing to change")
         } else {
             let outcome = dryRun ? "planned; nothing was changed" : "applied"
-            Terminal.say("\(count) change\(count == 1 ? "" : "s") \(outcome)")
+            Terminal.print("\(count) change\(count == 1 ? "" : "s") \(outcome)")
         }
     }
 }

@@ -26,8 +26,8 @@ extension BackupCommand {
             try await reporting {
                 let target = try BackupLocation(location).target(s3: try access().s3)
                 let freed = try await BackupCommand.prune(target)
-                if json { return try Terminal.sayJSON(["freedBytes": freed]) }
-                Terminal.say("freed \(ByteSize.format(freed)) in \(target.location)")
+                if json { return try Terminal.printJSON(["freedBytes": freed]) }
+                Terminal.print("freed \(ByteSize.format(freed)) in \(target.location)")
             }
         }
     }
@@ -54,7 +54,7 @@ extension BackupCommand {
 
     static func setDamageMark(_ isDamaged: Bool, on backup: StoredBackup) async {
         do { try await backup.setDamageMark(isDamaged) } catch {
-            Terminal.complain("warning: `dstnode status` will not show this: \(error)".printable)
+            Terminal.printError("warning: `dstnode status` will not show this: \(error)".printable)
         }
     }
 
@@ -67,7 +67,7 @@ extension BackupCommand {
         Terminal.endProgress()
         guard findings.lostCount > 0 || findings.damagedPackCount > 0 else { return }
         if findings.lostCount > backup.omittedCount { await setDamageMark(true, on: backup) }
-        for damage in findings.damage { Terminal.complain("\(damage)".printable) }
+        for damage in findings.damage { Terminal.printError("\(damage)".printable) }
         var text =
             "backup \(backup.manifest.id) lacks \(findings.lostCount) of its "
             + "\(backup.manifest.data?.chunkCount ?? 0) chunks."

@@ -82,8 +82,8 @@ extension BackupCommand {
             for entry in try await BackupInventory(of: try location.target(s3: s3)).entries {
                 backups.append(try await Stored(entry, s3: s3))
             }
-            if options.json { return try Terminal.sayJSON(["backups": backups]) }
-            guard !backups.isEmpty else { return Terminal.say("no backups at \(location)") }
+            if options.json { return try Terminal.printJSON(["backups": backups]) }
+            guard !backups.isEmpty else { return Terminal.print("no backups at \(location)") }
             var table = TextTable(["ID", "CREATED", "STATE", "KIND", "SIZE", "DATA", "CLUSTER"])
             for backup in backups {
                 table.append([
@@ -95,14 +95,14 @@ extension BackupCommand {
                     backup.cluster.map { "\(backup.clusterName ?? "") (\($0))" } ?? "-",
                 ])
             }
-            Terminal.say(table.text)
-            for problem in backups.compactMap(\.problem) { Terminal.say(problem.printable) }
+            Terminal.print(table.text)
+            for problem in backups.compactMap(\.problem) { Terminal.print(problem.printable) }
         }
 
         private func listRecords() async throws {
             let list = try await options.client().call(adminAPI.backups.list)
-            if options.json { return try Terminal.sayJSON(list) }
-            guard !list.backups.isEmpty else { return Terminal.say("the cluster has no backups") }
+            if options.json { return try Terminal.printJSON(list) }
+            guard !list.backups.isEmpty else { return Terminal.print("the cluster has no backups") }
             var table = TextTable([
                 "ID", "CREATED", "STATE", "KIND", "SIZE", "DATA", "PIN", "PINNED", "TARGET",
             ])
@@ -117,10 +117,10 @@ extension BackupCommand {
                     ByteSize.format(Int(clamping: backup.pinnedBytes)), backup.target,
                 ])
             }
-            Terminal.say(table.text)
+            Terminal.print(table.text)
             for backup in list.backups {
                 if let failure = backup.failure {
-                    Terminal.say("\(backup.id): \(failure)".printable)
+                    Terminal.print("\(backup.id): \(failure)".printable)
                 }
             }
         }
@@ -191,12 +191,12 @@ extension BackupCommand {
                 createdMilliseconds: manifest.createdMilliseconds,
                 isAuthenticated: isAuthenticated, isDecrypted: reader != nil,
                 dataBytes: manifest.data?.bytes)
-            guard !options.json else { return try Terminal.sayJSON(verified) }
+            guard !options.json else { return try Terminal.printJSON(verified) }
             let ring = manifest.keyRing.flatMap(KeyRingFile.decode)?.current
             let usesVault =
                 reader == nil
                 ? ring?.transitCiphertexts.isEmpty == false : access.vault?.ringKey != nil
-            Terminal.say(
+            Terminal.print(
                 Self.text(verified, key: usesVault ? "the KMS_VAULT_ settings" : "ENCRYPTION_KEY"))
         }
 
@@ -248,7 +248,7 @@ extension BackupCommand {
                     return true
                 }
             } catch {
-                Terminal.complain("warning: no gateway authenticated the manifest: \(error)")
+                Terminal.printError("warning: no gateway authenticated the manifest: \(error)")
                 return false
             }
             throw BackupError.source(

@@ -49,7 +49,7 @@ struct BackupCommand: AsyncParsableCommand {
 
     private static func warn(ofSecrets backup: BackupReport) {
         if let warning = backup.secretsWarning {
-            Terminal.complain("warning: \(warning.printable)")
+            Terminal.printError("warning: \(warning.printable)")
         }
     }
 
@@ -132,7 +132,7 @@ struct BackupCommand: AsyncParsableCommand {
             let job = BackupJob(
                 source: source, target: target, data: withData ? phase : nil,
                 rate: rate.flatMap(ByteSize.parse), progress: { progress.show($0, $1, of: $2) },
-                warn: { Terminal.complain("warning: \($0): \($1)") })
+                warn: { Terminal.printError("warning: \($0): \($1)") })
             let manifest = try await Self.untilSignal { try await job.run() }
             Terminal.endProgress()
             let created = Created(
@@ -141,9 +141,9 @@ struct BackupCommand: AsyncParsableCommand {
                 pinExpiresMilliseconds: source.record.pinExpiresMilliseconds,
                 data: withData ? phase.progress : nil)
             if options.json {
-                try Terminal.sayJSON(created)
+                try Terminal.printJSON(created)
             } else {
-                Terminal.say(Self.text(created))
+                Terminal.print(Self.text(created))
             }
             warn(ofSecrets: source.record)
             if let problem = created.data?.omission(in: "\(created.id)") {
@@ -157,7 +157,7 @@ struct BackupCommand: AsyncParsableCommand {
             let dataPaths: [String] = (try? access().dataPaths) ?? []
             let placement = BackupPlacement(of: target.location, dataPaths: dataPaths)
             if let warning = placement.warning(on: fileSystem) {
-                Terminal.complain("warning: \(warning.printable)")
+                Terminal.printError("warning: \(warning.printable)")
             }
             guard let known = try? await client.call(adminAPI.backups.list).backups,
                 let found = try? await target.list("").directories
@@ -166,7 +166,7 @@ struct BackupCommand: AsyncParsableCommand {
                 $0.target == "\(target.location)" && $0.state == "complete"
             }
             if !earlier.isEmpty, !earlier.contains(where: { found.contains($0.id) }) {
-                Terminal.complain(
+                Terminal.printError(
                     "warning: none of the backups that were written to \(target.location) is "
                         + "there: check that it is mounted")
             }
@@ -176,13 +176,13 @@ struct BackupCommand: AsyncParsableCommand {
             do {
                 let status: MigrationStatus = try await client.call(adminAPI.migration.show)
                 guard status.state.isActive else { return }
-                Terminal.complain(
+                Terminal.printError(
                     "warning: a migration is running, so this backup lacks the objects that are "
                         + "only at its source: create another after `dstnode migrate finish`")
             } catch {
                 // A gateway that is too old for a backup with data has no migrations.
                 guard withData else { return }
-                Terminal.complain("warning: cannot tell whether a migration is running: \(error)")
+                Terminal.printError("warning: cannot tell whether a migration is running: \(error)")
             }
         }
 
@@ -238,8 +238,8 @@ struct BackupCommand: AsyncParsableCommand {
                 throw CommandFailure("backup \(record.id) started without data; \(olderGateway)")
             }
             warn(ofSecrets: record)
-            if options.json { return try Terminal.sayJSON(record) }
-            Terminal.say("backup \(record.id) started; `dstnode backup list` shows its state")
+            if options.json { return try Terminal.printJSON(record) }
+            Terminal.print("backup \(record.id) started; `dstnode backup list` shows its state")
         }
     }
 
@@ -269,8 +269,8 @@ struct BackupCommand: AsyncParsableCommand {
             }
             let id = try BackupID(parsing: running.id)
             try await AdminBackupSource(client: client, id: id, record: running).cancel()
-            if options.json { return try Terminal.sayJSON(["id": id]) }
-            Terminal.say("backup \(id) cancelled")
+            if options.json { return try Terminal.printJSON(["id": id]) }
+            Terminal.print("backup \(id) cancelled")
         }
     }
 
@@ -346,17 +346,17 @@ struct BackupCommand: AsyncParsableCommand {
             if let target, hadData { freed = await prune(target) }
             let deleted = Deleted(
                 id: id, filesDeleted: !keepFiles, recordDeleted: record != nil, freedBytes: freed)
-            if options.json { return try Terminal.sayJSON(deleted) }
+            if options.json { return try Terminal.printJSON(deleted) }
             let parts = (keepFiles ? [] : ["files"]) + (record == nil ? [] : ["record", "pin"])
-            Terminal.say("backup \(id) deleted: \(parts.joined(separator: ", "))")
-            if let freed { Terminal.say("freed \(ByteSize.format(freed)) of data") }
+            Terminal.print("backup \(id) deleted: \(parts.joined(separator: ", "))")
+            if let freed { Terminal.print("freed \(ByteSize.format(freed)) of data") }
         }
 
         private func prune(_ target: any BackupTarget) async -> Int? {
             do {
                 return try await BackupCommand.prune(target)
             } catch {
-                Terminal.complain(
+                Terminal.printError(
                     "warning: unused data stays until the next complete backup or "
                         + "`dstnode backup prune`: \(error)")
                 return nil
@@ -379,8 +379,8 @@ struct BackupCommand: AsyncParsableCommand {
         func run() async throws {
             let record: BackupReport = try await options.client().call(
                 adminAPI.backups.acceptTarget)
-            if options.json { return try Terminal.sayJSON(record) }
-            Terminal.say(
+            if options.json { return try Terminal.printJSON(record) }
+            Terminal.print(
                 "accepted \(record.target.printable); backup \(record.id) started, and "
                     + "`dstnode backup list` shows its state")
         }
@@ -403,7 +403,7 @@ struct BackupCommand: AsyncParsableCommand {
                 try AdminBackupSource.check(
                     try await client.send(adminAPI.backups.endSchedule), of: client)
             }
-            Terminal.say("no scheduled backup is expected any more")
+            Terminal.print("no scheduled backup is expected any more")
         }
     }
 }

@@ -57,7 +57,7 @@ struct BackupKeyOptions: ParsableArguments {
         do {
             return KeyRingFile.decode(try await EncryptionCommand.export(options))
         } catch {
-            Terminal.complain("warning: no gateway sent the key ring: \(error)")
+            Terminal.printError("warning: no gateway sent the key ring: \(error)")
             return nil
         }
     }

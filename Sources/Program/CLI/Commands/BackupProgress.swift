@@ -30,6 +30,6 @@ final class BackupProgress: Sendable {
         let text =
             "\(verb) \(subject): \(format(done)) of \(format(total)) "
             + "(\(Int(Double(done) * 100 / Double(max(1, total))))%)\(left)"
-        if isTerminal { Terminal.progress(text) } else { Terminal.complain(text) }
+        if isTerminal { Terminal.progress(text) } else { Terminal.printError(text) }
     }
 }

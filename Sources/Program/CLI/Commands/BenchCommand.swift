@@ -77,13 +77,13 @@ struct BenchCommand: AsyncParsableCommand {
                 results.append(result)
                 table.append(result.tableRow)
                 if isatty(STDERR_FILENO) == 1 {
-                    Terminal.complain("\(name): \(result.tableRow[3])/s")
+                    Terminal.printError("\(name): \(result.tableRow[3])/s")
                 }
             }
             try await empty(runner, size)
         }
         try await runner.shutdown()
-        Terminal.say(table.text)
+        Terminal.print(table.text)
         if let json {
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.prettyPrinted, .sortedKeys]

@@ -27,8 +27,8 @@ struct BucketCommand: AsyncParsableCommand {
                 buckets += page.buckets
                 next = page.next.flatMap { $0 > after ? $0 : nil }
             }
-            if options.json { return try Terminal.sayJSON(BucketList(buckets: buckets)) }
-            Terminal.say(BucketText.text(of: buckets))
+            if options.json { return try Terminal.printJSON(BucketList(buckets: buckets)) }
+            Terminal.print(BucketText.text(of: buckets))
         }
     }
 
@@ -58,8 +58,8 @@ struct BucketCommand: AsyncParsableCommand {
                 report = try await client.call(
                     adminAPI.buckets.setQuota[bucket].sending(try changed(report.quota)))
             }
-            if options.json { return try Terminal.sayJSON(report) }
-            Terminal.say(BucketText.text(of: [report]))
+            if options.json { return try Terminal.printJSON(report) }
+            Terminal.print(BucketText.text(of: [report]))
         }
 
         private func changed(_ quota: BucketQuota) throws -> BucketQuota {

@@ -18,15 +18,15 @@ struct ConfigCommand: AsyncParsableCommand {
 
         func run() throws {
             let loaded = try flags.load()
-            Terminal.say(loaded.report)
-            for warning in loaded.warnings { Terminal.complain("warning: \(warning)") }
+            Terminal.print(loaded.report)
+            for warning in loaded.warnings { Terminal.printError("warning: \(warning)") }
             guard !loaded.configuration.disks.paths.isEmpty else { return }
             let survey = DiskSurvey(loaded.configuration)
-            for line in survey.problems { Terminal.complain("warning: \(line.printable)") }
+            for line in survey.problems { Terminal.printError("warning: \(line.printable)") }
             do {
                 try survey.checkConflicts()
             } catch {
-                Terminal.complain("\(error)".printable)
+                Terminal.printError("\(error)".printable)
                 throw ExitReason(error).exitCode
             }
         }

@@ -40,27 +40,28 @@ struct DiscoverCommand: AsyncParsableCommand {
                 clouds: try DiscoveryAssembly.clouds(plan.discovery, environment: environment),
                 group: MultiThreadedEventLoopGroup.singleton, clocks: SystemClocks())
         } catch {
-            Terminal.complain("\(error)")
+            Terminal.printError("\(error)")
             throw ExitCode(EX_CONFIG)
         }
         let notice = Task {
             try await Task.sleep(for: EndpointConnection.unreachableAfter)
-            Terminal.complain("a discovery source is slow or unreachable; waiting for its timeout")
+            Terminal.printError(
+                "a discovery source is slow or unreachable; waiting for its timeout")
         }
         let outcomes = await CombinedDiscovery.ask(plugins)
         notice.cancel()
         let peers = Self.peers(outcomes)
         switch output {
         case .json:
-            try Terminal.sayJSON(
+            try Terminal.printJSON(
                 peers.map {
                     PeerJSON(
                         address: "\($0.address)", role: $0.role?.rawValue, zone: $0.zone,
                         source: $0.source)
                 })
-        case .text: Terminal.say(Self.text(peers))
+        case .text: Terminal.print(Self.text(peers))
         }
-        for line in Self.remarks(outcomes) { Terminal.complain(line) }
+        for line in Self.remarks(outcomes) { Terminal.printError(line) }
         let hasFailed = outcomes.contains { outcome in
             if case .failure = outcome.result { true } else { false }
         }

@@ -33,12 +33,12 @@ struct DiskCommand: AsyncParsableCommand {
             if let name, disks.isEmpty {
                 throw CommandFailure("no machine or disk is named '\(name.printable)'")
             }
-            if options.json { return try Terminal.sayJSON(NodeList(nodes: disks)) }
-            Terminal.say(Self.table(of: disks))
+            if options.json { return try Terminal.printJSON(NodeList(nodes: disks)) }
+            Terminal.print(Self.table(of: disks))
             for disk in disks where disk.state == "up" {
                 for problem in disk.problems {
                     let subject = disk.concernsAnotherDisk(problem) ? "" : "\(disk.label): "
-                    Terminal.say((subject + problem).printable)
+                    Terminal.print((subject + problem).printable)
                 }
             }
         }

@@ -82,9 +82,9 @@ struct EncryptionCommand: AsyncParsableCommand {
 
     private static func show(_ status: EncryptionStatus, json: Bool) throws {
         if json {
-            try Terminal.sayJSON(status)
+            try Terminal.printJSON(status)
         } else {
-            for line in lines(of: status) { Terminal.say(line.printable) }
+            for line in lines(of: status) { Terminal.print(line.printable) }
         }
         if status.problem != nil { throw ExitCode(2) }
     }

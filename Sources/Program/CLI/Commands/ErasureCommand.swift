@@ -41,7 +41,7 @@ struct ErasureCommand: AsyncParsableCommand {
                 let line = report.conversion.summary
                 let left: String = timeLeft.text(for: report.conversion.remainingBytes)
                 if line != printed {
-                    Terminal.complain(
+                    Terminal.printError(
                         line.printable + (report.conversion.state == .running ? left : ""))
                 }
                 printed = line

@@ -29,19 +29,19 @@ struct FsckCommand: AsyncParsableCommand {
         let result = try await run.check(isDeep: deep)
         Terminal.endProgress()
         if options.json {
-            try Terminal.sayJSON(result)
+            try Terminal.printJSON(result)
         } else {
-            Terminal.say(CensusText.lines(of: result).joined(separator: "\n"))
+            Terminal.print(CensusText.lines(of: result).joined(separator: "\n"))
         }
         if !result.isClean { throw ExitCode(2) }
     }
 
     private func show(_ objects: [DamagedObject]) throws {
         if options.json {
-            try Terminal.sayJSON(["damagedObjects": objects])
+            try Terminal.printJSON(["damagedObjects": objects])
         } else {
-            for object in objects { Terminal.say(CensusText.line(of: object)) }
-            if objects.isEmpty { Terminal.say("no object is known to be damaged") }
+            for object in objects { Terminal.print(CensusText.line(of: object)) }
+            if objects.isEmpty { Terminal.print("no object is known to be damaged") }
         }
         if !objects.isEmpty { throw ExitCode(2) }
     }

@@ -157,7 +157,7 @@ struct FsckRun {
             Terminal.progress("\(step) \(CensusText.bar(done, of: total)) \(figures)")
         } else if lastShown.duration(to: .now) >= .seconds(10) {
             lastShown = .now
-            Terminal.complain("\(step): \(figures)")
+            Terminal.printError("\(step): \(figures)")
         }
     }
 

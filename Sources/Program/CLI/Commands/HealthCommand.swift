@@ -40,9 +40,9 @@ struct HealthCommand: AsyncParsableCommand {
         let tls: ClientTLS?
     }
 
-    private struct Answer: Sendable {
+    private struct CheckResult: Sendable {
         let index: Int
-        let isFine: Bool
+        let isHealthy: Bool
         let text: String
     }
 
@@ -50,21 +50,25 @@ struct HealthCommand: AsyncParsableCommand {
         let limit = try timeout.value(of: "--timeout")
         let patience = try wait.value(of: "--wait")
         let nodes = try nodes()
-        var answers = [Answer?](repeating: nil, count: nodes.count)
+        var results = [CheckResult?](repeating: nil, count: nodes.count)
         let deadline = ContinuousClock.now + patience
         while true {
             // A node that has passed is not checked again, so nodes may come up one after another.
-            let open = nodes.indices.filter { answers[$0]?.isFine != true }
-            for answer in await ask(nodes, open, within: limit) { answers[answer.index] = answer }
-            if answers.allSatisfy({ $0?.isFine == true }) || ContinuousClock.now >= deadline {
+            let pending = nodes.indices.filter { results[$0]?.isHealthy != true }
+            for answer in await check(nodes, pending, within: limit) {
+                results[answer.index] = answer
+            }
+            if results.allSatisfy({ $0?.isHealthy == true }) || ContinuousClock.now >= deadline {
                 break
             }
             try await Task.sleep(for: Self.pause)
         }
-        for (node, answer) in zip(nodes, answers) {
-            Terminal.say("\(node.name) \(node.address): \(answer?.text ?? "not checked")")
+        for (node, answer) in zip(nodes, results) {
+            Terminal.print("\(node.name) \(node.address): \(answer?.text ?? "not checked")")
         }
-        guard !nodes.isEmpty, answers.allSatisfy({ $0?.isFine == true }) else { throw ExitCode(1) }
+        guard !nodes.isEmpty, results.allSatisfy({ $0?.isHealthy == true }) else {
+            throw ExitCode(1)
+        }
     }
 
     private func nodes() throws -> [Node] {
@@ -87,19 +91,21 @@ struct HealthCommand: AsyncParsableCommand {
         }
     }
 
-    private func ask(_ nodes: [Node], _ indices: [Int], within limit: Duration) async -> [Answer] {
-        await withTaskGroup(of: Answer.self, returning: [Answer].self) { group in
+    private func check(_ nodes: [Node], _ indices: [Int], within limit: Duration) async
+        -> [CheckResult]
+    {
+        await withTaskGroup(of: CheckResult.self, returning: [CheckResult].self) { group in
             for index in indices {
                 group.addTask {
-                    let (isFine, text) = await ask(nodes[index], within: limit)
-                    return Answer(index: index, isFine: isFine, text: text)
+                    let (isHealthy, text) = await check(nodes[index], within: limit)
+                    return CheckResult(index: index, isHealthy: isHealthy, text: text)
                 }
             }
             return await group.reduce(into: []) { $0.append($1) }
         }
     }
 
-    private func ask(_ node: Node, within limit: Duration) async -> (Bool, String) {
+    private func check(_ node: Node, within limit: Duration) async -> (Bool, String) {
         let path = redundant ? "/ready?redundancy" : ready ? "/ready" : "/health"
         if let tls = node.tls {
             do {
@@ -113,7 +119,7 @@ struct HealthCommand: AsyncParsableCommand {
                 return (false, "unreachable (\(error.reason); \(error.advice))")
             }
         }
-        switch await PlainGet.ask(node.address, path, within: limit) {
+        switch await PlainGet.getOnThread(node.address, path, within: limit) {
         case .success(let answer):
             return (answer.status == 200, "\(answer.status) \(answer.text.printable)")
         case .failure(let failure): return (false, "unreachable (\(failure))")

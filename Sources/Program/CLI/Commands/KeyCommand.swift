@@ -37,33 +37,33 @@ struct KeyCommand: AsyncParsableCommand {
         func validate() throws { try user.map(UserCommand.check) }
 
         func run() async throws {
-            var wish = NewAccessKey(
+            var request = NewAccessKey(
                 label: label,
                 expiresSeconds: try expires.map { try KeyCommand.seconds($0, of: "--expires") },
                 policy: try restriction.document())
-            wish.iamUser = iamUser
-            try Self.show(try await create(wish, by: try options.client()), json: options.json)
+            request.iamUser = iamUser
+            try Self.show(try await create(request, by: try options.client()), json: options.json)
         }
 
         static func show(_ created: CreatedAccessKey, json: Bool) throws {
             if json {
-                try Terminal.sayJSON(created)
+                try Terminal.printJSON(created)
             } else {
-                Terminal.say("export AWS_ACCESS_KEY_ID=\(created.id)")
-                Terminal.say("export AWS_SECRET_ACCESS_KEY=\(created.secret)")
+                Terminal.print("export AWS_ACCESS_KEY_ID=\(created.id)")
+                Terminal.print("export AWS_SECRET_ACCESS_KEY=\(created.secret)")
             }
         }
 
         private func create(
-            _ wish: NewAccessKey, by client: SignedClient
+            _ request: NewAccessKey, by client: SignedClient
         ) async throws -> CreatedAccessKey {
             // On the old route, release 0.1.0 would ignore these and create an unrestricted key.
-            if user != nil || iamUser != nil || wish.policy != nil {
+            if user != nil || iamUser != nil || request.policy != nil {
                 return try await client.call(
-                    adminAPI.users.createKey[user ?? UserName.builtIn].sending(wish))
+                    adminAPI.users.createKey[user ?? UserName.builtIn].sending(request))
             }
-            let created = try await client.call(adminAPI.keys.create.sending(wish))
-            if wish.expiresSeconds != nil, created.expiresMilliseconds == nil {
+            let created = try await client.call(adminAPI.keys.create.sending(request))
+            if request.expiresSeconds != nil, created.expiresMilliseconds == nil {
                 try await client.call(adminAPI.keys.delete[created.id])
                 throw CommandFailure("the gateway does not support --expires: upgrade it")
             }
@@ -84,7 +84,7 @@ struct KeyCommand: AsyncParsableCommand {
             guard let policy = found.policy else {
                 throw CommandFailure("the key has no policy: it has all rights of its user")
             }
-            Terminal.say(policy)
+            Terminal.print(policy)
         }
     }
 
@@ -98,7 +98,7 @@ struct KeyCommand: AsyncParsableCommand {
 
         func run() async throws {
             let list = try await options.client().call(adminAPI.keys.list)
-            if options.json { return try Terminal.sayJSON(list) }
+            if options.json { return try Terminal.printJSON(list) }
             var table = TextTable([
                 "KEY", "STATE", "CREATED", "EXPIRES", "USED", "USER", "POLICY", "LABEL",
             ])
@@ -110,7 +110,7 @@ struct KeyCommand: AsyncParsableCommand {
                     key.hasPolicy == true ? "yes" : "-", key.label,
                 ])
             }
-            Terminal.say(table.text)
+            Terminal.print(table.text)
         }
 
         private func state(of key: AccessKeyReport) -> String {
@@ -214,9 +214,9 @@ struct KeyCommand: AsyncParsableCommand {
 
         func run() async throws {
             let done = try await options.client().call(adminAPI.keys.reseal)
-            Terminal.say("\(done.count) re-encrypted")
+            Terminal.print("\(done.count) re-encrypted")
             guard done.unreadable.isEmpty else {
-                Terminal.complain(
+                Terminal.printError(
                     """
                     no CLUSTER_SECRET of this gateway decrypts \
                     \(done.unreadable.joined(separator: ", ")): add the secret they were created \

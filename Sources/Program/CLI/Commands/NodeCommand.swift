@@ -33,9 +33,9 @@ struct NodeCommand: AsyncParsableCommand {
             try report.requireCurrent()
             let nodes = report.nodes
             if options.json {
-                return try Terminal.sayJSON(NodeList(nodes: NodeTable.sorted(nodes)))
+                return try Terminal.printJSON(NodeList(nodes: NodeTable.sorted(nodes)))
             }
-            Terminal.say(NodeTable.text(of: nodes, withVersions: true))
+            Terminal.print(NodeTable.text(of: nodes, withVersions: true))
         }
     }
 
@@ -111,7 +111,7 @@ struct DrainCommand: AsyncParsableCommand {
             // A disk that drops out of its machine's drain still has its data.
             draining = max(draining, nodes.count)
             guard nodes.count == draining else {
-                Terminal.complain(
+                Terminal.printError(
                     "\(name) is no longer draining: it was undrained, removed or marked lost")
                 throw ExitCode(1)
             }
@@ -125,20 +125,20 @@ struct DrainCommand: AsyncParsableCommand {
             let holds = partitions > 0 ? "\(partitions) partitions" : "a catalogue replica"
             if partitions == 0, replica == nil || chunksOnly || !canMove {
                 if let replica {
-                    Terminal.say(
+                    Terminal.print(
                         ("keep \(replica.disk ?? "") while \(replica.label) is a member: it holds "
                             + "that catalogue replica and any generated secrets").printable)
                 }
                 let steps = nodes[0].disk == nil ? "stopped and removed" : "removed"
-                Terminal.say("\(name) is drained: it can be \(steps)")
+                Terminal.print("\(name) is drained: it can be \(steps)")
                 return
             }
             if partitions != last {
-                Terminal.say("\(name) holds \(holds)")
+                Terminal.print("\(name) holds \(holds)")
                 last = partitions
             }
             if ContinuousClock.now >= end {
-                Terminal.complain(
+                Terminal.printError(
                     "not yet safe: \(name) holds \(holds); the drain continues"
                 )
                 throw ExitCode(2)

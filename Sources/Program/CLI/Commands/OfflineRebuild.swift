@@ -68,7 +68,7 @@ struct OfflineRebuild {
         _ body: (OfflineRebuild) async throws -> Void
     ) async throws {
         let loaded = try flags.load()
-        for warning in loaded.warnings { Terminal.complain("warning: \(warning)") }
+        for warning in loaded.warnings { Terminal.printError("warning: \(warning)") }
         do {
             try DataPathCheck.refuseMinIOData(loaded.configuration.dataPath)
             let (configuration, choice) = try coordinator(
@@ -80,7 +80,7 @@ struct OfflineRebuild {
                 directory: configuration.dataPath, now: SystemClocks().wall, random: .system)
             core.incarnationMin = max(options.incarnation ?? 0, choice?.incarnationMin ?? 0)
             if try core.finishInterrupted() {
-                Terminal.complain("Completed the restore or recovery that was interrupted.")
+                Terminal.printError("Completed the restore or recovery that was interrupted.")
             }
             try await body(
                 OfflineRebuild(
@@ -129,7 +129,7 @@ struct OfflineRebuild {
 
     /// Tells the operator something before the result. With `--json` it goes to standard error.
     func explain(_ text: String) {
-        if options.json { Terminal.complain(text) } else { Terminal.say(text) }
+        if options.json { Terminal.printError(text) } else { Terminal.print(text) }
     }
 
     /// Returns only if the operator agrees.
@@ -173,7 +173,7 @@ struct OfflineRebuild {
             cluster: outcome.cluster.hex, node: outcome.node.hex, incarnation: outcome.incarnation,
             reason: reason, finalizedUpgrade: outcome.finalizedUpgrade,
             outdatedNodes: outdated.map(\.label).sorted(), repairs: repairs.isEmpty ? nil : repairs)
-        if options.json { try Terminal.sayJSON(report) } else { Terminal.say(text(of: report)) }
+        if options.json { try Terminal.printJSON(report) } else { Terminal.print(text(of: report)) }
     }
 
     private func failure(after error: any Error) -> CommandFailure {
@@ -182,7 +182,7 @@ struct OfflineRebuild {
             try core.abandon()
             if !core.directory.exists { return CommandFailure("\(cause). Nothing was changed") }
         } catch {
-            Terminal.complain("cannot clean up: \(Self.describe(error))")
+            Terminal.printError("cannot clean up: \(Self.describe(error))")
         }
         return CommandFailure("\(cause). Fix that, and run `dstnode \(kind)` again")
     }
@@ -210,7 +210,7 @@ struct OfflineRebuild {
     }
 
     private func mismatch(_ evidence: String, of id: ClusterID) throws(CommandFailure) {
-        guard options.cluster == nil else { return Terminal.complain("warning: \(evidence)") }
+        guard options.cluster == nil else { return Terminal.printError("warning: \(evidence)") }
         throw CommandFailure(
             "the catalogue seems to belong to another cluster: \(evidence). Correct the setting, "
                 + "or pass --cluster \(id) if this is the right cluster")

@@ -77,17 +77,17 @@ struct PolicyCommand: AsyncParsableCommand {
             question.sessionPolicy = try sessionPolicy.map(KeyRestriction.read)
             question.conditions = try conditions()
             let answer = try await options.client().call(adminAPI.policy.explain.sending(question))
-            if options.json { return try Terminal.sayJSON(answer) }
+            if options.json { return try Terminal.printJSON(answer) }
             let caller = answer.principal ?? answer.user ?? "an anonymous client"
             let lines = ["\(answer.action) on \(answer.resource) as \(caller)", answer.reason]
-            for line in lines + answer.notes { Terminal.say(line.printable) }
+            for line in lines + answer.notes { Terminal.print(line.printable) }
             guard !answer.statements.isEmpty else { return }
             var table = TextTable(["POLICY", "STATEMENT", "EFFECT", "RESULT"])
             for row in answer.statements {
                 table.append([row.policy, row.statement, row.effect, row.mismatch ?? "applies"])
             }
-            Terminal.say("")
-            Terminal.say(table.text)
+            Terminal.print("")
+            Terminal.print(table.text)
         }
     }
 }

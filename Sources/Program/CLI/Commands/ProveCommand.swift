@@ -47,7 +47,7 @@ struct ProveCommand: AsyncParsableCommand {
             gateways.append(try client.at(HostPort(argument: text), tls: tls))
         }
         try await retry(gateways, until: .now + timeout)
-        Terminal.say(
+        Terminal.print(
             "stored \(ByteSize.format(Self.objectBytes)) through \(gateways[0].endpoint), read it "
                 + "back through \(gateways.map(\.endpoint).joined(separator: " and ")), equal")
     }
@@ -61,13 +61,13 @@ struct ProveCommand: AsyncParsableCommand {
             do {
                 problem = try await attempt(gateways)
             } catch let error as EndpointConnection.Unreachable where patience != nil {
-                if !isUnreachableReported { Terminal.complain("\(error)") }
+                if !isUnreachableReported { Terminal.printError("\(error)") }
                 isUnreachableReported = true
                 problem = "\(error)"
             }
             guard let problem else { return }
             guard ContinuousClock.now < deadline else {
-                Terminal.complain("the smoke test failed: \(problem)")
+                Terminal.printError("the smoke test failed: \(problem)")
                 throw ExitCode(1)
             }
             try await Task.sleep(for: .milliseconds(200))

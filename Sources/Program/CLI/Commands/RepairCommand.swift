@@ -43,21 +43,21 @@ struct RepairCommand: AsyncParsableCommand {
                 } catch {
                     failures += 1
                     guard failures < Self.failuresMax else { throw error }
-                    Terminal.complain("retrying: \(error)")
+                    Terminal.printError("retrying: \(error)")
                     continue
                 }
                 failures = 0
-                if !json { Terminal.say("") }
+                if !json { Terminal.print("") }
                 try show(report)
             }
         }
 
         private func show(_ report: RepairReport) throws {
-            guard json else { return Terminal.say(RepairText.text(of: report)) }
-            guard watch else { return try Terminal.sayJSON(report) }
+            guard json else { return Terminal.print(RepairText.text(of: report)) }
+            guard watch else { return try Terminal.printJSON(report) }
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            Terminal.say(String(decoding: try encoder.encode(report), as: UTF8.self))
+            Terminal.print(String(decoding: try encoder.encode(report), as: UTF8.self))
         }
     }
 }

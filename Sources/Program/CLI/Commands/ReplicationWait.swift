@@ -18,7 +18,7 @@ struct ReplicationWait {
         var (settings, printed, respondedAt) = (first, [String](), ContinuousClock.now)
         while let change = settings.replicationChange {
             if ContinuousClock.now >= end { return settings }
-            if change.lines != printed { for line in change.lines { say(line) } }
+            if change.lines != printed { for line in change.lines { printProgress(line) } }
             printed = change.lines
             try await Task.sleep(for: .seconds(1))
             do {
@@ -40,7 +40,7 @@ struct ReplicationWait {
                 "REPLICATION_FACTOR is \(factor): it was changed again, or the catalogue was "
                     + "restored to a state before the change. Run this command again")
         }
-        say(
+        printProgress(
             (isLowering
                 ? "the factor is \(factor), and surplus copies are deleted in the background"
                 : "every chunk has \(factor) copies")
@@ -48,7 +48,7 @@ struct ReplicationWait {
         return settings
     }
 
-    private func say(_ line: String) {
-        if isJSON { Terminal.complain(line.printable) } else { Terminal.say(line.printable) }
+    private func printProgress(_ line: String) {
+        if isJSON { Terminal.printError(line.printable) } else { Terminal.print(line.printable) }
     }
 }

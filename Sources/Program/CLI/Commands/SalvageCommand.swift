@@ -31,11 +31,11 @@ struct SalvageCommand: AsyncParsableCommand {
             adminAPI.salvage.start.sending(NewSalvage(bucket: bucket, dryRun: dryRun)))
         var received = 0
         // The list has no bound, so the JSON document is written as the objects come.
-        if options.json { Terminal.say(#"{"objects": ["#) }
+        if options.json { Terminal.print(#"{"objects": ["#) }
         while true {
             Terminal.endProgress()
             for object in page.objects {
-                Terminal.say(
+                Terminal.print(
                     options.json
                         ? (received == 0 ? " " : ",") + (try Self.encode(object))
                         : Self.line(object))
@@ -63,7 +63,7 @@ struct SalvageCommand: AsyncParsableCommand {
     }
 
     private func finish(_ summary: SalvageSummary) throws {
-        Terminal.say(
+        Terminal.print(
             options.json ? #"], "summary": \#(try Self.encode(summary))}"# : Self.totals(summary))
         var problems = summary.skippedNodes.sorted { $0.key < $1.key }.map { node, reason in
             "storage node \(node) was not scanned (\(reason)): objects may be missing or "
@@ -77,7 +77,7 @@ struct SalvageCommand: AsyncParsableCommand {
         if summary.failed > 0 {
             problems.append("failed copies: \(summary.failed). Run `dstnode salvage` again")
         }
-        for problem in problems { Terminal.complain(problem.printable) }
+        for problem in problems { Terminal.printError(problem.printable) }
         if let error = summary.error { throw CommandFailure("salvage stopped early: \(error)") }
         if !problems.isEmpty { throw ExitCode(2) }
     }

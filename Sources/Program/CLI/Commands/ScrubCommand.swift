@@ -29,9 +29,9 @@ struct ScrubCommand: AsyncParsableCommand {
         func run() async throws {
             let report = try await options.client().call(adminAPI.scrub.start[name])
             if options.json {
-                try Terminal.sayJSON(report)
+                try Terminal.printJSON(report)
             } else {
-                Terminal.say(ScrubText.text(of: report))
+                Terminal.print(ScrubText.text(of: report))
             }
             if report.nodes.contains(where: { $0.error != nil }) { throw ExitCode(2) }
         }

@@ -40,14 +40,14 @@ struct SecretCommand: AsyncParsableCommand {
                     azureClientID: azureClientId
                         ?? environment["DISCOVERY_AZURE_CLIENT_ID"])
             } catch {
-                Terminal.complain("\(error)")
+                Terminal.printError("\(error)")
                 throw ExitCode(EX_USAGE)
             }
             let value = try await fetch(reference, clients, patience)
             do {
                 try DurableFile.replace(output, with: value)
             } catch {
-                Terminal.complain("cannot write the secret: \(error)")
+                Terminal.printError("cannot write the secret: \(error)")
                 throw ExitCode(1)
             }
         }
@@ -68,11 +68,11 @@ struct SecretCommand: AsyncParsableCommand {
                 } catch let failure {
                     error = failure
                 }
-                if error.kind != lastKind { Terminal.complain("\(error)") }
+                if error.kind != lastKind { Terminal.printError("\(error)") }
                 lastKind = error.kind
                 let pause = backoff.next(after: error, randomFraction: Double.random(in: 0..<1))
                 guard ContinuousClock.now + pause < end else {
-                    Terminal.complain(
+                    Terminal.printError(
                         "could not fetch the secret within \(timeout); nothing was written")
                     throw ExitCode(EX_TEMPFAIL)
                 }

@@ -57,15 +57,15 @@ struct SettingFlags: ParsableArguments, CustomReflectable {
     /// Reads flags, environment and YAML. On a problem, prints it on standard error and exits with
     /// `EX_CONFIG`.
     func load() throws -> LoadedConfiguration {
-        try refusing { try NodeConfiguration.load($0) }
+        try exitingOnProblems { try NodeConfiguration.load($0) }
     }
 
     /// Loads only the discovery settings.
     func loadDiscovery() throws -> NodeConfiguration.DiscoveryPlan {
-        try refusing { try NodeConfiguration.loadDiscovery($0) }
+        try exitingOnProblems { try NodeConfiguration.loadDiscovery($0) }
     }
 
-    private func refusing<Loaded>(
+    private func exitingOnProblems<Loaded>(
         _ load: (ConfigurationSources) throws -> Loaded
     ) throws -> Loaded {
         do {
@@ -75,10 +75,10 @@ struct SettingFlags: ParsableArguments, CustomReflectable {
                     yamlPath: config,
                     machine: .current()))
         } catch let error as ConfigurationProblems {
-            for warning in error.warnings { Terminal.complain("warning: \(warning)") }
+            for warning in error.warnings { Terminal.printError("warning: \(warning)") }
             let count = error.problems.count
             // The problems come last, because operators read a log from its end.
-            Terminal.complain(
+            Terminal.printError(
                 "\(count) problem\(count == 1 ? "" : "s"); nothing was started\n\(error)")
             throw ExitCode(EX_CONFIG)
         }

@@ -61,12 +61,13 @@ struct SettingsCommand: AsyncParsableCommand {
                     .run(from: settings, atMost: timeout)
             }
             if options.json {
-                try Terminal.sayJSON(settings)
+                try Terminal.printJSON(settings)
             } else {
-                Terminal.say(SettingsText.text(of: settings))
+                Terminal.print(SettingsText.text(of: settings))
             }
             guard isFactor, settings.replicationChange != nil else { return }
-            Terminal.complain("not finished yet: copying continues; run this command again to wait")
+            Terminal.printError(
+                "not finished yet: copying continues; run this command again to wait")
             throw ExitCode(2)
         }
     }

@@ -37,7 +37,7 @@ struct SimulateClusterCommand: ParsableCommand {
     func run() throws {
         if list {
             for scenario in Scenario.all + [.large] {
-                Terminal.say("\(scenario.name): \(scenario.purpose)")
+                Terminal.print("\(scenario.name): \(scenario.purpose)")
             }
             return
         }
@@ -49,7 +49,7 @@ struct SimulateClusterCommand: ParsableCommand {
         } while played < seeds && .now - begun < .seconds(atMost ?? .max)
         let speed = Int(Double(simulated) / (begun.duration(to: .now) / .seconds(1)))
         // The speed goes to standard error, so that standard output is the same each time.
-        Terminal.complain(
+        Terminal.printError(
             "ran \(played) of \(seeds) seeds: \(simulated) simulated seconds, \(speed) a second")
     }
 
@@ -84,7 +84,7 @@ struct SimulateClusterCommand: ParsableCommand {
     }
 
     private func shrink(_ trial: WorldTrial, failure: String) throws {
-        Terminal.complain("seed \(trial.seed) fails: shrinking it")
+        Terminal.printError("seed \(trial.seed) fails: shrinking it")
         var shrinking = TrialShrinking(trial, failure: failure) { smaller in
             Terminal.progress("\(smaller.plan.count) faults in \(smaller.milliseconds) ms")
             guard case .broken(let text) = try WorldProcess.play(smaller, isSilent: true) else {
@@ -95,13 +95,13 @@ struct SimulateClusterCommand: ParsableCommand {
         try shrinking.run()
         Terminal.endProgress()
         let smallest = shrinking.smallest
-        Terminal.complain(
+        Terminal.printError(
             "fails with \(smallest.plan.count) of \(trial.plan.count) faults:\n"
                 + "  \(shrinking.failure)")
         for disaster in smallest.plan {
-            Terminal.complain("  \(disaster.at) ms: [\(disaster.number)] \(disaster)")
+            Terminal.printError("  \(disaster.at) ms: [\(disaster.number)] \(disaster)")
         }
-        Terminal.complain(
+        Terminal.printError(
             "dstnode simulate world " + WorldOptions.arguments(of: smallest).joined(separator: " "))
     }
 }

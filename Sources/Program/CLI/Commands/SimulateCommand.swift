@@ -100,9 +100,9 @@ struct CoreOptions: ParsableArguments {
             }
         }
         Terminal.endProgress()
-        Terminal.say("\(report)")
+        Terminal.print("\(report)")
         if let violation = report.violations.first {
-            Terminal.complain("error: commit \(BuildInfo.commit), \(violation)")
+            Terminal.printError("error: commit \(BuildInfo.commit), \(violation)")
             throw ExitCode(1)
         }
     }

@@ -57,13 +57,14 @@
             var missed: [String] = []
             for (number, bug) in bugs.enumerated() {
                 if let atMost, .now - begun >= .seconds(atMost) {
-                    Terminal.say("time limit reached: checked \(number) of \(bugs.count) mutations")
+                    Terminal.print(
+                        "time limit reached: checked \(number) of \(bugs.count) mutations")
                     break
                 }
                 if try !isNoticed(bug) { missed.append(bug.rawValue) }
             }
             guard missed.isEmpty else {
-                Terminal.complain("error: not detected: \(missed.joined(separator: ", "))")
+                Terminal.printError("error: not detected: \(missed.joined(separator: ", "))")
                 throw ExitCode(1)
             }
         }
@@ -77,7 +78,7 @@
         private func printList() {
             for bug in wanted {
                 let detectors = KnownMutation.detectors(of: bug).joined(separator: ", ")
-                Terminal.say("\(bug.rawValue): \(detectors.isEmpty ? "not detected" : detectors)")
+                Terminal.print("\(bug.rawValue): \(detectors.isEmpty ? "not detected" : detectors)")
             }
         }
 
@@ -94,7 +95,7 @@
             }
             passes += Mutation.passCount
             Terminal.endProgress()
-            Terminal.say(
+            Terminal.print(
                 "\(bug.rawValue): \(found?.description ?? "not detected, reached \(passes) times")")
             return found != nil
         }

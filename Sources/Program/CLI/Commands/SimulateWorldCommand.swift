@@ -22,10 +22,10 @@ struct SimulateWorldCommand: ParsableCommand {
         try process?.begin(trial)
         do {
             let report = try trial.play(in: directory ?? ClusterWorld.defaultDirectory)
-            Terminal.say("\(report)")
+            Terminal.print("\(report)")
             try process?.tell(.well(report, passCount: passCount))
         } catch let violation as WorldViolation {
-            Terminal.complain("\(violation)")
+            Terminal.printError("\(violation)")
             try process?.tell(.broken(violation.text))
             if process == nil { Self.complain(of: trial, violation.text) }
             throw ExitCode(1)
@@ -34,7 +34,7 @@ struct SimulateWorldCommand: ParsableCommand {
 
     /// Prints the last line of a failure, with everything needed to reproduce it.
     static func complain(of trial: WorldTrial, _ failure: String) {
-        Terminal.complain(
+        Terminal.printError(
             "error: commit \(BuildInfo.commit), seed \(trial.seed), "
                 + "scenario \(trial.scenario.name): \(failure)")
     }

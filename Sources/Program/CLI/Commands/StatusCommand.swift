@@ -20,13 +20,13 @@ struct StatusCommand: AsyncParsableCommand {
     func run() async throws {
         let report = try await options.client().call(adminAPI.cluster.status)
         if options.json {
-            try Terminal.sayJSON(report)
+            try Terminal.printJSON(report)
         } else if Terminal.isOutputInteractive {
             // Scripts get a terminal from `docker exec -t`, so the report ends as in a pipe.
-            Terminal.say(StatusSummary(of: report).text + "\n")
-            Terminal.say(StatusText.text(of: report, withRemedies: false))
+            Terminal.print(StatusSummary(of: report).text + "\n")
+            Terminal.print(StatusText.text(of: report, withRemedies: false))
         } else {
-            Terminal.say(StatusText.text(of: report))
+            Terminal.print(StatusText.text(of: report))
         }
         if !StatusText.problems(of: report).isEmpty { throw ExitCode(2) }
     }

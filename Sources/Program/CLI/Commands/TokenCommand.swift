@@ -49,9 +49,13 @@ struct TokenCommand: AsyncParsableCommand {
 
         func run() async throws {
             let seconds = try expires.value(of: "--expires").components.seconds
-            let created = try await TokenDesk(options.connection).create(
+            let created = try await JoinTokenClient(options.connection).create(
                 NewJoinToken(role: role, expiresSeconds: Int(seconds), label: label))
-            if options.json { try Terminal.sayJSON(created) } else { Terminal.say(created.token) }
+            if options.json {
+                try Terminal.printJSON(created)
+            } else {
+                Terminal.print(created.token)
+            }
         }
     }
 
@@ -63,8 +67,8 @@ struct TokenCommand: AsyncParsableCommand {
         @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let list = try await TokenDesk(options.connection).list()
-            if options.json { return try Terminal.sayJSON(list) }
+            let list = try await JoinTokenClient(options.connection).list()
+            if options.json { return try Terminal.printJSON(list) }
             var table = TextTable(["TOKEN", "ROLE", "STATE", "CREATED", "EXPIRES", "LABEL"])
             for token in list.tokens {
                 table.append([
@@ -74,7 +78,7 @@ struct TokenCommand: AsyncParsableCommand {
                     token.label,
                 ])
             }
-            Terminal.say(table.text)
+            Terminal.print(table.text)
         }
     }
 
@@ -88,7 +92,7 @@ struct TokenCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            try await TokenDesk(options).revoke(id)
+            try await JoinTokenClient(options).revoke(id)
         }
     }
 }

@@ -34,7 +34,7 @@ struct TraceCommand: AsyncParsableCommand {
         let unfinished = Mutex<Data?>(nil)
         let response = try await client.send(route) { piece in
             try unfinished.withLock { rest in
-                if rest == nil { Terminal.complain("tracing; press Ctrl-C to stop") }
+                if rest == nil { Terminal.printError("tracing; press Ctrl-C to stop") }
                 var lines: [Data] = ((rest ?? Data()) + piece.readableBytesView).split(
                     separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
                 rest = Data(lines.removeLast())
@@ -57,11 +57,11 @@ struct TraceCommand: AsyncParsableCommand {
             throw Self.malformed
         }
         if let error = event.error { throw CommandFailure("the trace ended: \(error.printable)") }
-        if let gap = event.gap { Terminal.complain("\(gap.gateway): \(gap.message)".printable) }
+        if let gap = event.gap { Terminal.printError("\(gap.gateway): \(gap.message)".printable) }
         if options.json {
-            Terminal.say(String(decoding: line, as: UTF8.self))
+            Terminal.print(String(decoding: line, as: UTF8.self))
         } else if let record = event.request {
-            Terminal.say(lines(of: record).joined(separator: "\n"))
+            Terminal.print(lines(of: record).joined(separator: "\n"))
         }
     }
 

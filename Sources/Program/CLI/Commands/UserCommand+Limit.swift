@@ -38,10 +38,10 @@ extension UserCommand {
                     adminAPI.limits.set[name].sending(
                         change.applied(to: user.limits ?? AccountLimits())))
             }
-            if options.json { return try Terminal.sayJSON(user) }
+            if options.json { return try Terminal.printJSON(user) }
             var table = TextTable(["USER", "STORED", "LIMITS"])
             table.append([user.name, user.storedText, user.limitsText])
-            Terminal.say(table.text)
+            Terminal.print(table.text)
         }
 
         private func change() throws -> AccountLimitsChange {

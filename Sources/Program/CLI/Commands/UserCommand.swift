@@ -32,7 +32,7 @@ struct UserCommand: AsyncParsableCommand {
             let user = try await options.client().call(
                 adminAPI.users.create.sending(
                     NewUser(name: name, email: email, reuseName: reuseName)))
-            if options.json { try Terminal.sayJSON(user) }
+            if options.json { try Terminal.printJSON(user) }
         }
     }
 
@@ -44,7 +44,7 @@ struct UserCommand: AsyncParsableCommand {
 
         func run() async throws {
             let list = try await options.client().call(adminAPI.users.list.with("usage", "true"))
-            if options.json { return try Terminal.sayJSON(list) }
+            if options.json { return try Terminal.printJSON(list) }
             var table = TextTable([
                 "USER", "STATE", "CREATED", "KEYS", "BUCKETS", "EMAIL", "ID", "STORED", "LIMITS",
             ])
@@ -59,7 +59,7 @@ struct UserCommand: AsyncParsableCommand {
                     user.accountId ?? "-", user.storedText, user.limitsText,
                 ])
             }
-            Terminal.say(table.text)
+            Terminal.print(table.text)
         }
     }
 

@@ -12,9 +12,9 @@ struct VersionCommand: ParsableCommand {
 
     func run() throws {
         if json {
-            try Terminal.sayJSON(["version": BuildInfo.version, "commit": BuildInfo.commit])
+            try Terminal.printJSON(["version": BuildInfo.version, "commit": BuildInfo.commit])
         } else {
-            Terminal.say("dstnode \(BuildInfo.version) (commit \(BuildInfo.commit))")
+            Terminal.print("dstnode \(BuildInfo.version) (commit \(BuildInfo.commit))")
         }
     }
 }

@@ -47,7 +47,7 @@ struct WorldProcess {
 
     private func process(for trial: WorldTrial, isSilent: Bool) -> Process {
         let process = Process()
-        process.executableURL = URL(fileURLWithPath: DeterministicProcess.program)
+        process.executableURL = URL(fileURLWithPath: DeterministicProcess.executablePath)
         process.arguments =
             ["simulate", "world", "--directory", directory] + WorldOptions.arguments(of: trial)
         var environment = ProcessInfo.processInfo.environment

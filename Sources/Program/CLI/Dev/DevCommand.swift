@@ -63,12 +63,12 @@ struct DevCommand: AsyncParsableCommand {
                 try NodeBase($0, group: MultiThreadedEventLoopGroup.singleton)
             }
         } catch {
-            Terminal.complain("\(error)")
+            Terminal.printError("\(error)")
             throw ExitCode(EX_CONFIG)
         }
         let taken = plan.takenPorts()
         guard taken.isEmpty else {
-            Terminal.complain(
+            Terminal.printError(
                 """
                 port \(taken.map(String.init).joined(separator: ", ")) is in use by another \
                 process: stop it, or set DST_GATEWAY_PORTS (two ports) and DST_NODE_PORTS \
@@ -126,14 +126,14 @@ struct DevCommand: AsyncParsableCommand {
                         machine: .init(hostName: "localhost", address: nil)))
                 configurations.append(loaded.configuration)
             } catch {
-                Terminal.complain("\(error)")
+                Terminal.printError("\(error)")
                 throw ExitCode(EX_CONFIG)
             }
         }
         if case .profile(let profile) = configurations[0].erasureCoding,
             profile.width > DevPlan.storageCount
         {
-            Terminal.complain(
+            Terminal.printError(
                 "ERASURE_CODING: \(profile) needs \(profile.width) disks, and `dstnode dev` has "
                     + "\(DevPlan.storageCount); use 3+2 or auto")
             throw ExitCode(EX_CONFIG)

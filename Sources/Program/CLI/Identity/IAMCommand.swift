@@ -49,7 +49,7 @@ struct IAMCommand: AsyncParsableCommand {
 
         func run() async throws {
             let sts = try IAMClient(try options.client(), service: "sts", version: "2011-06-15")
-            Terminal.say(try await sts.call("GetCallerIdentity").field("Arn").text)
+            Terminal.print(try await sts.call("GetCallerIdentity").field("Arn").text)
         }
     }
 
@@ -62,13 +62,13 @@ struct IAMCommand: AsyncParsableCommand {
 
         func run() async throws {
             let items = try await Kind.all(try options.client())
-            if options.json { return try Terminal.sayJSON([Kind.plural: items]) }
+            if options.json { return try Terminal.printJSON([Kind.plural: items]) }
             var table = TextTable(Kind.columns.map { $0.uppercased() })
             for fields in items.map(\.fields) {
                 let row = Kind.columns.map { label in fields.first { $0.label == label }?.value }
                 table.append(row.map { $0 == "" ? "-" : $0 ?? "-" })
             }
-            Terminal.say(table.text)
+            Terminal.print(table.text)
         }
     }
 
@@ -82,7 +82,7 @@ struct IAMCommand: AsyncParsableCommand {
 
         func run() async throws {
             let item = try await Kind.item(name, try options.client())
-            if options.json { try Terminal.sayJSON(item) } else { Terminal.say(item.text) }
+            if options.json { try Terminal.printJSON(item) } else { Terminal.print(item.text) }
         }
     }
 

@@ -69,7 +69,7 @@ extension IAMItem {
         return parts.joined(separator: "\n\n")
     }
 
-    func sayCreated(json: Bool) throws {
-        if json { try Terminal.sayJSON(self) } else { Terminal.say(arn) }
+    func printCreated(json: Bool) throws {
+        if json { try Terminal.printJSON(self) } else { Terminal.print(arn) }
     }
 }

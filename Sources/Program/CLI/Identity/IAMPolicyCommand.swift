@@ -51,17 +51,17 @@ struct IAMPolicyCommand: IAMKindCommand {
     static func delete(_ name: String, isForced: Bool, _ client: IAMClient) async throws {
         let arn = try await ownARN(of: name, client)
         for kind in ["User", "Group", "Role"] {
-            let holders = try await client.list(
+            let entities = try await client.list(
                 "Policy\(kind)s", by: "ListEntitiesForPolicy",
                 ["PolicyArn": arn, "EntityFilter": kind])
-            for holder in holders.texts(of: kind + "Name") {
+            for entity in entities.texts(of: kind + "Name") {
                 guard isForced else {
                     throw CommandFailure(
-                        "\(name) is attached to the \(kind.lowercased()) \(holder); detach it, or "
+                        "\(name) is attached to the \(kind.lowercased()) \(entity); detach it, or "
                             + "add --force")
                 }
                 try await client.call(
-                    "Detach\(kind)Policy", ["PolicyArn": arn, kind + "Name": holder])
+                    "Detach\(kind)Policy", ["PolicyArn": arn, kind + "Name": entity])
             }
         }
         try await pruneVersions(of: arn, keeping: 0, client)
@@ -100,7 +100,7 @@ struct IAMPolicyCommand: IAMKindCommand {
             var parameters = ["PolicyName": name, "PolicyDocument": try IAMCommand.read(file)]
             parameters["Description"] = description
             let created = try await options.client().call("CreatePolicy", parameters)
-            try IAMItem(noun, try created.field(noun)).sayCreated(json: options.json)
+            try IAMItem(noun, try created.field(noun)).printCreated(json: options.json)
         }
     }
 

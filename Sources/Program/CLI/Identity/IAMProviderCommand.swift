@@ -80,7 +80,8 @@ struct IAMProviderCommand: IAMKindCommand {
                     "the provider was created without its settings, which `dstnode iam provider "
                         + "update` sets: \(error)")
             }
-            try IAMItem(name: EntityARN(arn)?.name ?? url, arn: arn).sayCreated(json: options.json)
+            try IAMItem(name: EntityARN(arn)?.name ?? url, arn: arn).printCreated(
+                json: options.json)
         }
     }
 

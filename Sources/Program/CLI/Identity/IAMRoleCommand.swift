@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// `dstnode iam role`: roles and their trust policies.
-struct IAMRoleCommand: IAMHolderCommand {
+struct IAMRoleCommand: IAMPolicyOwnerCommand {
     typealias Rights = PolicyFlags
 
     static let (noun, plural) = ("Role", "roles")
@@ -12,7 +12,7 @@ struct IAMRoleCommand: IAMHolderCommand {
         subcommands: [Create.self, Update.self] + commonCommands)
 
     static func item(_ name: String, _ client: IAMClient) async throws -> IAMItem {
-        try await holder(name, client)
+        try await itemWithPolicies(name, client)
     }
 
     struct Settings: ParsableArguments {

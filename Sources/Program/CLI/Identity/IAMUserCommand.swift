@@ -3,7 +3,7 @@ import ArgumentParser
 import S3Base
 
 /// `dstnode iam user`: IAM users and their access keys.
-struct IAMUserCommand: IAMHolderCommand {
+struct IAMUserCommand: IAMPolicyOwnerCommand {
     typealias Rights = PolicyAndGroupFlags
 
     static let (noun, plural) = ("User", "users")
@@ -14,7 +14,7 @@ struct IAMUserCommand: IAMHolderCommand {
         subcommands: [Create.self] + commonCommands + [CreateKey.self, DeleteKey.self])
 
     static func item(_ name: String, _ client: IAMClient) async throws -> IAMItem {
-        var item = try await holder(name, client)
+        var item = try await itemWithPolicies(name, client)
         item.groups = try await client.list("Groups", by: "ListGroupsForUser", naming(name))
             .texts(of: "GroupName")
         item.keys = try await client.list("AccessKeyMetadata", by: "ListAccessKeys", naming(name))
@@ -67,7 +67,7 @@ struct IAMUserCommand: IAMHolderCommand {
 }
 
 /// `dstnode iam group`: groups of IAM users.
-struct IAMGroupCommand: IAMHolderCommand {
+struct IAMGroupCommand: IAMPolicyOwnerCommand {
     typealias Rights = PolicyFlags
 
     static let (noun, plural) = ("Group", "groups")
@@ -79,7 +79,7 @@ struct IAMGroupCommand: IAMHolderCommand {
         subcommands: [Create.self] + commonCommands)
 
     static func item(_ name: String, _ client: IAMClient) async throws -> IAMItem {
-        var item = try await holder(name, client)
+        var item = try await itemWithPolicies(name, client)
         item.members = try await client.list("Users", by: "GetGroup", naming(name))
             .texts(of: "UserName")
         return item

@@ -36,7 +36,7 @@ struct MCAliasCommand: ParsableCommand {
             // A key without the right to list buckets is still valid.
             if api == nil { try await session.send("GET", "/", tolerating: ["AccessDenied"]) }
             try MCAliases.update(in: options.directory) { $0.aliases[name] = alias }
-            Terminal.say("Added `\(name)` successfully.")
+            Terminal.print("Added `\(name)` successfully.")
         }
     }
 
@@ -53,7 +53,7 @@ struct MCAliasCommand: ParsableCommand {
                     throw CommandFailure("No such alias `\(name)` found.")
                 }
             }
-            Terminal.say("Removed `\(name)` successfully.")
+            Terminal.print("Removed `\(name)` successfully.")
         }
     }
 }

@@ -35,10 +35,10 @@ struct MCAnonymousCommand: ParsableCommand {
                         + "shorter prefix or a custom statement. Change or remove that first.")
             }
             let result = policy.level(prefix: place.prefix)
-            Terminal.say(
+            Terminal.print(
                 "Access permission for `\(target)` is set to `\(result?.rawValue ?? "custom")`")
             if result != level {
-                Terminal.complain(
+                Terminal.printError(
                     "mc: other statements of the bucket policy still apply, and may allow more "
                         + "than `\(name)`")
             }

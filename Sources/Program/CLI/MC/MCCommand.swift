@@ -38,7 +38,7 @@ struct MCCommand: AsyncParsableCommand {
         + "ls, anonymous set and ready; 'mc COMMAND --help' lists their flags. For anything else, "
         + "run MinIO's client in a container of its own: see docs/reference/minio-image.md"
 
-    static func report(_ text: String) { Terminal.complain("mc: <ERROR> \(text)") }
+    static func report(_ text: String) { Terminal.printError("mc: <ERROR> \(text)") }
 
     /// Continues after a target that fails, and then exits with code 1.
     static func forEach(

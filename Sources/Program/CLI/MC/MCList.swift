@@ -74,7 +74,7 @@ struct MCList: AsyncParsableCommand {
         let padding = String(repeating: " ", count: max(0, 7 - size.count))
         let storageClass = entry.text(of: "StorageClass").map { " " + $0 } ?? ""
         let shownTime = time.prefix(19).replacing("T", with: " ")
-        Terminal.say("[\(shownTime) UTC]\(padding)\(size)\(storageClass) \(name.printable)")
+        Terminal.print("[\(shownTime) UTC]\(padding)\(size)\(storageClass) \(name.printable)")
     }
 
     private static func size(_ bytes: Int) -> String {

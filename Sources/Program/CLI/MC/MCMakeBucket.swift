@@ -26,7 +26,7 @@ struct MCMakeBucket: AsyncParsableCommand {
             } else {
                 try await make(MCTarget(text))
             }
-            Terminal.say("Bucket created successfully `\(text)`.")
+            Terminal.print("Bucket created successfully `\(text)`.")
         }
     }
 

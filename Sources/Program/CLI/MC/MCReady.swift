@@ -20,13 +20,13 @@ struct MCReady: AsyncParsableCommand {
         var reported: String?
         while let problem = try await problem(of: server) {
             if problem != reported {
-                Terminal.say("The cluster '\(alias)' is not ready: \(problem)")
+                Terminal.print("The cluster '\(alias)' is not ready: \(problem)")
             }
             reported = problem
             guard .now < deadline else { throw ExitCode.failure }
             try await Task.sleep(for: MCSession.retryPause)
         }
-        Terminal.say("The cluster '\(alias)' is ready")
+        Terminal.print("The cluster '\(alias)' is ready")
     }
 
     private func problem(of server: MCAlias) async throws -> String? {
@@ -36,7 +36,7 @@ struct MCReady: AsyncParsableCommand {
         if let endpoint = CloudEndpoint(server.url), !endpoint.isSecure,
             let address = HostPort(endpoint.authority, defaultPort: 80)
         {
-            switch await PlainGet.ask(address, path, within: limit) {
+            switch await PlainGet.getOnThread(address, path, within: limit) {
             case .success(let reply): return reply.status == 200 ? nil : reply.text.printable
             case .failure(let failure): return "\(failure)"
             }

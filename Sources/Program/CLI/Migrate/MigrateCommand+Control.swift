@@ -42,8 +42,8 @@ extension MigrateCommand {
 
         func run() async throws {
             let list = try await options.client().call(adminAPI.migration.failures)
-            if options.json { return try Terminal.sayJSON(list) }
-            Terminal.say(MigrationText.text(of: list))
+            if options.json { return try Terminal.printJSON(list) }
+            Terminal.print(MigrationText.text(of: list))
         }
     }
 
@@ -120,7 +120,7 @@ extension MigrateCommand {
 
         func run() async throws {
             if !yes {
-                Terminal.complain(Self.consequence)
+                Terminal.printError(Self.consequence)
                 try Terminal.confirm("end the migration")
             }
             try await options.post(adminAPI.migration.cancel, until: [.cancelled], waiting)

@@ -49,7 +49,7 @@ extension MigrateCommand {
         func run() async throws {
             var client = RetryingClient(client: try options.client())
             if !yes, !dryRun {
-                Terminal.complain(Self.consequence)
+                Terminal.printError(Self.consequence)
                 try Terminal.confirm("delete MinIO's files")
             }
             defer { Terminal.endProgress() }
@@ -74,9 +74,13 @@ extension MigrateCommand {
                 try await Task.sleep(for: Self.stepPause)
             }
             Terminal.endProgress()
-            if options.json { try Terminal.sayJSON(status) } else { Terminal.say(text(of: status)) }
+            if options.json {
+                try Terminal.printJSON(status)
+            } else {
+                Terminal.print(text(of: status))
+            }
             if let error = status.error { throw CommandFailure("the reclaim stopped: \(error)") }
-            if let blocker { Terminal.complain("Some of MinIO's files remain: \(blocker).") }
+            if let blocker { Terminal.printError("Some of MinIO's files remain: \(blocker).") }
             if status.keptCount > 0 || blocker != nil { throw ExitCode(2) }
         }
 

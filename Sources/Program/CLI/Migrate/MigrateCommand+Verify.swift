@@ -49,7 +49,7 @@ extension MigrateCommand {
             client.hasResponded = false
             for name in scope.buckets {
                 var request = MigrationSliceRequest(source: source, bucket: name, deep: deep)
-                var named: Set<String> = []
+                var reportedKeys: Set<String> = []
                 repeat {
                     progress.show("comparing \(name): \(compared(report)) so far")
                     let page = try await client.call(
@@ -57,7 +57,7 @@ extension MigrateCommand {
                     report.versions += page.versions
                     report.comparedBytes += page.comparedBytes
                     report.localChanges += page.localChanges
-                    findings.add(Self.newDifferences(of: page, &named), page.omissions)
+                    findings.add(Self.newDifferences(of: page, &reportedKeys), page.omissions)
                     hasEnded = hasEnded || page.hasEnded
                     request.cursor = page.next
                 } while request.cursor != nil
@@ -66,25 +66,27 @@ extension MigrateCommand {
             (report.differenceCount, report.differences) = (findings.count, findings.kept)
             report.omissions = findings.omissions
             if options.json {
-                try Terminal.sayJSON(report)
+                try Terminal.printJSON(report)
             } else {
                 let lines = findings.omissionLines + summary(report, hasEnded: hasEnded)
-                Terminal.say((findings.count > 0 ? "\n" : "") + lines.joined(separator: "\n"))
+                Terminal.print((findings.count > 0 ? "\n" : "") + lines.joined(separator: "\n"))
             }
             if findings.count > 0 { throw ExitCode(2) }
         }
 
-        /// - Parameter named: The keys that have been reported, up to a limit.
-        private static func newDifferences(of page: MigrationVerifyPage, _ named: inout Set<String>)
+        /// - Parameter reportedKeys: The keys that have been reported, up to a limit.
+        private static func newDifferences(
+            of page: MigrationVerifyPage, _ reportedKeys: inout Set<String>
+        )
             -> [MigrationFinding]
         {
             guard page.isSecondListing == true else {
-                if named.count < MigrationFindings.keptMax {
-                    named.formUnion(page.differences.compactMap(\.key))
+                if reportedKeys.count < MigrationFindings.keptMax {
+                    reportedKeys.formUnion(page.differences.compactMap(\.key))
                 }
                 return page.differences
             }
-            return page.differences.filter { !named.contains($0.key ?? "") }
+            return page.differences.filter { !reportedKeys.contains($0.key ?? "") }
         }
 
         private func compared(_ report: Report) -> String {

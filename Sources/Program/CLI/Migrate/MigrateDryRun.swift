@@ -52,15 +52,15 @@ struct MigrateDryRun {
         report.omissions = findings.omissions
         Terminal.endProgress()
         if isJSON {
-            try Terminal.sayJSON(report)
+            try Terminal.printJSON(report)
         } else {
-            Terminal.say(lines.joined(separator: "\n"))
+            Terminal.print(lines.joined(separator: "\n"))
         }
         let blockers =
             report.refusals.map { "`start` would be refused: \($0)" }
             + (report.space?.shortages ?? []).map { "The data does not fit. \($0)" }
         let warnings: [String] = (report.space?.warnings ?? []).map { "warning: \($0)" }
-        for line in warnings + blockers { Terminal.complain(line.printable) }
+        for line in warnings + blockers { Terminal.printError(line.printable) }
         if !blockers.isEmpty { throw ExitCode.failure }
     }
 

@@ -39,9 +39,9 @@ struct MigrateImportIAMCommand: AsyncParsableCommand {
         request.rootUser = rootUser ?? ProcessInfo.processInfo.environment["SOURCE_ACCESS_KEY"]
         request.allowedBuckets = allowBucket
         let report = try await options.client().call(adminAPI.iamImport.run.sending(request))
-        if options.json { try Terminal.sayJSON(report) } else { show(report) }
+        if options.json { try Terminal.printJSON(report) } else { show(report) }
         guard !report.failedCredentials.isEmpty else { return }
-        Terminal.complain(
+        Terminal.printError(
             "these credentials will not work: "
                 + report.failedCredentials.joined(separator: ", ").printable)
         throw ExitCode(2)
@@ -63,14 +63,14 @@ struct MigrateImportIAMCommand: AsyncParsableCommand {
     private func show(_ report: IAMImportReport) {
         for entity in report.entities {
             let outcome = entity.outcome.rawValue.padding(toLength: 10, withPad: " ", startingAt: 0)
-            Terminal.say("\(outcome)\(entity.kind.rawValue) \(entity.name.printable)")
-            for reason in entity.reasons { Terminal.say("            " + reason.printable) }
+            Terminal.print("\(outcome)\(entity.kind.rawValue) \(entity.name.printable)")
+            for reason in entity.reasons { Terminal.print("            " + reason.printable) }
         }
-        for warning in report.warnings { Terminal.complain("warning: " + warning.printable) }
+        for warning in report.warnings { Terminal.printError("warning: " + warning.printable) }
         let counts = IAMImportReport.Outcome.allCases.map { outcome in
             "\(report.entities.count { $0.outcome == outcome }) \(outcome.rawValue)"
         }
-        Terminal.say(
+        Terminal.print(
             "account \(report.account): \(counts.joined(separator: ", "))"
                 + (dryRun ? " (dry run: nothing was changed)" : ""))
     }

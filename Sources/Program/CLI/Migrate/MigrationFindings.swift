@@ -23,7 +23,7 @@ struct MigrationFindings {
             kept += findings.prefix(Self.keptMax - kept.count)
         } else if !findings.isEmpty {
             Terminal.endProgress()
-            Terminal.say(findings.map(Self.line).joined(separator: "\n"))
+            Terminal.print(findings.map(Self.line).joined(separator: "\n"))
         }
     }
 

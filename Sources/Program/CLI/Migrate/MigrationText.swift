@@ -6,8 +6,8 @@ import Foundation
 /// or escape sequences.
 enum MigrationText {
     static func show(_ status: MigrationStatus, isJSON: Bool) throws {
-        if isJSON { return try Terminal.sayJSON(status) }
-        Terminal.say(text(of: status))
+        if isJSON { return try Terminal.printJSON(status) }
+        Terminal.print(text(of: status))
     }
 
     static func text(of status: MigrationStatus) -> String {

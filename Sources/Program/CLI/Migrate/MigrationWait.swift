@@ -46,7 +46,7 @@ struct MigrationWait {
             await listFailures()
         }
         guard case .failures(let text) = outcome else { return }
-        Terminal.complain("Error: \(text)")
+        Terminal.printError("Error: \(text)")
         throw ExitCode(2)
     }
 
@@ -55,9 +55,9 @@ struct MigrationWait {
         do {
             let list = try await client.call(adminAPI.migration.failures)
             let text = MigrationText.text(of: list, atMost: Self.failuresShown)
-            if isJSON { Terminal.complain(text) } else { Terminal.say("\n" + text) }
+            if isJSON { Terminal.printError(text) } else { Terminal.print("\n" + text) }
         } catch {
-            Terminal.complain("cannot list the failures: \(error)")
+            Terminal.printError("cannot list the failures: \(error)")
         }
     }
 

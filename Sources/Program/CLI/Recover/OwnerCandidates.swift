@@ -23,7 +23,7 @@ struct OwnerCandidates {
                     records[chunk] = try OwnerRecord(decrypting: bytes, by: keys)
                 }
             } catch {
-                Terminal.complain(
+                Terminal.printError(
                     "warning: cannot read the owner records in \(directory): \(error)".printable)
             }
         }

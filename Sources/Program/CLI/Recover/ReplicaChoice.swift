@@ -20,7 +20,7 @@ struct ReplicaChoice {
         guard !node.disks.paths.isEmpty else { return nil }
         let survey: DiskSurvey = DiskSurvey(node)
         for problem in survey.problems {
-            Terminal.complain(
+            Terminal.printError(
                 "warning: a newer catalogue replica may be on \(problem)".printable)
         }
         let replicas: [ReplicaDirectory] = survey.replicas
@@ -29,7 +29,7 @@ struct ReplicaChoice {
         guard let wanted else {
             let unidentified: [ReplicaDirectory] = ReplicaDirectory.unidentified(of: node)
             for replica in unidentified {
-                Terminal.complain("warning: \(replica.path) has no node.json".printable)
+                Terminal.printError("warning: \(replica.path) has no node.json".printable)
             }
             let all: [ReplicaDirectory] = replicas + unidentified
             guard let chosen = try Self.choose(among: usable, of: all, for: kind) else {
@@ -74,7 +74,7 @@ struct ReplicaChoice {
         }
         let interrupted: String? = usable.map(\.path).first { StagedDirectory(path: $0).exists }
         let chosen: String = try interrupted ?? mostComplete(among: usable, of: all)
-        Terminal.complain("Using \(chosen.printable). --replica chooses among: \(list)")
+        Terminal.printError("Using \(chosen.printable). --replica chooses among: \(list)")
         return chosen
     }
 
@@ -96,7 +96,7 @@ struct ReplicaChoice {
         }
         if let best = complete.first(where: \.hasLog) ?? complete.first { return best.path }
         for replica in contents {
-            Terminal.complain("\(replica.path): \(replica.summary)".printable)
+            Terminal.printError("\(replica.path): \(replica.summary)".printable)
         }
         throw CommandFailure(
             "no usable catalogue replica is certain to have all changes of the others, so nothing "
@@ -111,7 +111,7 @@ struct ReplicaChoice {
             return true
         } catch {
             if case .locked = error { throw error }
-            Terminal.complain("warning: leaving out a catalogue replica: \(error)".printable)
+            Terminal.printError("warning: leaving out a catalogue replica: \(error)".printable)
             return false
         }
     }

@@ -79,7 +79,7 @@ struct SurvivorStaging {
         {
             // No key has this id, so every slot is tried.
             _ = await search.key("", in: [try core.stagedState().keyRing])
-            if let failure = search.failure { Terminal.complain("warning: \(failure)") }
+            if let failure = search.failure { Terminal.printError("warning: \(failure)") }
             owners.keys.add(search.allKeys)
         }
         let findings: [RepairFinding] = try core.repairWithLoss(
@@ -109,7 +109,7 @@ struct SurvivorStaging {
             guard acceptsLoss else {
                 throw CommandFailure("\(problem): name it with --from, or pass --accept-loss")
             }
-            Terminal.complain("warning: \(problem)")
+            Terminal.printError("warning: \(problem)")
             return nil
         }
     }

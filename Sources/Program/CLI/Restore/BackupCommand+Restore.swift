@@ -83,14 +83,14 @@ extension BackupCommand {
         }
 
         private func restore(from location: BackupLocation) async throws {
-            let isTight: Bool = MemoryAssembly.fitCommand()
+            let isLowOnMemory: Bool = MemoryAssembly.fitCommand()
             let client = try await RestoreClient(try options.client())
             let source = try await open(location)
             let created = time(source.reader.manifest.createdMilliseconds)
             ProgressLine.note("restoring from backup \(source.id), created \(created)")
             var run = try await RestoreRun(
                 RestorePlan(bucket: bucket, newName: newName, newOwner: owner, omissions: without),
-                from: source, through: client, requestsMax: parallel ?? (isTight ? 1 : 4),
+                from: source, through: client, requestsMax: parallel ?? (isLowOnMemory ? 1 : 4),
                 bytesPerSecond: bytesPerSecond, allowsDamage: allowDamaged)
             do { try await run.run() } catch {
                 run.report.notes.forEach(ProgressLine.note)
@@ -102,7 +102,7 @@ extension BackupCommand {
                 throw CommandFailure("\(error)")
             }
             Terminal.endProgress()
-            if options.json { try Terminal.sayJSON(run.report) } else { Self.print(run.report) }
+            if options.json { try Terminal.printJSON(run.report) } else { Self.print(run.report) }
             if run.report.damaged > 0 { throw ExitCode(2) }
         }
 
@@ -137,14 +137,14 @@ extension BackupCommand {
 
         private static func print(_ report: RestoreReport) {
             let buckets = report.buckets.count == 1 ? "1 bucket" : "\(report.buckets.count) buckets"
-            Terminal.say(
+            Terminal.print(
                 "restored \(buckets) from backup \(report.backup): \(report.versions) versions, "
                     + ByteSize.format(Int(clamping: report.bytes)))
             if report.damaged > 0 {
-                Terminal.say(
+                Terminal.print(
                     "Some data is missing. `dstnode fsck --deep` lists unreadable objects.")
             }
-            for note in report.notes { Terminal.say(note.printable) }
+            for note in report.notes { Terminal.print(note.printable) }
         }
     }
 
@@ -170,11 +170,11 @@ extension BackupCommand {
                     bucket.map { "bucket \($0) is not being restored" }
                         ?? "no restore is unfinished")
             }
-            for bucket in buckets { Terminal.say("incomplete bucket: \(bucket.name.printable)") }
+            for bucket in buckets { Terminal.print("incomplete bucket: \(bucket.name.printable)") }
             if !yes { try Terminal.confirm("cancel") }
             if endsWhole { try await client.change(.cancel(true), of: state.cluster.backup) }
             for bucket in buckets { try await client.discard(bucket, output: ProgressLine.self) }
-            Terminal.say("The restore is cancelled, and its incomplete buckets are deleted.")
+            Terminal.print("The restore is cancelled, and its incomplete buckets are deleted.")
         }
     }
 }

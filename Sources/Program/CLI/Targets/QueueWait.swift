@@ -11,9 +11,9 @@ struct QueueWait {
     func run() async throws {
         let (status, blocker) = try await follow()
         if queues.options.json {
-            try Terminal.sayJSON(status)
+            try Terminal.printJSON(status)
         } else {
-            Terminal.say(TargetText.status(status, of: kind))
+            Terminal.print(TargetText.status(status, of: kind))
         }
         if let blocker { throw CommandFailure(blocker) }
         if status.total.hasLosses { throw ExitCode(2) }
@@ -39,11 +39,11 @@ struct QueueWait {
             }
             // Only the queues of deleted buckets disappear once they are delivered.
             mayVanish = status.queues.allSatisfy(\.isBucketDeleted)
-            let doubt = status.confirmation?.reason?.printable
-            if status.total.isDrained, doubt == nil || status.total.hasLosses {
+            let unconfirmedReason = status.confirmation?.reason?.printable
+            if status.total.isDrained, unconfirmedReason == nil || status.total.hasLosses {
                 return (status, nil)
             }
-            if status.confirmation?.state == .blocked { return (status, doubt) }
+            if status.confirmation?.state == .blocked { return (status, unconfirmedReason) }
             for target in status.targets
             where [.paused, .missing].contains(target.state) && !target.counts.isDrained {
                 let remedy = "dstnode target \(target.state == .paused ? "resume" : "add")"
@@ -52,7 +52,7 @@ struct QueueWait {
                 )
             }
             guard ContinuousClock.now < end else {
-                let unchecked = doubt.map { "a destination cannot be checked: \($0)" }
+                let unchecked = unconfirmedReason.map { "a destination cannot be checked: \($0)" }
                 return (
                     status, unchecked ?? "changes still wait after \(timeout); delivery continues"
                 )
@@ -67,7 +67,7 @@ struct QueueWait {
                 TargetText.summary(of: status.total)
                     + (unscanned > 0 ? ", \(unscanned) versions to scan" : "")
                     + timeLeft.text(for: status.total.backlog + unscanned) + failures.joined()
-                    + (doubt.map { "; \($0)" } ?? ""))
+                    + (unconfirmedReason.map { "; \($0)" } ?? ""))
             try await Task.sleep(for: backoff.next())
         }
     }

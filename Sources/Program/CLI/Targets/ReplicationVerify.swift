@@ -33,9 +33,9 @@ struct ReplicationVerify: AsyncParsableCommand {
         for queue in open { results.append(try await compare(queue, by: &client)) }
         let report = ReplicaVerifyReport(results)
         if queues.options.json {
-            try Terminal.sayJSON(report)
+            try Terminal.printJSON(report)
         } else {
-            Terminal.say(results.map(text).joined(separator: "\n\n") + advice(report, status))
+            Terminal.print(results.map(text).joined(separator: "\n\n") + advice(report, status))
         }
         if !report.agree { throw ExitCode(2) }
     }

@@ -90,7 +90,7 @@ struct TargetCommand: AsyncParsableCommand {
             let report = try await target.options.show(
                 adminAPI.targets.update[target.name].sending(change), text: TargetText.definition)
             guard report.type == .s3, url != nil else { return }
-            Terminal.complain(
+            Terminal.printError(
                 "For another store, run `dstnode replication resync --target \(report.name)`."
             )
         }

@@ -2,7 +2,7 @@ import ArgumentParser
 import S3Base
 
 /// The commands for a kind that has policies: users, groups and roles.
-protocol IAMHolderCommand: IAMKindCommand {
+protocol IAMPolicyOwnerCommand: IAMKindCommand {
     associatedtype Rights: IAMRightsFlags
 }
 
@@ -33,7 +33,7 @@ struct PolicyAndGroupFlags: IAMRightsFlags {
     var group: [String] = []
 }
 
-extension IAMHolderCommand {
+extension IAMPolicyOwnerCommand {
     static var commonCommands: [any ParsableCommand.Type] {
         [
             IAMCommand.List<Self>.self, IAMCommand.Show<Self>.self, IAMCommand.Attach<Self>.self,
@@ -59,7 +59,7 @@ extension IAMHolderCommand {
     }
 
     /// The entity with its policies.
-    static func holder(_ name: String, _ client: IAMClient) async throws -> IAMItem {
+    static func itemWithPolicies(_ name: String, _ client: IAMClient) async throws -> IAMItem {
         var item = try IAMItem(noun, try await client.call("Get" + noun, naming(name)).field(noun))
         item.policies = try await attached(to: name, client).texts(of: "PolicyName")
         var inline: [XMLElement] = []
@@ -103,7 +103,7 @@ extension IAMHolderCommand {
         do { try await attach(arns, groups: rights.group, to: name, client) } catch {
             throw CommandFailure("\(name) was created, but not with all its rights: \(error)")
         }
-        try IAMItem(noun, try created.field(noun)).sayCreated(json: options.json)
+        try IAMItem(noun, try created.field(noun)).printCreated(json: options.json)
     }
 
     static func attach(
@@ -149,7 +149,7 @@ extension IAMHolderCommand {
 }
 
 extension IAMCommand {
-    struct Attach<Kind: IAMHolderCommand>: AsyncParsableCommand {
+    struct Attach<Kind: IAMPolicyOwnerCommand>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "attach",
@@ -171,7 +171,7 @@ extension IAMCommand {
         }
     }
 
-    struct Detach<Kind: IAMHolderCommand>: AsyncParsableCommand {
+    struct Detach<Kind: IAMPolicyOwnerCommand>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "detach",

@@ -13,7 +13,7 @@ import Wire
 
 /// Creates, lists and revokes join tokens for `dstnode token`, through a gateway or directly at the
 /// coordinators.
-enum TokenDesk: Sendable {
+enum JoinTokenClient: Sendable {
     /// Uses a gateway's admin API.
     case gateway(SignedClient)
     /// Authenticates with CLUSTER_SECRET. Used if the environment has a coordinator's settings and
@@ -35,7 +35,7 @@ enum TokenDesk: Sendable {
         let plan = configuration.discoveryPlan
         let group = MultiThreadedEventLoopGroup.singleton
         let clocks = SystemClocks()
-        return try await refusing {
+        return try await exitingOnError {
             let plugins = DiscoveryAssembly.plugins(
                 plan,
                 clouds: try DiscoveryAssembly.clouds(plan.discovery, environment: environment),
@@ -77,19 +77,19 @@ enum TokenDesk: Sendable {
     ) async throws -> String? {
         let pause = Duration.milliseconds(200)
         while true {
-            let result = await PlainGet.ask(seed, "/health", within: deadline - .now)
+            let result = await PlainGet.getOnThread(seed, "/health", within: deadline - .now)
             guard case .failure(let failure) = result else { return nil }
             guard .now + pause * 2 < deadline else { return "\(seed) (\(failure))" }
             try await Task.sleep(for: pause)
         }
     }
 
-    func create(_ wish: NewJoinToken) async throws -> CreatedJoinToken {
+    func create(_ request: NewJoinToken) async throws -> CreatedJoinToken {
         switch self {
         case .gateway(let client):
-            try await client.call(adminAPI.tokens.create.sending(wish))
+            try await client.call(adminAPI.tokens.create.sending(request))
         case .coordinators(let tokens):
-            try await Self.refusing { try await tokens.run { try await $0.create(wish) } }
+            try await Self.exitingOnError { try await tokens.run { try await $0.create(request) } }
         }
     }
 
@@ -98,7 +98,7 @@ enum TokenDesk: Sendable {
         case .gateway(let client):
             try await client.call(adminAPI.tokens.list)
         case .coordinators(let tokens):
-            try await Self.refusing { try await tokens.run { try await $0.list() } }
+            try await Self.exitingOnError { try await tokens.run { try await $0.list() } }
         }
     }
 
@@ -106,22 +106,22 @@ enum TokenDesk: Sendable {
         switch self {
         case .gateway(let client): try await client.call(adminAPI.tokens.revoke[id])
         case .coordinators(let tokens):
-            try await Self.refusing { try await tokens.run { try await $0.revoke(id) } }
+            try await Self.exitingOnError { try await tokens.run { try await $0.revoke(id) } }
         }
     }
 
     /// Runs `body`, and turns its error into a message that ends the command.
-    private static func refusing<Answer>(
+    private static func exitingOnError<Answer>(
         _ body: () async throws -> Answer
     ) async throws -> Answer {
         do {
             return try await body()
         } catch let error as S3Error {
-            Terminal.complain("\(error.code.rawValue): \(error.message)")
+            Terminal.printError("\(error.code.rawValue): \(error.message)")
         } catch let error as DirectTokens.NoCluster {
-            Terminal.complain("\(error)")
+            Terminal.printError("\(error)")
         } catch let error as TrustError {
-            Terminal.complain("\(error)")
+            Terminal.printError("\(error)")
         }
         throw ExitCode(1)
     }
