@@ -6,21 +6,21 @@ import Messages
 extension RestoreLimits {
     private static let featureVersion = FeatureVersion.interoperability
 
-    static func broken(by command: ProtoRestoreBucket) -> String? {
+    static func violation(by command: ProtoRestoreBucket) -> String? {
         if command.token == 0 { return "the token is missing" }
         switch command.step {
-        case .open(let restored): return broken(by: restored)
+        case .open(let restored): return violation(by: restored)
         case .append(let batch):
             if batch.rows.count > rowsMax { return "too many rows" }
             return batch.rows.lazy.compactMap {
-                RangeLimits.key($0.key) ?? RangeLimits.missing($0.missing) ?? broken(by: $0)
+                RangeLimits.key($0.key) ?? RangeLimits.missing($0.missing) ?? violation(by: $0)
             }.first
         case .finish, .discard: return nil
         case nil: return "the step is missing"
         }
     }
 
-    private static func broken(by restored: ProtoRestoredSettings) -> String? {
+    private static func violation(by restored: ProtoRestoredSettings) -> String? {
         // Leaves enough sequence numbers for later versions.
         guard (0..<Int64.max - (1 << 48)).contains(restored.lastSequence),
             min(restored.bytesMax, restored.objectsMax) >= 0
@@ -32,14 +32,14 @@ extension RestoreLimits {
             in: .setObjectLock(.with { $0.defaultRetention = settings.defaultRetention }))
     }
 
-    private static func broken(by row: ProtoRestoredRow) -> String? {
+    private static func violation(by row: ProtoRestoredRow) -> String? {
         switch row.kind {
         case .upload(let upload):
-            RangeLimits.broken(
+            RangeLimits.violation(
                 by: .createUpload(.with { $0.upload = upload }), featureVersion: featureVersion)
         case .part:
-            RangeLimits.broken(by: .putPart(row.putPart(in: 0)), featureVersion: featureVersion)
-        case .version(let version): place(of: version) ?? content(of: version)
+            RangeLimits.violation(by: .putPart(row.putPart(in: 0)), featureVersion: featureVersion)
+        case .version(let version): position(of: version) ?? content(of: version)
         case .change(let change): RangeLimits.version(change.overridden)
         case .deleted(let deleted):
             RangeLimits.key(deleted.key) ?? RangeLimits.version(deleted.version)
@@ -63,7 +63,7 @@ extension RestoreLimits {
         return nil
     }
 
-    private static func place(of version: ProtoRestoredVersion) -> String? {
+    private static func position(of version: ProtoRestoredVersion) -> String? {
         let isCurrentObject = version.hasBody && version.noncurrentMs == 0
         guard min(version.position, version.alias) >= 0, isCurrentObject == (version.position == 0)
         else { return "the version's position is invalid" }
@@ -84,7 +84,7 @@ extension RestoreLimits {
 
     // MARK: The system range
 
-    static func broken(by command: ProtoChangeRestore, version: Int) -> String? {
+    static func violation(by command: ProtoChangeRestore, version: Int) -> String? {
         guard (1...CatalogueLimits.backupIDBytesMax).contains(command.backup.utf8.count) else {
             return "a backup's ID is empty or too long"
         }
@@ -94,25 +94,25 @@ extension RestoreLimits {
                 ?? settings.builtInLimits.problem
         case .append(let batch):
             if batch.records.count > recordsMax { return "too many records" }
-            return batch.records.lazy.compactMap { broken(by: $0, version: version) }.first
-        case .reserve(let bucket): return broken(by: bucket)
+            return batch.records.lazy.compactMap { violation(by: $0, version: version) }.first
+        case .reserve(let bucket): return violation(by: bucket)
         case .publish, .finish, .cancel: return nil
         case nil: return "the step is missing"
         }
     }
 
-    private static func broken(by record: ProtoRestoredRecord, version: Int) -> String? {
+    private static func violation(by record: ProtoRestoredRecord, version: Int) -> String? {
         switch record.kind {
         case .user(let user): SystemLimits.user(user.creation) ?? user.limits.problem
         case .deletedUser(let name): SystemLimits.user(.with { $0.name = name })
-        case .bucket(let bucket): broken(by: bucket)
+        case .bucket(let bucket): violation(by: bucket)
         case .entity(let entity):
             SystemLimits.iam(.with { ($0.account, $0.put) = (entity.account, [entity]) })
         case .target(let target):
-            SystemLimits.broken(
+            SystemLimits.violation(
                 by: .putTarget(.with { $0.target = target }), version: featureVersion)
         case .accessKey(let key):
-            SystemLimits.broken(by: .createAccessKey(key), version: featureVersion)
+            SystemLimits.violation(by: .createAccessKey(key), version: featureVersion)
         case .deletedAccessKey(let id) where version >= FeatureVersion.integrity,
             .deletedEntity(let id) where version >= FeatureVersion.integrity:
             (1...CatalogueLimits.textBytesMax).contains(id.utf8.count)
@@ -121,7 +121,7 @@ extension RestoreLimits {
         }
     }
 
-    private static func broken(by bucket: ProtoBucket) -> String? {
+    private static func violation(by bucket: ProtoBucket) -> String? {
         if bucket.erasureProfile != 0, ErasureProfile(code: bucket.erasureProfile) == nil {
             return "the erasure profile is unknown"
         }
@@ -129,6 +129,6 @@ extension RestoreLimits {
             return "the source's name is too long"
         }
         return RangeLimits.time(bucket.createdMs)
-            ?? SystemLimits.broken(by: .createBucket(bucket.creation), version: featureVersion)
+            ?? SystemLimits.violation(by: .createBucket(bucket.creation), version: featureVersion)
     }
 }

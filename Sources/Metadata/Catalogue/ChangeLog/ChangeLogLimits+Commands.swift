@@ -2,7 +2,7 @@ import Messages
 
 /// Stateless validation of the change log's commands. Each check returns the problem, or `nil`.
 extension ChangeLogLimits {
-    static func broken(by command: ProtoSetConsumers) -> String? {
+    static func violation(by command: ProtoSetConsumers) -> String? {
         let specs = command.consumers
         guard command.kind == .notification || command.kind == .replication,
             specs.allSatisfy({ $0.kind == command.kind })
@@ -15,7 +15,7 @@ extension ChangeLogLimits {
             .first
     }
 
-    static func broken(by command: ProtoPutWatch) -> String? {
+    static func violation(by command: ProtoPutWatch) -> String? {
         guard command.spec.kind == .watch, command.spec.target.isEmpty else {
             return "the consumer is not a watch"
         }
@@ -23,7 +23,7 @@ extension ChangeLogLimits {
             ? "the watch's lifetime is too long" : spec(command.spec)
     }
 
-    static func broken(by command: ProtoAckChanges) -> String? {
+    static func violation(by command: ProtoAckChanges) -> String? {
         let fits = command.acks.allSatisfy {
             $0.failure.utf8.count <= failureBytesMax
                 && $0.remoteVersion.utf8.count <= remoteVersionBytesMax
@@ -32,7 +32,7 @@ extension ChangeLogLimits {
             ? nil : "too few or too many acknowledgements, or a text is too long"
     }
 
-    static func broken(by requester: ProtoRequester) -> String? {
+    static func violation(by requester: ProtoRequester) -> String? {
         let longest = max(
             requester.principal.utf8.count, requester.address.utf8.count,
             requester.requestID.utf8.count)

@@ -20,7 +20,7 @@ struct SpanDigest {
 
     let connection: SQLiteConnection
 
-    static func broken(by command: ProtoDigestSpan) -> String? {
+    static func violation(by command: ProtoDigestSpan) -> String? {
         if command.token == 0 { return "the digest has no token" }
         if command.table.utf8.count > CatalogueLimits.textBytesMax { return "a text is too long" }
         let bytes = command.before.reduce(0) { $0 + $1.text.count + $1.blob.count }

@@ -8,7 +8,7 @@ enum ConversionLimits {
     static var chunksPerPageMax: Int { ProcessDoors.limit(16, tight: 2) }
     static let tasksPerAnswerMax = 16
 
-    static func broken(by policy: ProtoConversionPolicy) -> String? {
+    static func violation(by policy: ProtoConversionPolicy) -> String? {
         if policy.revision > Int64.max { return "the revision is out of range" }
         if policy.overrides.count > CatalogueLimits.bucketsMax { return "too many buckets" }
         guard
@@ -20,7 +20,7 @@ enum ConversionLimits {
             ? nil : "an unknown erasure profile"
     }
 
-    static func broken(by swap: ProtoSwapChunk) -> String? {
+    static func violation(by swap: ProtoSwapChunk) -> String? {
         guard swap.lacking.count <= ErasureProfile.widthMax,
             (swap.lacking + [swap.oldChunk, swap.newChunk])
                 .allSatisfy({ $0.count == ChunkID.byteCount })
@@ -31,7 +31,7 @@ enum ConversionLimits {
         return RangeLimits.key(swap.address.key)
     }
 
-    static func broken(by advance: ProtoAdvanceConversion) -> String? {
+    static func violation(by advance: ProtoAdvanceConversion) -> String? {
         if max(advance.row, advance.examinedBytes) > Int64.max { return "a number is out of range" }
         if encode(advance.next).count > 2 * Limits.objectKeyBytesMax {
             return "the cursor is too long"
@@ -43,7 +43,7 @@ enum ConversionLimits {
         }.first
     }
 
-    static func broken(by control: ProtoControlConversion) -> String? {
+    static func violation(by control: ProtoControlConversion) -> String? {
         switch control.change {
         case .isPaused, .release: nil
         case .bytesPerSecond(let rate): rate <= Int64.max ? nil : "the rate is out of range"

@@ -12,10 +12,10 @@ enum ImportLimits {
 
     static func migration(_ id: UInt64) -> String? { id == 0 ? "a migration's id is not 0" : nil }
 
-    static func broken(by command: ProtoImportVersion) -> String? {
+    static func violation(by command: ProtoImportVersion) -> String? {
         let head = command.head
         let name = RangeLimits.key(command.key) ?? RangeLimits.version(head.version)
-        if let broken = migration(command.migration) ?? name { return broken }
+        if let violation = migration(command.migration) ?? name { return violation }
         switch command.action {
         case .remove: return nil
         case .marker, .update, .move: return metadata(of: command)
@@ -24,7 +24,7 @@ enum ImportLimits {
         }
     }
 
-    static func broken(by command: ProtoAdoptVersions) -> String? {
+    static func violation(by command: ProtoAdoptVersions) -> String? {
         if command.versions.count > overridesPerQueryMax { return "too many versions" }
         return migration(command.migration)
             ?? command.versions.lazy.compactMap {
@@ -41,10 +41,10 @@ enum ImportLimits {
         return nil
     }
 
-    static func broken(by command: ProtoStoreReplica) -> String? {
+    static func violation(by command: ProtoStoreReplica) -> String? {
         let sent = command.version
         let name = RangeLimits.key(sent.key) ?? RangeLimits.version(sent.head.version)
-        if let broken = name ?? attributes(of: sent) { return broken }
+        if let violation = name ?? attributes(of: sent) { return violation }
         guard command.sequence < VersionID.replicaSequenceEnd,
             sent.head.replication.destinations.isEmpty
         else { return "the sequence or the state of a replica is invalid" }
@@ -69,7 +69,7 @@ enum ImportLimits {
     }
 
     private static func body(of command: ProtoImportVersion) -> String? {
-        if let broken = RangeLimits.missing(command.missing) { return broken }
+        if let violation = RangeLimits.missing(command.missing) { return violation }
         guard case .multipart(let body) = command.body.kind else {
             return RangeLimits.body(command.body, size: command.head.size)
         }

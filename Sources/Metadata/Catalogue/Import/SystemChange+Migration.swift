@@ -154,6 +154,7 @@ extension SystemLimits {
         guard (0...CatalogueLimits.timeMillisecondsMax).contains(command.createdMs) else {
             return "the creation time is out of range"
         }
-        return command.creates ? broken(by: .createBucket(command.bucket), version: version) : nil
+        return command.creates
+            ? violation(by: .createBucket(command.bucket), version: version) : nil
     }
 }

@@ -5,10 +5,10 @@ import Messages
 /// Stateless validation of a data range's commands: these checks see the command alone.
 enum RangeLimits {
     /// - Returns: A description of the problem; `nil` if the command is valid.
-    static func broken(by kind: ProtoRangeCommand.OneOf_Kind, featureVersion: Int) -> String? {
+    static func violation(by kind: ProtoRangeCommand.OneOf_Kind, featureVersion: Int) -> String? {
         // Release 0.1.0 knows no owners, grants, tags or locks, so no replica may check them before
         // feature version 3.
-        broken(by: kind)
+        violation(by: kind)
             ?? (featureVersion >= FeatureVersion.integrity
                 ? nil : ImportLimits.restoredChange(in: kind))
             ?? (featureVersion >= FeatureVersion.recovery
@@ -36,7 +36,7 @@ enum RangeLimits {
             ? nil : "the SSE-KMS parameters are too long"
     }
 
-    private static func broken(by kind: ProtoRangeCommand.OneOf_Kind) -> String? {
+    private static func violation(by kind: ProtoRangeCommand.OneOf_Kind) -> String? {
         switch kind {
         case .putObject(let command):
             return key(command.key) ?? head(command.head)
@@ -63,10 +63,10 @@ enum RangeLimits {
         case .raiseSweepFence, .raiseFeatureVersion, .controlConsumer: return nil
         case .setVersioning, .setObjectLock, .deleteVersions, .updateVersion, .expireVersions:
             return nil
-        case .restoreBucket(let command): return RestoreLimits.broken(by: command)
+        case .restoreBucket(let command): return RestoreLimits.violation(by: command)
         case .pinGarbage(let command): return backup(command.backup)
         case .unpinGarbage(let command): return backup(command.backup)
-        case .digestSpan(let command): return SpanDigest.broken(by: command)
+        case .digestSpan(let command): return SpanDigest.violation(by: command)
         case .recordFindings(let command):
             return command.findings.count > CatalogueLimits.findingsPerCommandMax
                 ? "too many findings" : command.findings.lazy.compactMap(finding).first
@@ -74,17 +74,17 @@ enum RangeLimits {
         case .saveCensus(let command):
             let key = command.next.address.key
             return (key.isEmpty ? nil : self.key(key)) ?? totals(command.totals)
-        case .setConversionPolicy(let command): return ConversionLimits.broken(by: command)
-        case .swapChunk(let command): return ConversionLimits.broken(by: command)
-        case .advanceConversion(let command): return ConversionLimits.broken(by: command)
+        case .setConversionPolicy(let command): return ConversionLimits.violation(by: command)
+        case .swapChunk(let command): return ConversionLimits.violation(by: command)
+        case .advanceConversion(let command): return ConversionLimits.violation(by: command)
         case .beginImport(let command): return ImportLimits.migration(command.migration)
         case .endImport(let command): return ImportLimits.migration(command.migration)
-        case .importVersion(let command): return ImportLimits.broken(by: command)
-        case .adoptVersions(let command): return ImportLimits.broken(by: command)
-        case .storeReplica(let command): return ImportLimits.broken(by: command)
-        case .setConsumers(let command): return ChangeLogLimits.broken(by: command)
-        case .putWatch(let command): return ChangeLogLimits.broken(by: command)
-        case .ackChanges(let command): return ChangeLogLimits.broken(by: command)
+        case .importVersion(let command): return ImportLimits.violation(by: command)
+        case .adoptVersions(let command): return ImportLimits.violation(by: command)
+        case .storeReplica(let command): return ImportLimits.violation(by: command)
+        case .setConsumers(let command): return ChangeLogLimits.violation(by: command)
+        case .putWatch(let command): return ChangeLogLimits.violation(by: command)
+        case .ackChanges(let command): return ChangeLogLimits.violation(by: command)
         case .setQueueLimit(let command):
             return ChangeLogLimits.target(command.target, queueBytes: command.bytes)
         case .setObjectAccess(let command): return key(command.key)

@@ -29,13 +29,13 @@ struct RangeMachine: StoreMachine {
             CommandVersions.needed(by: kind) <= writer.featureVersion,
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return RangeResult(.invalidCommand, "the command cannot be decoded").bytes }
-        if let broken = RangeLimits.broken(by: kind, featureVersion: writer.featureVersion) {
-            return RangeResult(.invalidCommand, broken).bytes
+        if let violation = RangeLimits.violation(by: kind, featureVersion: writer.featureVersion) {
+            return RangeResult(.invalidCommand, violation).bytes
         }
         if command.hasRequester, writer.featureVersion >= FeatureVersion.interoperability,
-            let broken = ChangeLogLimits.broken(by: command.requester)
+            let violation = ChangeLogLimits.violation(by: command.requester)
         {
-            return RangeResult(.invalidCommand, broken).bytes
+            return RangeResult(.invalidCommand, violation).bytes
         }
         switch try CommandLedger.find(time: command.timeMs, id: command.id, in: writer) {
         case .applied where Mutation.isOn(.applyTwice):

@@ -47,8 +47,9 @@ extension SystemChange {
     }
 
     private func refusal(of command: ProtoCreateBucket) throws(SQLiteError) -> [UInt8]? {
-        if let broken = SystemLimits.documents(command.documents, version: writer.featureVersion) {
-            return result(.invalidCommand, broken)
+        if let violation = SystemLimits.documents(command.documents, version: writer.featureVersion)
+        {
+            return result(.invalidCommand, violation)
         }
         if try isDeletedUser(command.owner) { return result(.noSuchUser, command.owner) }
         return hasSpace(forDocumentBytes: command.documents.contentBytes) ? nil : documentsFull

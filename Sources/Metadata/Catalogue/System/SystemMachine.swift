@@ -26,8 +26,8 @@ struct SystemMachine: StoreMachine {
             CommandVersions.needed(by: kind) <= writer.featureVersion,
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return change.result(.invalidCommand, "the command cannot be decoded") }
-        if let broken = SystemLimits.broken(by: kind, version: writer.featureVersion) {
-            return change.result(.invalidCommand, broken)
+        if let violation = SystemLimits.violation(by: kind, version: writer.featureVersion) {
+            return change.result(.invalidCommand, violation)
         }
         switch try CommandLedger.find(time: command.timeMs, id: command.id, in: writer) {
         case .applied(let result): return result
@@ -50,7 +50,7 @@ struct SystemMachine: StoreMachine {
 
 /// Stateless validation of the system range's commands. Each check returns the problem, or `nil`.
 enum SystemLimits {
-    static func broken(by kind: ProtoSystemCommand.OneOf_Kind, version: Int) -> String? {
+    static func violation(by kind: ProtoSystemCommand.OneOf_Kind, version: Int) -> String? {
         switch kind {
         case .initialize(let command): return initialize(command)
         case .putNode(let command):
@@ -100,8 +100,8 @@ enum SystemLimits {
         case .raiseDiskMarks(let command):
             return command.marks.count > Limits.nodeCountMax
                 ? "too many nodes" : command.marks.lazy.compactMap { id($0.node) }.first
-        case .digestSpan(let command): return SpanDigest.broken(by: command)
-        case .controlConversion(let command): return ConversionLimits.broken(by: command)
+        case .digestSpan(let command): return SpanDigest.violation(by: command)
+        case .controlConversion(let command): return ConversionLimits.violation(by: command)
         case .putMigration(let command): return migration(command)
         case .acquireMigration(let command): return migration(command)
         case .recordMigration(let command): return migration(command)
@@ -112,7 +112,8 @@ enum SystemLimits {
         case .renewTarget(let command): return target(command)
         case .beginBackup(let command): return backup(command.record)
         case .changeBackup(let command): return backup(command)
-        case .changeRestore(let command): return RestoreLimits.broken(by: command, version: version)
+        case .changeRestore(let command):
+            return RestoreLimits.violation(by: command, version: version)
         case .setHold(let command): return text(command.reason)
         case .beginTimeline(let command): return timeline(command)
         }
@@ -133,7 +134,7 @@ enum SystemLimits {
     }
 
     private static func node(_ node: ProtoNode) -> String? {
-        if let broken = id(node.id) { return broken }
+        if let violation = id(node.id) { return violation }
         switch node.role {
         case .coordinator, .storage, .gateway: break
         case .unknown, .UNRECOGNIZED: return "an unknown role"
@@ -148,7 +149,7 @@ enum SystemLimits {
         if command.remove.count > Limits.nodeCountMax { return "too many coordinators" }
         if command.hasSoleCoordinator {
             if command.soleCoordinator.role != .coordinator { return "the node is no coordinator" }
-            if let broken = node(command.soleCoordinator) { return broken }
+            if let violation = node(command.soleCoordinator) { return violation }
         }
         return text(command.reason)
     }
@@ -172,7 +173,9 @@ enum SystemLimits {
         if command.settings.partitionCount != UInt32(PartitionID.count) {
             return "there are \(PartitionID.count) partitions"
         }
-        if let broken = replicationFactor(command.settings.replicationFactor) { return broken }
+        if let violation = replicationFactor(command.settings.replicationFactor) {
+            return violation
+        }
         if !(1...CatalogueLimits.rangesMax).contains(command.ranges.count) { return "no ranges" }
         var last: ProtoRangeBounds?
         for bounds in command.ranges {
@@ -217,7 +220,7 @@ enum SystemLimits {
             {
                 return "a partition has 1 to \(Limits.replicationFactorMax) distinct nodes"
             }
-            if let broken = nodes.lazy.compactMap(id).first { return broken }
+            if let violation = nodes.lazy.compactMap(id).first { return violation }
         }
         for numbers in [
             command.assign.map(\.partition), command.begin.map(\.partition), command.commit,
