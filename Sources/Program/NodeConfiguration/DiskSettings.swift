@@ -105,16 +105,16 @@ extension NodeConfiguration {
                 (first: layout.hasIdentity(.coordinator), added: layout.hasAddedReplica)
             }
         }
-        let answers = zip(
+        let results = zip(
             places, BlockingCall.values(of: calls, within: DiskSettings.responseSeconds))
-        let found = answers.filter { $1?.first == true && (!isGiven || $0 == dataPath) }.map(\.0)
-        let added = answers.filter { $1?.added == true }.map(\.0)
+        let found = results.filter { $1?.first == true && (!isGiven || $0 == dataPath) }.map(\.0)
+        let added = results.filter { $1?.added == true }.map(\.0)
         if found.count > 1 {
             reader.refuse(
                 .node.dataPaths, "\(found.joined(separator: " and ")) each hold a catalogue",
                 "list each disk once, and set DATA_PATH to the one with this node's catalogue")
         } else if found.isEmpty, added.isEmpty, !isGiven,
-            let (hung, _) = answers.first(where: { $1 == nil })
+            let (hung, _) = results.first(where: { $1 == nil })
         {
             return reader.refuse(
                 .node.dataPaths, "\(hung) does not respond, and may hold the catalogue",
@@ -124,7 +124,7 @@ extension NodeConfiguration {
             disks.cataloguePath = dataPath
         }
         let used = disks.paths + [disks.cataloguePath]
-        disks.responsivePlaces = answers.filter { $1 != nil && used.contains($0) }.map(\.0)
+        disks.responsivePlaces = results.filter { $1 != nil && used.contains($0) }.map(\.0)
         let home = found.first ?? added.first ?? (isGiven ? dataPath : first)
         guard !isGiven || home != dataPath else { return }
         dataPath = home

@@ -29,11 +29,11 @@ package struct HTTPSettings: Sendable, Equatable {
         if let chain, let key {
             certificate = CertificateFiles(chain: chain, key: key)
         } else if chain != nil {
-            reader.miss(
+            reader.reportMissing(
                 .http.tlsKeyFile, "is not set, but TLS_CERT_FILE is",
                 "set it to the PEM file with the certificate's private key")
         } else if key != nil {
-            reader.miss(
+            reader.reportMissing(
                 .http.tlsCertFile, "is not set, but TLS_KEY_FILE is",
                 "set it to the PEM file with the certificate chain")
         } else if reader.value(.http.tlsRequired), reader.values[.http.trustedProxies] == nil {

@@ -16,10 +16,10 @@ enum MisspelledVariables {
 
     static func warnings(in environment: [String: String]) -> [ConfigurationProblem] {
         let names = Setting.variableNames
-        let candidates = names.map { (name: $0, essence: Array(essence(of: $0).utf8)) }
+        let candidates = names.map { (name: $0, essence: Array(normalizedName(of: $0).utf8)) }
         return environment.keys.sorted().compactMap { name in
             guard !names.contains(name), name.utf8.count <= nameBytesMax else { return nil }
-            let written = essence(of: name)
+            let written = normalizedName(of: name)
             let synonym = synonyms[written].flatMap { environment[$0.name] == nil ? $0.name : nil }
             guard let meant = nearest(to: Array(written.utf8), among: candidates) ?? synonym
             else { return nil }
@@ -30,7 +30,7 @@ enum MisspelledVariables {
     }
 
     /// Upper case, without separators.
-    private static func essence(of name: String) -> String {
+    private static func normalizedName(of name: String) -> String {
         name.uppercased().filter { $0.isLetter || $0.isNumber }
     }
 

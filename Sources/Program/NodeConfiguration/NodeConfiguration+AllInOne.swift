@@ -173,7 +173,7 @@ extension NodeConfiguration {
         let hasOtherKey = reader.values[.keys.vaultRingKey] != nil || minio.staticKey != nil
         if setting == .keys.encryptionKey, hasOtherKey { return }
         if layout.holdsData {
-            reader.miss(
+            reader.reportMissing(
                 setting,
                 "is not set and \(layout.path(of: setting)) is missing, but \(layout.path) holds "
                     + "data that was written with it",
@@ -182,12 +182,12 @@ extension NodeConfiguration {
                         ? ", or KMS_VAULT_RING_KEY if it used Vault, or its MINIO_KMS_SECRET_KEY"
                         : ""))
         } else if minio.serverCount > 1 {
-            reader.miss(
+            reader.reportMissing(
                 .keys.rootSecretKey, "is not set, so \(setting) cannot be derived",
                 "set MINIO_ROOT_PASSWORD")
             return reader.derive(setting, "<derived>", from: .derived("the root password"))
         } else if reader.namesPeers() {
-            reader.miss(
+            reader.reportMissing(
                 setting, "is not set, and a node with seeds or discovery never generates it",
                 "use the cluster's value. A node that started alone has it in "
                     + "secrets/\(setting.credentialName) under its DATA_PATH; for a new cluster, "

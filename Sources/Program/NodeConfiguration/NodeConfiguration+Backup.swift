@@ -56,7 +56,7 @@ extension NodeConfiguration {
         guard role == .gateway else { return settings }
         if case .s3 = settings.target, !settings.s3.usesInstanceRole {
             for setting in [Setting.backup.s3Endpoint, .backup.s3AccessKey, .backup.s3SecretKey] {
-                reader.miss(
+                reader.reportMissing(
                     setting, "is not set, but BACKUP_TARGET is an S3 location",
                     "set it; the AWS_ variables are not used for backups. To use the instance's "
                         + "role, set none of the three, nor AWS_EC2_METADATA_DISABLED")

@@ -25,12 +25,12 @@ extension NodeConfiguration {
             reader.refuse(.node.launchHook, "needs LIFECYCLE=aws", "set that, or remove the hook")
         }
         if role == .storage {
-            reader.miss(
+            reader.reportMissing(
                 .node.capacity, "is not set, but a storage node needs it",
                 "set it to the gigabytes that this node may use, or to auto")
         }
         if role == .gateway, reader.values[.keys.vaultRingKey] == nil {
-            reader.miss(
+            reader.reportMissing(
                 .keys.encryptionKey, "is not set, but a gateway needs it",
                 "use 64 hex digits, the same on all gateways; `openssl rand -hex 32` generates them"
             )
@@ -39,7 +39,7 @@ extension NodeConfiguration {
             let hasRootKey =
                 (reader.values[.keys.rootAccessKey] ?? reader.values[.keys.rootSecretKey]) != nil
             if !hasRootKey, isStandalone {
-                reader.miss(
+                reader.reportMissing(
                     .keys.rootAccessKey, "is not set, so no client could use this node",
                     "set ROOT_ACCESS_KEY and ROOT_SECRET_KEY")
             } else if !hasRootKey {
@@ -117,7 +117,7 @@ extension NodeConfiguration {
         }
         let other =
             role == .coordinator ? "" : ", or set JOIN_TOKEN (`dstnode token create` prints one)"
-        reader.miss(
+        reader.reportMissing(
             .node.clusterSecret, "is not set, but a \(role.rawValue) node needs it",
             "use 64 hex digits, the same on all nodes; `openssl rand -hex 32` generates them\(other)"
         )

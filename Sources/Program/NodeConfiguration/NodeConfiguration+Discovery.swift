@@ -92,7 +92,7 @@ extension NodeConfiguration {
         let (discovery, clusterName) = (plan.discovery, plan.clusterName)
         let methods = discovery.methods
         if methods.contains(.dns) {
-            reader.miss(
+            reader.reportMissing(
                 .node.discoveryDNSNames, "is not set, but DISCOVERY_METHOD includes dns",
                 "use the coordinators' host:port, or an SRV name such as _dst._tcp.example.com")
         } else if !discovery.dnsNames.isEmpty {
@@ -132,7 +132,7 @@ extension NodeConfiguration {
         let isAlone = role == .coordinator && bootstrapExpect == 1
         let isOnly = discovery.methods == [.static]
         if seeds.isEmpty, !isAlone {
-            reader.miss(
+            reader.reportMissing(
                 .node.seedNodes, "is not set, so the coordinators can't be found",
                 "list their host:port, separated by commas")
         } else if isOnly, role == .coordinator, formation != .never,

@@ -29,7 +29,7 @@ extension NodeConfiguration {
         checkDomains(&reader)
         let disks = DiskSettings(&reader, type)
         let label = readLabel(&reader) ?? ""
-        let advertised = readAdvertiseAddress(&reader, listen: listenAddress) ?? standIn
+        let advertised = readAdvertiseAddress(&reader, listen: listenAddress) ?? placeholderAddress
         let dataPath = readDataPath(&reader) ?? ""
         // This setting is read here only to order its problem among the others.
         reader.read([.node.replicationFactor])
@@ -86,7 +86,7 @@ extension NodeConfiguration {
 
     /// A smaller capacity cannot hold one segment per disk and the index.
     package static let capacityBytesMin = 64 << 20
-    private static let standIn = HostPort(host: "0.0.0.0", port: HostPort.defaultPort)
+    private static let placeholderAddress = HostPort(host: "0.0.0.0", port: HostPort.defaultPort)
 
     // MARK: Single settings
 
@@ -95,7 +95,7 @@ extension NodeConfiguration {
         let host = String(reader.machine.hostName.prefix(64))
         guard reader.values[.node.id] == nil else { return nil }
         guard SettingFormat.isLabel(host) else {
-            reader.miss(
+            reader.reportMissing(
                 .node.id, "is not set and the host name is not a valid node name",
                 "use 1 to 64 letters, digits, dots, hyphens or underscores")
             return nil
@@ -129,7 +129,7 @@ extension NodeConfiguration {
         } else if let own = HostPort(reader.machine.hostName, defaultPort: listen.port) {
             (address, from) = (own, .hostName)
         } else {
-            reader.miss(
+            reader.reportMissing(
                 .node.advertiseAddress, "is not set and this machine has no address",
                 "use the address and port that other nodes connect to")
             return nil
@@ -206,12 +206,12 @@ extension NodeConfiguration {
             }
         }
         if accessKey != nil, secretKey == nil {
-            reader.miss(
+            reader.reportMissing(
                 .keys.rootSecretKey, "is not set, but ROOT_ACCESS_KEY is",
                 "set ROOT_SECRET_KEY or ROOT_SECRET_KEY_FILE too")
         }
         if accessKey == nil, secretKey != nil {
-            reader.miss(
+            reader.reportMissing(
                 .keys.rootAccessKey, "is not set, but ROOT_SECRET_KEY is",
                 "set ROOT_ACCESS_KEY or ROOT_ACCESS_KEY_FILE too")
         }

@@ -19,7 +19,8 @@ package enum NodeType: String, Sendable, CaseIterable {
         guard reader.values[.node.type] == nil, !reader.namesPeers(),
             let type = environment[Self.defaultVariable].flatMap(Self.init(rawValue:))
         else {
-            reader.miss(.node.type, "is not set", "use all, coordinator, storage or gateway")
+            reader.reportMissing(
+                .node.type, "is not set", "use all, coordinator, storage or gateway")
             return nil
         }
         reader.derive(.node.type, type.rawValue, from: .environment(Self.defaultVariable))

@@ -27,7 +27,8 @@ extension SettingReader {
             refuse(.keys.kmsDefaultKey, "is a transit key of the key ring", "use another key")
         }
         if isUsed, ringKey ?? oldRingKey ?? objectKey != nil {
-            miss(.keys.vaultURL, "is not set, but a transit key is", "use https://host:port")
+            reportMissing(
+                .keys.vaultURL, "is not set, but a transit key is", "use https://host:port")
         } else if isUsed, authentication != nil, values[.keys.vaultURL] == nil {
             warn(
                 .keys.vaultURL, "is not set, so Vault is not used",
@@ -74,9 +75,9 @@ extension SettingReader {
         if methods.count > 1 {
             refuse(methods[1], "conflicts with \(methods[0].name)", "keep one way to log in")
         } else if isUsed, roleID != nil {
-            miss(.keys.vaultSecretID, "is not set, but KMS_VAULT_ROLE_ID is", "set both")
+            reportMissing(.keys.vaultSecretID, "is not set, but KMS_VAULT_ROLE_ID is", "set both")
         } else if isUsed, methods.isEmpty, values[.keys.vaultURL] != nil {
-            miss(
+            reportMissing(
                 .keys.vaultToken, "is not set, but KMS_VAULT_URL is",
                 "set it, or KMS_VAULT_ROLE_ID and KMS_VAULT_SECRET_ID, or "
                     + "KMS_VAULT_KUBERNETES_ROLE")

@@ -198,7 +198,7 @@ struct SettingReader {
     }
 
     /// Records that a required setting is missing.
-    mutating func miss(_ setting: Setting, _ text: String, _ advice: String) {
+    mutating func reportMissing(_ setting: Setting, _ text: String, _ advice: String) {
         // A value that was given and refused is not missing too.
         let isRefusedInFile = [setting.key, setting.fileKey].contains {
             document?.lines[$0] != nil && document?.texts[$0] == nil
