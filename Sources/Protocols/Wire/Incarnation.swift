@@ -21,7 +21,7 @@ package final class Incarnation: Sendable {
 extension WireConnection {
     /// Returns the reason to refuse `method` if the peer is a coordinator of an earlier
     /// incarnation, and `nil` otherwise.
-    func supersession(by own: Incarnation, of method: Method) -> String? {
+    func supersededReason(by own: Incarnation, of method: Method) -> String? {
         guard peerIncarnation < own.value, peer?.role == .coordinator, peerCluster != nil,
             method != .formationProbe
         else { return nil }

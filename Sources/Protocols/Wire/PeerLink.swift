@@ -127,7 +127,7 @@ final class PeerLink: @unchecked Sendable {
 
     /// - Returns: Whether the link is connected already.
     func connectIfIdle(for method: Method) -> Bool {
-        switch usable(for: method) {
+        switch refreshedState(for: method) {
         case .ready: return true
         case .idle: connect()
         case .connecting, .waiting, .closed: break
@@ -137,7 +137,7 @@ final class PeerLink: @unchecked Sendable {
 
     private func openNow(_ stream: WireStream) {
         guard !stream.isOver.load(ordering: .relaxed) else { return }
-        switch usable(for: stream.method) {
+        switch refreshedState(for: stream.method) {
         case .ready(let connection, _):
             start(stream, on: connection)
         case .connecting, .idle:
@@ -149,7 +149,7 @@ final class PeerLink: @unchecked Sendable {
             let timer = inbox.eventLoop.assumeIsolated().scheduleTask(deadline: stream.deadline) {
                 if stream.connection == nil { stream.end(.deadlinePassed(mayHaveRun: false)) }
             }
-            stream.onConnect = { timer.cancel() }
+            stream.cancelConnectTimer = { timer.cancel() }
             if case .idle = state { connect() }
         case .waiting(_, let error):
             stream.end(error)
@@ -159,7 +159,7 @@ final class PeerLink: @unchecked Sendable {
     }
 
     private func start(_ stream: WireStream, on connection: WireConnection) {
-        if let reason = connection.supersession(by: pool.incarnation, of: stream.method) {
+        if let reason = connection.supersededReason(by: pool.incarnation, of: stream.method) {
             stream.end(.refused(reason))
         } else {
             connection.open(stream)
@@ -167,7 +167,7 @@ final class PeerLink: @unchecked Sendable {
     }
 
     private func sendNow(_ method: Method, _ message: ByteBuffer) {
-        switch usable(for: method) {
+        switch refreshedState(for: method) {
         case .ready(let connection, _):
             transmit(method, message, on: connection)
         case .connecting:
@@ -182,7 +182,7 @@ final class PeerLink: @unchecked Sendable {
 
     private func transmit(_ method: Method, _ message: ByteBuffer, on connection: WireConnection) {
         guard !connection.isSocketFull,
-            connection.supersession(by: pool.incarnation, of: method) == nil,
+            connection.supersededReason(by: pool.incarnation, of: method) == nil,
             message.readableBytes <= connection.peerMessageBytesMax
         else {
             drop(message)
@@ -200,7 +200,7 @@ final class PeerLink: @unchecked Sendable {
 
     /// Applies pending transitions and returns the resulting state. An expired backoff ends, and a
     /// connection is retired if it predates the cluster or is running out of stream ids.
-    private func usable(for method: Method) -> State {
+    private func refreshedState(for method: Method) -> State {
         switch state {
         case .waiting(let until, _) where until <= inbox.eventLoop.now:
             state = .idle
@@ -225,7 +225,7 @@ final class PeerLink: @unchecked Sendable {
         let streams = pending
         pending = []
         for stream in streams {
-            stream.connected()
+            stream.stopWaitingForConnection()
             stream.end(error)
         }
         while let (_, message) = messages.popFirst() { drop(message) }
@@ -239,14 +239,14 @@ extension PeerLink {
         state = .connecting
         let (address, expected) = resolveTarget()
         guard let address else {
-            failed(.unreachable("no address is known for node \(targetText)"))
+            enterBackoff(.unreachable("no address is known for node \(targetText)"))
             return
         }
         if let local = pool.localNodes, local.address == address {
             return connectInProcess(to: local.server(expected), expected)
         }
         guard let endpoint = HostPort(address) else {
-            failed(.unreachable("'\(address)' is not a valid host:port"))
+            enterBackoff(.unreachable("'\(address)' is not a valid host:port"))
             return
         }
         switch pool.dialer {
@@ -256,14 +256,16 @@ extension PeerLink {
                 switch result {
                 case .success(let (channel, peer)):
                     self.begin(channel, CertificateCheck(identity: peer), expected)
-                case .failure(let error): self.failed(.unreachable("\(address): \(error)"))
+                case .failure(let error): self.enterBackoff(.unreachable("\(address): \(error)"))
                 }
             }
         }
     }
 
     private func connectInProcess(to server: WireServer?, _ expected: NodeID?) {
-        guard let server else { return failed(.unreachable("node \(targetText) is not running")) }
+        guard let server else {
+            return enterBackoff(.unreachable("node \(targetText) is not running"))
+        }
         let (near, far) = InProcessChannel.pair(on: inbox.eventLoop)
         do {
             // As over TCP, both nodes must have been issued a certificate.
@@ -272,7 +274,7 @@ extension PeerLink {
             try server.accept(far, from: pool.certificates.identity)
         } catch {
             near.close(promise: nil)
-            return failed(.unreachable("\(error)"))
+            return enterBackoff(.unreachable("\(error)"))
         }
         begin(near, CertificateCheck(identity: server.certificates.identity), expected)
     }
@@ -282,7 +284,7 @@ extension PeerLink {
         do throws(TrustError) {
             contexts = try pool.certificates.contexts()
         } catch {
-            failed(.unreachable("no certificate: \(error)"))
+            enterBackoff(.unreachable("no certificate: \(error)"))
             return
         }
         ClientBootstrap(group: inbox.eventLoop)
@@ -298,7 +300,7 @@ extension PeerLink {
                 case .success(let channel):
                     self.begin(
                         channel, CertificateCheck(self.pool.certificates), contexts, expected)
-                case .failure(let error): self.failed(.unreachable("\(address): \(error)"))
+                case .failure(let error): self.enterBackoff(.unreachable("\(address): \(error)"))
                 }
             }
     }
@@ -339,15 +341,15 @@ extension PeerLink {
     ) {
         guard case .connecting = state, channel.isActive else {
             channel.close(promise: nil)
-            failed(.unreachable("the connection closed immediately"))
+            enterBackoff(.unreachable("the connection closed immediately"))
             return
         }
         let client = WireConnection.Client(
             expected: expected, identity: pool.certificates.identity, lane: lane,
             cluster: pool.cluster(), logger: pool.logger, logGate: logGate,
             incarnation: pool.incarnation.value, roundTrips: pool.roundTrips,
-            onReady: { self.isReady($0) }, onDraining: { self.isDraining($0) },
-            onClosed: { self.closed($0, $1) })
+            onReady: { self.connectionReady($0) }, onDraining: { self.connectionDraining($0) },
+            onClosed: { self.connectionClosed($0, $1) })
         let connection = WireConnection(
             eventLoop: inbox.eventLoop, inbox: inbox, settings: pool.settings,
             side: .client(client), certificate: check)
@@ -355,14 +357,14 @@ extension PeerLink {
             let pipeline = channel.pipeline.syncOperations
             if let tls { try pipeline.addHandler(try tls()) }
             try pipeline.addHandler(connection)
-            if tls == nil { connection.tlsIsUp() }
+            if tls == nil { connection.startHandshake() }
         } catch {
             channel.close(promise: nil)
-            failed(.unreachable("\(error)"))
+            enterBackoff(.unreachable("\(error)"))
         }
     }
 
-    private func isReady(_ connection: WireConnection) {
+    private func connectionReady(_ connection: WireConnection) {
         guard case .connecting = state else {
             connection.close(.connectionLost("this node is stopping"))
             return
@@ -372,7 +374,7 @@ extension PeerLink {
         let streams = pending
         pending = []
         for stream in streams {
-            stream.connected()
+            stream.stopWaitingForConnection()
             start(stream, on: connection)
         }
         while let (method, message) = messages.popFirst() {
@@ -380,13 +382,13 @@ extension PeerLink {
         }
     }
 
-    private func isDraining(_ connection: WireConnection) {
+    private func connectionDraining(_ connection: WireConnection) {
         if case .ready(let current, _) = state, current === connection { state = .idle }
     }
 
-    private func closed(_ connection: WireConnection, _ reason: WireError) {
+    private func connectionClosed(_ connection: WireConnection, _ reason: WireError) {
         switch state {
-        case .connecting where connection.peer == nil: failed(reason)
+        case .connecting where connection.peer == nil: enterBackoff(reason)
         case .ready(let current, let since) where current === connection:
             // Back off unless the connection lasted a while, so that a peer that keeps closing
             // connections is not redialled in a tight loop.
@@ -394,14 +396,14 @@ extension PeerLink {
                 backoff.reset()
                 state = .idle
             } else {
-                failed(.unreachable("connection lost: \(reason)"))
+                enterBackoff(.unreachable("connection lost: \(reason)"))
             }
         case .idle, .connecting, .ready, .waiting, .closed:
             break
         }
     }
 
-    private func failed(_ error: WireError) {
+    private func enterBackoff(_ error: WireError) {
         if case .closed = state { return }
         counters.connectionsFailed.add(1, ordering: .relaxed)
         pool.logger.debug(

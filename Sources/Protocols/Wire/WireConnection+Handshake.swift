@@ -20,8 +20,8 @@ extension WireConnection {
     }
 
     /// Starts the HELLO exchange. The client sends its HELLO first.
-    func tlsIsUp() {
-        guard state == .shakingHands else { return }
+    func startHandshake() {
+        guard state == .handshaking else { return }
         guard certificate.identity != nil else {
             // A resumed TLS session would present no certificate.
             refuse("the peer presented no certificate")
@@ -74,10 +74,10 @@ extension WireConnection {
             refuse(error.text)
             return
         }
-        isUp(hello, identity)
+        completeHandshake(hello, identity)
     }
 
-    private func isUp(_ hello: ProtoHello, _ identity: PeerIdentity) {
+    private func completeHandshake(_ hello: ProtoHello, _ identity: PeerIdentity) {
         peer = identity
         peerIncarnation = hello.incarnation
         sendWindow = Int(hello.connectionWindow)

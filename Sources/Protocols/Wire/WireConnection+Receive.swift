@@ -7,10 +7,10 @@ extension WireConnection {
     func handle(_ event: FrameDecoder.Event) throws(FrameError) {
         switch event {
         case .data(let id, let bytes, let isEnd):
-            guard state != .shakingHands else { throw .unexpected(.data) }
+            guard state != .handshaking else { throw .unexpected(.data) }
             try receiveData(id, bytes, isEnd: isEnd)
         case .frame(let header, var payload):
-            if state == .shakingHands {
+            if state == .handshaking {
                 guard header.type == .hello else { throw .unexpected(header.type) }
                 try receiveHello(payload)
                 return

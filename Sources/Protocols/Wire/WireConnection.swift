@@ -19,7 +19,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     typealias OutboundOut = ByteBuffer
 
     enum State: Equatable {
-        case shakingHands
+        case handshaking
         case ready
         /// Calls in flight may finish, but new ones are refused.
         case draining
@@ -30,7 +30,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     let inbox: LoopInbox
     let settings: WireSettings
     let side: Side
-    var state = State.shakingHands
+    var state = State.handshaking
     var context: ChannelHandlerContext?
     private(set) var isInProcess = false
 
@@ -134,7 +134,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if isHandshakeCompleted(event) { tlsIsUp() }
+        if isHandshakeCompleted(event) { startHandshake() }
         context.fireUserInboundEventTriggered(event)
     }
 
@@ -151,7 +151,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         } catch {
             warn("node protocol violation by the peer: connection closed", "\(error)")
             close(
-                state == .shakingHands
+                state == .handshaking
                     ? .refused("the peer does not speak this protocol: \(error)")
                     : .connectionLost("protocol violation by the peer: \(error)"))
         }
@@ -190,7 +190,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         let refusal = certificate.refusal ?? TLSFailure.refusal(error)
         let reason = refusal ?? TLSFailure.describe(error)
-        if state == .shakingHands {
+        if state == .handshaking {
             if refusal != nil || !isClient { warn("node protocol handshake refused", reason) }
             close(refusal == nil ? .unreachable(reason) : .refused(reason))
         } else {
@@ -230,7 +230,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     /// Fails all streams and notifies the owner. Only the first call has an effect.
     private func ended() {
         guard state != .closed else { return }
-        let wasReady = state != .shakingHands
+        let wasReady = state != .handshaking
         state = .closed
         handshakeTimer?.cancel()
         deadlineTimer?.cancel()

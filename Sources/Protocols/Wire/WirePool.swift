@@ -144,7 +144,7 @@ package final class WirePool: Sendable {
             method: method, message: message, deadline: deadline, inbox: link.inbox,
             receiver: .none, queuedBytesHigh: configuration.settings.queuedBytesHigh)
         stream.hasEndQueued = isUnary
-        stream.load = link
+        stream.link = link
         link.activeCount.add(1, ordering: .relaxed)
         return (stream, link)
     }
@@ -161,7 +161,9 @@ package final class WirePool: Sendable {
                 return same
             }
             let addsOwn = own != nil && links.bulk.count < configuration.bulkConnections
-            if lane == .bulk, !addsOwn, let quiet = quietest(links.bulk) { return quiet }
+            if lane == .bulk, !addsOwn, let leastBusyLink = leastBusy(links.bulk) {
+                return leastBusyLink
+            }
             if case .address(let address) = target, state.links[target] == nil {
                 trackAddress(address, in: &state)
             }
@@ -212,7 +214,7 @@ package final class WirePool: Sendable {
     }
 
     /// Returns the bulk link with the fewest calls, or `nil` if another link should be opened.
-    private func quietest(_ links: [PeerLink]) -> PeerLink? {
+    private func leastBusy(_ links: [PeerLink]) -> PeerLink? {
         var best: (link: PeerLink, count: Int)?
         for link in links {
             let count = link.activeCount.load(ordering: .relaxed)

@@ -129,7 +129,7 @@ package final class WireServer: Sendable {
             settings: settings, side: .server(self),
             certificate: CertificateCheck(identity: peer))
         try channel.pipeline.syncOperations.addHandler(connection)
-        connection.tlsIsUp()
+        connection.startHandshake()
     }
 
     func hello(cluster: ClusterID?, lane: Lane, settings: WireSettings) -> ProtoHello {
@@ -215,7 +215,7 @@ package final class WireServer: Sendable {
         if isExpelled, !Self.methodsOfExpelled.contains(method) {
             throw WireFailure(.forbidden, Self.expulsion(of: peer))
         }
-        if let reason = connection.supersession(by: incarnation, of: method) {
+        if let reason = connection.supersededReason(by: incarnation, of: method) {
             throw WireFailure(.forbidden, reason)
         }
         if rule.isAllowedBeforeFormation { return }

@@ -17,7 +17,7 @@ final class WireStream: @unchecked Sendable {
         case events(@Sendable (StreamEvent) -> Void)
         case mailbox(BodyMailbox)
         /// The receiver has been released, and events are discarded.
-        case gone
+        case detached
     }
 
     let method: Method
@@ -68,9 +68,9 @@ final class WireStream: @unchecked Sendable {
     var hasReply = false
     var cancelHandlers: [@Sendable () -> Void] = []
     /// Client: cancels the deadline timer that runs while the call waits for a connection.
-    var onConnect: (() -> Void)?
+    var cancelConnectTimer: (() -> Void)?
     /// Client: the link whose `activeCount` includes this call.
-    var load: PeerLink?
+    var link: PeerLink?
     /// The error that ended the call; `nil` while it is open or if it completed.
     var failure: WireError?
 
@@ -174,15 +174,15 @@ final class WireStream: @unchecked Sendable {
             receive(event)
         case .mailbox(let mailbox):
             mailbox.put(event)
-        case .gone:
+        case .detached:
             break
         case .unary(let done):
             switch event {
             case .reply(let message):
-                receiver = .gone
+                receiver = .detached
                 done(.success(message))
             case .failed(let error):
-                receiver = .gone
+                receiver = .detached
                 done(.failure(error))
             case .bytes, .end:
                 break
@@ -213,9 +213,9 @@ final class WireStream: @unchecked Sendable {
         guard !isOver.load(ordering: .relaxed) else { return }
         self.failure = failure
         isOver.store(true, ordering: .releasing)
-        connected()
-        load?.activeCount.subtract(1, ordering: .relaxed)
-        load = nil
+        stopWaitingForConnection()
+        link?.activeCount.subtract(1, ordering: .relaxed)
+        link = nil
         sendQueue.removeAll()
         let handlers = cancelHandlers
         cancelHandlers = []
@@ -233,11 +233,11 @@ final class WireStream: @unchecked Sendable {
     }
 
     /// Stops waiting for a connection, whether or not one was established.
-    func connected() {
-        onConnect?()
-        onConnect = nil
+    func stopWaitingForConnection() {
+        cancelConnectTimer?()
+        cancelConnectTimer = nil
     }
 
     /// Releases the receiver's closures and whatever they capture.
-    private func detach() { receiver = .gone }
+    private func detach() { receiver = .detached }
 }

@@ -133,7 +133,7 @@ final class RemoteChunkFetch: ChunkFetch {
                 pieces: state.pieces, failure: failure, isUnchecked: state.isUnchecked)
             return (state.onDone.take(), reply, state.direct.take())
         }
-        if let direct { direct.receiver.forget(direct.transfer) }
+        if let direct { direct.receiver.abandon(direct.transfer) }
         onDone?(reply)
     }
 }

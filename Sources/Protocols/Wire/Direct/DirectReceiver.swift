@@ -76,7 +76,7 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
     }
 
     /// Stops delivering a transfer's events. If it is due, it still counts for stall detection.
-    package func forget(_ number: UInt64) {
+    package func abandon(_ number: UInt64) {
         state.withLock { state in
             state.transfers[number]?.onEvent = nil
             if state.transfers[number]?.isDue == false { state.transfers[number] = nil }
