@@ -37,9 +37,9 @@ package struct Backoff: Sendable, Equatable {
         return delay
     }
 
-    /// Like ``delay(afterRetries:)``, scaled by `chance` (0 up to 1), but at least ``initial``.
-    package func fullJitter(afterRetries retries: Int, chance: Double) -> Duration {
-        max(initial, delay(afterRetries: retries) * chance)
+    /// Like ``delay(afterRetries:)``, scaled by `randomFraction` (0 up to 1), but at least ``initial``.
+    package func fullJitter(afterRetries retries: Int, randomFraction: Double) -> Duration {
+        max(initial, delay(afterRetries: retries) * randomFraction)
     }
 
     /// A random number of whole milliseconds between half of `delay` and all of it.

@@ -120,7 +120,7 @@ package final class DataDirectory: Sendable {
         path: String, role: NodeRole, using random: inout some RandomNumberGenerator
     ) throws(DataDirectoryError) -> DataDirectory {
         try makeDirectory(path)
-        let lock = try takeLock(path)
+        let lock = try acquireLock(path)
         let staged = StagedDirectory(path: path)
         if staged.exists { throw .unfinished(path: path, isCommitted: try staged.isCommitted) }
         if let identity = try read(path) {
@@ -133,7 +133,7 @@ package final class DataDirectory: Sendable {
             try protectIdentity(in: path)
             return DataDirectory(path: path, lock: lock, identity: identity)
         }
-        if let found = try files(in: path).first(where: { !isOurs($0) }) {
+        if let found = try files(in: path).first(where: { !isAllowedInNewDirectory($0) }) {
             throw .foreign(path: path, found: found)
         }
         try checkWritable(path)
@@ -249,7 +249,7 @@ package final class DataDirectory: Sendable {
         }
     }
 
-    private static func takeLock(_ path: String) throws(DataDirectoryError) -> FileHandleOwner {
+    private static func acquireLock(_ path: String) throws(DataDirectoryError) -> FileHandleOwner {
         do {
             return try SystemFile.lock(path + "/" + lockName)
         } catch {
@@ -295,7 +295,7 @@ package final class DataDirectory: Sendable {
 
     /// Whether a directory without `node.json` may hold this entry and still count as empty: files
     /// of an interrupted first start, and `lost+found`.
-    package static func isOurs(_ name: String) -> Bool {
+    package static func isAllowedInNewDirectory(_ name: String) -> Bool {
         name == lockName || name == "lost+found" || name.hasPrefix(fileName)
     }
 

@@ -86,12 +86,12 @@ package final class DiskThread: Sendable {
     private func offer(
         _ job: @escaping Job, to simulated: @Sendable (@escaping Job) -> Void
     ) -> Bool {
-        let isTaken = state.withLock { state in
+        let isAccepted = state.withLock { state in
             if state.isStopped || state.simulatedCount >= jobCountMax { return false }
             state.simulatedCount += 1
             return true
         }
-        guard isTaken else { return false }
+        guard isAccepted else { return false }
         simulated {
             self.state.withLock { $0.simulatedCount -= 1 }
             job()

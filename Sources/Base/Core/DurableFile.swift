@@ -16,14 +16,14 @@ package enum DurableFile {
         /// The first file is about to be renamed over the second.
         case renames(String, to: String)
         /// The file's content is durable, even if an earlier sync failed.
-        case confirmed(String)
+        case rewritten(String)
     }
 
     /// Called for each step. Simulations of a power cut use it to discard the writes that no sync
     /// covers.
     package static let observer = Hook<Step>()
 
-    private static func announce(_ step: Step) { observer.callback?(step) }
+    private static func notifyObserver(_ step: Step) { observer.callback?(step) }
 
     /// Writes a temporary file, syncs it, renames it to `path`, and syncs the directory. When it
     /// returns, the bytes are on stable storage. Blocks.
@@ -38,10 +38,10 @@ package enum DurableFile {
         guard file >= 0 else { throw DurableFileError("open", temporary) }
         do throws(DurableFileError) {
             try write(bytes, to: file, path: temporary)
-            announce(.wrote(temporary))
+            notifyObserver(.wrote(temporary))
             if !Mutation.isOn(.smallFileUnsynced) {
                 guard fsync(file) == 0 else { throw DurableFileError("fsync", temporary) }
-                announce(.synced(temporary))
+                notifyObserver(.synced(temporary))
             }
         } catch {
             close(file)
@@ -49,7 +49,7 @@ package enum DurableFile {
             throw error
         }
         close(file)
-        announce(.renames(temporary, to: path))
+        notifyObserver(.renames(temporary, to: path))
         guard rename(temporary, path) == 0 else { throw DurableFileError("rename", path) }
         let slash = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         if Mutation.isOn(.smallFileUnsynced) { return }
@@ -62,7 +62,7 @@ package enum DurableFile {
         guard directory >= 0 else { throw DurableFileError("open", path) }
         defer { close(directory) }
         guard fsync(directory) == 0 else { throw DurableFileError("fsync", path) }
-        announce(.synced(path))
+        notifyObserver(.synced(path))
     }
 
     /// Makes the file's content durable, even if an earlier sync failed. Does nothing if the file
@@ -73,18 +73,18 @@ package enum DurableFile {
     /// from fsync Failures?"). So all bytes are written again, in place.
     ///
     /// The file must not be open elsewhere: locks on it would be lost. Blocks: O(bytes).
-    package static func confirm(_ path: String) throws(DurableFileError) {
+    package static func rewriteAndSync(_ path: String) throws(DurableFileError) {
         if Mutation.isOn(.walNotConfirmed) { return }
         let file = open(path, O_RDWR | O_CLOEXEC)
         if file < 0, errno == ENOENT { return }
         guard file >= 0 else { throw DurableFileError("open", path) }
         defer { close(file) }
-        try writeAgain(file, path)
+        try rewriteInPlace(file, path)
         guard fsync(file) == 0 else { throw DurableFileError("fsync", path) }
-        announce(.confirmed(path))
+        notifyObserver(.rewritten(path))
     }
 
-    private static func writeAgain(_ file: Int32, _ path: String) throws(DurableFileError) {
+    private static func rewriteInPlace(_ file: Int32, _ path: String) throws(DurableFileError) {
         var piece = [UInt8](repeating: 0, count: 1 << 20)
         var offset = 0
         while true {

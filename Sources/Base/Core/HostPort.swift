@@ -18,10 +18,10 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
     ///
     /// - Parameters:
     ///   - defaultPort: Used if `text` has no port; `nil` makes the port mandatory.
-    ///   - mayBeAny: Accepts port 0.
+    ///   - allowsPortZero: Accepts port 0.
     /// - Returns: `nil` for anything else.
     package init?(
-        _ text: some StringProtocol, defaultPort: Int? = nil, mayBeAny: Bool = false
+        _ text: some StringProtocol, defaultPort: Int? = nil, allowsPortZero: Bool = false
     ) {
         let host: Substring
         let rest: Substring
@@ -41,7 +41,7 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
         } else {
             let digits = rest.dropFirst()
             guard rest.first == ":", digits.utf8.count <= 5, digits.utf8.allSatisfy(Self.isDigit),
-                let port = Int(digits), ((mayBeAny ? 0 : 1)...65535).contains(port)
+                let port = Int(digits), ((allowsPortZero ? 0 : 1)...65535).contains(port)
             else { return nil }
             self.init(host: String(host), port: port)
         }

@@ -15,9 +15,9 @@ package struct SeededRandom: RandomNumberGenerator, Sendable, Equatable {
 
     /// The results of `count` calls of ``next()``.
     package mutating func next(count: Int) -> [UInt64] {
-        [UInt64](unsafeUninitializedCapacity: count) { words, made in
-            for place in 0..<count { words.initializeElement(at: place, to: next()) }
-            made = count
+        [UInt64](unsafeUninitializedCapacity: count) { words, initializedCount in
+            for index in 0..<count { words.initializeElement(at: index, to: next()) }
+            initializedCount = count
         }
     }
 }

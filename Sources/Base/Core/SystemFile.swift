@@ -16,7 +16,7 @@ enum SystemFile {
         var buffer = [UInt8](repeating: 0, count: 4096)
         while bytes.count <= bytesMax {
             let count = buffer.withUnsafeMutableBytes { raw in
-                repeating { Foundation.read(file.descriptor, raw.baseAddress, raw.count) }
+                retryingOnInterrupt { Foundation.read(file.descriptor, raw.baseAddress, raw.count) }
             }
             if count < 0 { throw failure("read") }
             if count == 0 { return bytes }
@@ -83,7 +83,7 @@ enum SystemFile {
     }
 
     /// Repeats a call that a signal interrupted.
-    private static func repeating(_ call: () -> Int) -> Int {
+    private static func retryingOnInterrupt(_ call: () -> Int) -> Int {
         while true {
             let count = call()
             if count >= 0 || errno != EINTR { return count }

@@ -31,7 +31,7 @@ extension SettingFormat<Bool> {
 }
 
 extension SettingFormat<Int> {
-    static func whole(_ range: ClosedRange<Int>) -> Self {
+    static func integer(_ range: ClosedRange<Int>) -> Self {
         Self { text, defaultText in
             if let number = Int(text), range.contains(number) { return .valid(number) }
             return .invalid(
@@ -114,14 +114,14 @@ extension SettingFormat<HostPort> {
 extension SettingFormat<String> {
     static let text = Self { text, _ in .valid(text) }
 
-    package static let label = Self { text, _ in
-        if isLabel(text) { return .valid(text) }
+    package static let simpleName = Self { text, _ in
+        if isSimpleName(text) { return .valid(text) }
         return .invalid(
             "'\(text)' is not a valid name",
             "use 1 to 64 letters, digits, dots, hyphens or underscores")
     }
 
-    package static func isLabel(_ text: String) -> Bool {
+    package static func isSimpleName(_ text: String) -> Bool {
         (1...64).contains(text.utf8.count)
             && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) }
     }

@@ -22,13 +22,13 @@ package enum FileSync {
     /// because these operations bypass SQLite.
     package static let observer = Hook<(Operation, isDone: Bool)>()
 
-    private static func announce(_ operation: Operation, isDone: Bool) {
+    private static func notifyObserver(_ operation: Operation, isDone: Bool) {
         observer.callback?((operation, isDone))
     }
 
     /// Makes the file's content durable; `false` where there is no such file.
     package static func syncFile(_ path: String) throws(SQLiteError) -> Bool {
-        announce(.sync(path), isDone: false)
+        notifyObserver(.sync(path), isDone: false)
         let file = openWaiting(path, O_RDONLY)
         if file < 0 {
             if errno == ENOENT { return false }
@@ -36,7 +36,7 @@ package enum FileSync {
         }
         defer { close(file) }
         guard fsync(file) == 0 else { throw failure(path, "fsync") }
-        announce(.sync(path), isDone: true)
+        notifyObserver(.sync(path), isDone: true)
         return true
     }
 
@@ -53,7 +53,7 @@ package enum FileSync {
     }
 
     package static func rename(_ path: String, to target: String) throws(SQLiteError) {
-        announce(.rename(path, to: target), isDone: false)
+        notifyObserver(.rename(path, to: target), isDone: false)
         #if canImport(Darwin)
             let result = Darwin.rename(path, target)
         #elseif canImport(Musl)
@@ -62,12 +62,12 @@ package enum FileSync {
             let result = Glibc.rename(path, target)
         #endif
         guard result == 0 else { throw failure(path, "rename") }
-        announce(.rename(path, to: target), isDone: true)
+        notifyObserver(.rename(path, to: target), isDone: true)
     }
 
     /// Removes the file if it is there.
     package static func remove(_ path: String) throws(SQLiteError) {
-        announce(.remove(path), isDone: false)
+        notifyObserver(.remove(path), isDone: false)
         guard unlink(path) == 0 || errno == ENOENT else { throw failure(path, "unlink") }
     }
 

@@ -12,7 +12,7 @@ package struct CloudBackoff: Sendable {
     package mutating func next(after error: CloudError, randomFraction: Double) -> Duration {
         failureCount += 1
         let delay = CloudLimits.backoff.fullJitter(
-            afterRetries: failureCount, chance: randomFraction)
+            afterRetries: failureCount, randomFraction: randomFraction)
         return max(delay, error.retryAfter ?? .zero)
     }
 }

@@ -74,7 +74,8 @@ package struct DiscoverySchedule: Sendable, Equatable {
         charge(callCount ?? lastCallCount, now)
         lastCallCount = max(lastCallCount, callCount ?? 1)
         let retries = max(1, failureCount - DiscoveryLimits.quickTries)
-        let pause = DiscoveryLimits.backoff.fullJitter(afterRetries: retries, chance: chance)
+        let pause = DiscoveryLimits.backoff.fullJitter(
+            afterRetries: retries, randomFraction: chance)
         wait(max(pause, retryAfter ?? .zero), now)
     }
 

@@ -91,10 +91,10 @@ extension NodeConfiguration {
     // MARK: Single settings
 
     private static func readLabel(_ reader: inout SettingReader) -> String? {
-        if let label = reader.parse(.node.id, as: .label) { return label }
+        if let label = reader.parse(.node.id, as: .simpleName) { return label }
         let host = String(reader.machine.hostName.prefix(64))
         guard reader.values[.node.id] == nil else { return nil }
-        guard SettingFormat.isLabel(host) else {
+        guard SettingFormat.isSimpleName(host) else {
             reader.reportMissing(
                 .node.id, "is not set and the host name is not a valid node name",
                 "use 1 to 64 letters, digits, dots, hyphens or underscores")
@@ -185,7 +185,8 @@ extension NodeConfiguration {
                     .keys.rootAccessKey, "'\(accessKey)' is not a valid access key",
                     "use 3 to 128 characters without commas or spaces")
             }
-        } else if let accessKey, accessKey.utf8.count < 3 || !SettingFormat.isLabel(accessKey) {
+        } else if let accessKey, accessKey.utf8.count < 3 || !SettingFormat.isSimpleName(accessKey)
+        {
             reader.refuse(
                 .keys.rootAccessKey, "'\(accessKey)' is not a valid access key",
                 "use 3 to 64 letters, digits, dots, hyphens or underscores")

@@ -84,7 +84,9 @@ package final class PortListener: Sendable {
         _ configuration: Configuration
     ) async throws(PortListenerError) -> PortListener {
         let address = configuration.address
-        guard let endpoint = HostPort(address, mayBeAny: true) else { throw .badAddress(address) }
+        guard let endpoint = HostPort(address, allowsPortZero: true) else {
+            throw .badAddress(address)
+        }
         let counters = PortCounters()
         let open = OpenChannels(
             max: configuration.connectionsMax + WireLimits.nodeConnectionsMax

@@ -42,7 +42,7 @@ package enum SmallFiles {
                 }
                 state.replacements.removeAll { directory(of: $0.path) == path }
             }
-        case .confirmed(let path): SimulatedFiles.confirmed(path: path)
+        case .rewritten(let path): SimulatedFiles.confirmed(path: path)
         case .renames(let source, let target):
             let former = FileManager.default.contents(atPath: target).map(Array.init)
             state.withLock { state in

@@ -169,7 +169,7 @@ struct Recovery {
     private static func openIndex(
         _ path: String, oldestTombstones: UInt32?, isDiskFull: Bool
     ) throws -> (ChunkIndex, isNew: Bool, isLost: Bool) {
-        try DurableFile.confirm(path + "-wal")
+        try DurableFile.rewriteAndSync(path + "-wal")
         try FileSync.removeDatabase(ChunkStore.conversionPath(ofIndex: path))
         let marker = markerPath(ofIndex: path)
         let isMissing = try FileStatus(path: path)?.bytes ?? 0 == 0

@@ -121,8 +121,10 @@ private func checkUnits(_ text: String) {
 
 private func checkAddresses(_ text: String) {
     for (port, mayBeAny) in [(nil, false), (9000, false), (9000, true)] as [(Int?, Bool)] {
-        guard let address = HostPort(text, defaultPort: port, mayBeAny: mayBeAny) else { continue }
-        let again = HostPort(address.description, mayBeAny: true)
+        guard let address = HostPort(text, defaultPort: port, allowsPortZero: mayBeAny) else {
+            continue
+        }
+        let again = HostPort(address.description, allowsPortZero: true)
         check(again == address, "\(address) is another")
     }
 }

@@ -33,8 +33,8 @@ struct BackoffTests {
     }
 
     @Test func `full jitter is at least the first delay`() {
-        #expect(doubling.fullJitter(afterRetries: 2, chance: 0) == .milliseconds(50))
-        #expect(doubling.fullJitter(afterRetries: 2, chance: 0.5) == .milliseconds(100))
+        #expect(doubling.fullJitter(afterRetries: 2, randomFraction: 0) == .milliseconds(50))
+        #expect(doubling.fullJitter(afterRetries: 2, randomFraction: 0.5) == .milliseconds(100))
     }
 
     /// Pinned simulator seeds depend on the exact draws.

@@ -26,8 +26,8 @@ import Testing
 
     @Test func `port 0 is allowed only for listening addresses`() {
         #expect(HostPort("127.0.0.1:0") == nil)
-        #expect(HostPort("127.0.0.1:0", mayBeAny: true)?.port == 0)
-        #expect(HostPort("127.0.0.1:65536", mayBeAny: true) == nil)
+        #expect(HostPort("127.0.0.1:0", allowsPortZero: true)?.port == 0)
+        #expect(HostPort("127.0.0.1:65536", allowsPortZero: true) == nil)
     }
 
     @Test func `the port is required unless there is a default`() {

@@ -92,7 +92,7 @@ import Testing
     }
 
     @Test func `another gateway's lease expires after a term without a renewal`() {
-        var watch = LeaseWatch()
+        var watch = LeaseExpiryTracker()
         func isAvailable(renewals: UInt64, at seconds: UInt64, to gateway: Int = 1) -> Bool {
             watch.isAvailable(
                 .with { ($0.holder, $0.renewals) = (ids[0].data, renewals) }, to: ids[gateway],

@@ -11,7 +11,7 @@ package struct BackupDeclarations: Sendable {
         "BACKUP_INTERVAL", .duration(from: .seconds(1), to: .days(30)), default: "24h",
         "Time between scheduled backups.")
     package let keep = TypedSetting<Int>(
-        "BACKUP_KEEP", .whole(1...500), default: "7",
+        "BACKUP_KEEP", .integer(1...500), default: "7",
         "Number of scheduled backups to keep, 1 to 500. Deleted objects take up space until the "
             + "backups from before their deletion are pruned.")
     package let withData = TypedSetting<Bool>(
@@ -31,7 +31,7 @@ package struct BackupDeclarations: Sendable {
         "URL of the S3 service that holds the backups. Without it and the keys, Amazon S3 is used "
             + "with the instance's role.")
     package let s3Region = TypedSetting<String?>(
-        "BACKUP_S3_REGION", .label,
+        "BACKUP_S3_REGION", .simpleName,
         "Region of the backup bucket. Default: us-east-1 with BACKUP_S3_ENDPOINT, else the "
             + "instance's region.")
     package let s3AccessKey = Setting(

@@ -3,7 +3,7 @@ import Core
 /// How data is stored, verified, repaired and deleted.
 package struct DataDeclarations: Sendable {
     package let metadataRanges = TypedSetting<Int>(
-        "METADATA_RANGES", .whole(1...64), default: "4",
+        "METADATA_RANGES", .integer(1...64), default: "4",
         "Number of ranges that a new cluster splits its object index into, 1 to 64.")
     package let repairDelay = TypedSetting<Duration>(
         "REPAIR_DELAY", .duration(from: .seconds(10), to: .days(7)), default: "10m",
@@ -48,7 +48,7 @@ package struct DataDeclarations: Sendable {
         "The length of a day in the lifecycle rules of buckets, 1s to 24h. Shorten it only for "
             + "tests: objects then expire early.")
     package let lifecycleRate = TypedSetting<Int>(
-        "LIFECYCLE_RATE", .whole(1...1_000_000), default: "10000", roles: [.coordinator],
+        "LIFECYCLE_RATE", .integer(1...1_000_000), default: "10000", roles: [.coordinator],
         "Versions and uploads that one coordinator deletes per second by lifecycle rules, at "
             + "most. It examines at most five times as many.")
     package let upgradeFinalizeAfter = TypedSetting<Duration?>(

@@ -24,7 +24,7 @@ package struct LogDeclarations: Sendable {
         "AUDIT_ROTATE_SIZE", .size(min: 1 << 10), default: "100MiB",
         "Size at which the audit file is rotated.")
     package let auditRotateKeep = TypedSetting<Int>(
-        "AUDIT_ROTATE_KEEP", .whole(1...1000), default: "10",
+        "AUDIT_ROTATE_KEEP", .integer(1...1000), default: "10",
         "Number of rotated audit files to keep.")
     package let auditToken = TypedSetting<Redacted<String>?>(
         "AUDIT_TOKEN", .bearerToken, traits: [.secret],

@@ -40,7 +40,7 @@ package struct NodeDeclarations: Sendable {
     package let storageBackend = Setting(
         "STORAGE_BACKEND", default: "sqlite", "sqlite: segment files with a SQLite index.")
     package let replicationFactor = TypedSetting<Int>(
-        "REPLICATION_FACTOR", .whole(1...Limits.replicationFactorMax), default: "3",
+        "REPLICATION_FACTOR", .integer(1...Limits.replicationFactorMax), default: "3",
         shortFlag: "replication", "Copies of each chunk, each on a different storage node.")
     package let erasureCoding = Setting(
         "ERASURE_CODING", default: "off",
@@ -61,17 +61,17 @@ package struct NodeDeclarations: Sendable {
         "DISCOVERY_DNS_SERVER", .address(defaultPort: 53),
         "host:port of a DNS server to query instead of those in /etc/resolv.conf.")
     package let discoveryPort = TypedSetting<Int>(
-        "DISCOVERY_PORT", .whole(1...65535), default: "9000",
+        "DISCOVERY_PORT", .integer(1...65535), default: "9000",
         "Port of the nodes that cloud discovery finds.")
     package let discoveryAzureClientID = TypedSetting<String?>(
-        "DISCOVERY_AZURE_CLIENT_ID", .label,
+        "DISCOVERY_AZURE_CLIENT_ID", .simpleName,
         "Client ID of the user-assigned identity to use if the VM has several.")
     package let lifecycle = TypedSetting<Lifecycle>(
         "LIFECYCLE", .choice(), default: "none",
         "Watch for instance termination notices and drain the node: none, aws, gcp, azure or "
             + "cloud (detect the provider).")
     package let launchHook = TypedSetting<String?>(
-        "LAUNCH_HOOK", .label,
+        "LAUNCH_HOOK", .simpleName,
         "Name of the Auto Scaling launch hook that the node completes once it is ready and has "
             + "caught up. Needs LIFECYCLE=aws.")
     package let terminationHookTimeout = TypedSetting<Duration>(
@@ -86,11 +86,11 @@ package struct NodeDeclarations: Sendable {
             + "NODE_TYPE=all or DATA_PATHS, ignored by other roles. With DATA_PATHS, one value "
             + "applies to each disk, or a list has one for each.")
     package let zone = TypedSetting<String>(
-        "ZONE", .label, default: "default",
+        "ZONE", .simpleName, default: "default",
         "Failure domain; copies are spread across zones. auto: read the zone from the cloud's "
             + "metadata service at startup.")
     package let clusterName = TypedSetting<String>(
-        "CLUSTER_NAME", .label, default: "dstorage",
+        "CLUSTER_NAME", .simpleName, default: "dstorage",
         "The name shown by dstnode status, and the value of the dst-cluster tag in cloud "
             + "discovery.")
     package let clusterSecret = Setting(

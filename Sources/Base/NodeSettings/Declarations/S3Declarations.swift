@@ -3,7 +3,7 @@ import Core
 /// What a gateway serves.
 package struct S3Declarations: Sendable {
     package let region = TypedSetting<String?>(
-        "S3_REGION", .label,
+        "S3_REGION", .simpleName,
         "Region that clients must sign for. Default: any region is accepted, and buckets report "
             + "us-east-1.")
     package let domain = TypedSetting<String?>(

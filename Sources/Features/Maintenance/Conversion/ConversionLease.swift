@@ -11,7 +11,7 @@ struct ConversionCandidate: LeaseCandidate {
     private static let idleIntervals = 5
 
     private let service: ConversionService
-    private var watch = LeaseWatch()
+    private var watch = LeaseExpiryTracker()
     private var idleFor = Self.idleIntervals
     private var backoff = Backoff(from: Self.interval, to: Self.interval * 16)
 
@@ -129,11 +129,11 @@ struct ConversionLease: LeasedJob {
     }
 }
 
-extension LeaseWatch {
+extension LeaseExpiryTracker {
     mutating func isAvailable(
         _ control: ProtoConversionControl, to gateway: NodeID, at now: MonotonicTime
     ) -> Bool {
         isAvailable(
-            holder: NodeID(bytes: control.holder), renewals: control.renewals, to: gateway, at: now)
+            owner: NodeID(bytes: control.holder), renewals: control.renewals, to: gateway, at: now)
     }
 }

@@ -6,7 +6,7 @@ import Messages
 /// Competes for the lease until no migration is running.
 struct MigrationCandidate: LeaseCandidate {
     private let runner: MigrationRunner
-    private var watch = LeaseWatch(termMilliseconds: 8_000)
+    private var watch = LeaseExpiryTracker(termMilliseconds: 8_000)
     private var isActive = true
     private var mustWait = false
 
@@ -30,7 +30,7 @@ struct MigrationCandidate: LeaseCandidate {
         let live = context.follower.state.liveGateways.map(\.id)
         let leaseOwner = live.first { $0 == NodeID(bytes: state.lease.holder) }
         let isAvailable = watch.isAvailable(
-            holder: leaseOwner, renewals: state.lease.renewals, to: gateway,
+            owner: leaseOwner, renewals: state.lease.renewals, to: gateway,
             at: context.clocks.monotonic)
         guard isAvailable, live.contains(gateway), runner.canWork else { return nil }
         var command = ProtoAcquireMigration()

@@ -8,7 +8,7 @@ extension StoreFile {
         check: StoreSchema.Check = .atOpen
     ) throws(CatalogueError) -> (writer: StoreWriter, note: [UInt8]) {
         try CatalogueError.at(path) {
-            try DurableFile.confirm(path + "-wal")
+            try DurableFile.rewriteAndSync(path + "-wal")
             if SQLiteConnection.hasDamagedLog(at: path) {
                 throw SQLiteError.damage("its write-ahead log is corrupt")
             }

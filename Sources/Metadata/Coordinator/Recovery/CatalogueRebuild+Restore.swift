@@ -13,7 +13,7 @@ extension CatalogueRebuild {
     /// - Returns: The cluster that its `node.json` names, if any.
     package func checkRestorable() throws -> ClusterID? {
         let names = try DataDirectory.files(in: directory.path).filter {
-            !DataDirectory.isOurs($0) && $0 != StagedDirectory.name
+            !DataDirectory.isAllowedInNewDirectory($0) && $0 != StagedDirectory.name
         }
         guard let identity = try identity() else {
             guard let found = names.first else { return nil }

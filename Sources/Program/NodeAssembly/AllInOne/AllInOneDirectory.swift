@@ -87,7 +87,8 @@ package enum AllInOneDirectory {
         guard access(path, W_OK) == 0 else { throw DataDirectoryError.readOnly(path: path) }
         // Hidden files, such as .gitkeep, are common in a directory that is meant to be empty.
         let foreign = try DataDirectory.files(in: path).first {
-            !AllInOneLayout.isOwnName($0) && !DataDirectory.isOurs($0) && !$0.hasPrefix(".")
+            !AllInOneLayout.isOwnName($0) && !DataDirectory.isAllowedInNewDirectory($0)
+                && !$0.hasPrefix(".")
                 && !BucketDirectories.holdsNoFile("\(path)/\($0)")
         }
         if let foreign { throw DataDirectoryError.foreign(path: path, found: foreign) }

@@ -12,7 +12,7 @@ package enum BucketDirectories {
         // Once the node has data, an empty directory of its own is no request for a bucket.
         let isNew = !AllInOneLayout(path: path).exists
         return names.filter { name in
-            !name.hasPrefix(".") && !DataDirectory.isOurs(name)
+            !name.hasPrefix(".") && !DataDirectory.isAllowedInNewDirectory(name)
                 && !AllInOneLayout.isAddedReplica(name)
                 && (isNew || !ownNames.contains(name)) && holdsNoFile("\(path)/\(name)")
         }

@@ -84,7 +84,7 @@ extension DiskTests {
             // The process ends, and the machine does not: the next one finds a whole commit.
             let next = scratch.path + "/next"
             try SimulatedFiles.copy(from: node, to: next)
-            if isConfirmed { try DurableFile.confirm(next + "/file-wal") }
+            if isConfirmed { try DurableFile.rewriteAndSync(next + "/file-wal") }
             let again = try SQLiteFile(next + "/file")
             #expect(try again.integer("SELECT count(*) FROM t") == 2)
             try again.run("INSERT INTO t VALUES (3)")

@@ -6,7 +6,7 @@ struct LeaseClaim {
     private let gateway: NodeID
     /// This gateway could not deliver, so it waits longer than any other.
     private let hasStalled: Bool
-    private var watch = LeaseWatch(termMilliseconds: DeliveryLimits.leaseTerm)
+    private var watch = LeaseExpiryTracker(termMilliseconds: DeliveryLimits.leaseTerm)
     private var unclaimedSince: UInt64?
 
     init(gateway: NodeID, hasStalled: Bool = false) {
@@ -23,7 +23,7 @@ struct LeaseClaim {
         _ lease: ProtoTargetLease, hasWork: Bool, isPreferred: Bool, at now: UInt64
     ) -> Bool {
         let isAvailable = watch.isAvailable(
-            holder: NodeID(bytes: lease.holder), renewals: lease.renewals, to: gateway,
+            owner: NodeID(bytes: lease.holder), renewals: lease.renewals, to: gateway,
             at: MonotonicTime(milliseconds: now))
         unclaimedSince = isAvailable && hasWork ? unclaimedSince ?? now : nil
         guard let unclaimedSince else { return false }
