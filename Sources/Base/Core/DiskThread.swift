@@ -43,7 +43,7 @@ package final class DiskThread: Sendable {
         precondition(jobCountMax > 0)
         self.name = name
         self.jobCountMax = jobCountMax
-        simulated = ProcessDoors.replacement?.disk(name)
+        simulated = ProcessOverrides.replacement?.disk(name)
         lock = .allocate(capacity: 1)
         wakeUp = .allocate(capacity: 1)
         pthread_mutex_init(lock, nil)

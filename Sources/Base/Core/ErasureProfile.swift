@@ -14,7 +14,7 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
 
     /// Plaintext bytes below which a chunk is stored as copies, unless it is one of
     /// ``StripeLayout/smallChunkBytes``.
-    package static var codedBytesMin: Int { ProcessDoors.limit(usualBytesMin, tight: 1) }
+    package static var codedBytesMin: Int { ProcessOverrides.limit(usualBytesMin, tight: 1) }
 
     /// The variable by which tests lower that size, since the release fixtures hold only small
     /// chunks. It also changes the stripe layout, so a node refuses it outside tests.

@@ -25,7 +25,7 @@ package enum Limits {
     /// S3's limits: one PUT or part, an object, parts in an upload.
     package static let partBytesMax = 5 << 30
     /// The minimum size of every part but the last.
-    package static var partBytesMin: Int { ProcessDoors.limit(5 << 20, tight: 40) }
+    package static var partBytesMin: Int { ProcessOverrides.limit(5 << 20, tight: 40) }
     package static let objectBytesMax = 5 << 40
     package static let partCountMax = 10_000
     /// Nodes in one cluster, at most.

@@ -7,7 +7,7 @@ package struct Randomness: RandomNumberGenerator, Sendable {
     /// The operating system's generator, which is suitable for keys; in a simulation, its seeded
     /// replacement.
     package static let system = Randomness {
-        if let draw = ProcessDoors.replacement?.random { return draw() }
+        if let draw = ProcessOverrides.replacement?.random { return draw() }
         var generator = SystemRandomNumberGenerator()
         return generator.next()
     }

@@ -17,7 +17,7 @@ package enum CatalogueLimits {
     /// Keys in one DeleteObjects, and entries in one response.
     package static let keysPerCommandMax = 1_000
     package static let entriesPerAnswerMax = 1_000
-    package static var partsWithBodiesPerAnswerMax: Int { ProcessDoors.limit(100, tight: 1) }
+    package static var partsWithBodiesPerAnswerMax: Int { ProcessOverrides.limit(100, tight: 1) }
     /// A response ends with the part that reaches this size: a hundred bodies of the most chunks
     /// would exceed a message, and the memory that their reader has reserved.
     package static let bodyBytesPerAnswerMax = 64 << 10
@@ -26,7 +26,7 @@ package enum CatalogueLimits {
     package static let missingCopiesMax = 64 * 1024
     /// Chunks in one row of the garbage queue, and in one batch of a removed upload (at least one
     /// part each).
-    package static var chunksPerGarbageRowMax: Int { ProcessDoors.limit(1_024, tight: 1) }
+    package static var chunksPerGarbageRowMax: Int { ProcessOverrides.limit(1_024, tight: 1) }
     /// Chunks in one response from the garbage queue, which has at least one row.
     package static let chunksPerGarbageAnswerMax = 8_192
     /// S3: 2 KiB of user metadata, 8 KiB of headers; stored form.
@@ -50,10 +50,10 @@ package enum CatalogueLimits {
     package static let uploadsPerRangeMax = 1_000_000
     /// Parts examined before a response about stale uploads ends. The current upload is always
     /// finished.
-    package static var partsPerStaleAnswerMax: Int { ProcessDoors.limit(10_000, tight: 1) }
+    package static var partsPerStaleAnswerMax: Int { ProcessOverrides.limit(10_000, tight: 1) }
     /// A serialized body up to this size is stored in the head's row. That covers most objects of
     /// one chunk.
-    package static var bodyInHeadBytesMax: Int { ProcessDoors.limit(256, tight: 16) }
+    package static var bodyInHeadBytesMax: Int { ProcessOverrides.limit(256, tight: 16) }
     /// Keys, tags and inline bodies in one page of a walk.
     static let walkBytesPerAnswerMax = 256 << 10
     /// Versions of a key that are searched for the completed upload that a repair concerns.
@@ -106,7 +106,7 @@ package enum CatalogueLimits {
     package static let rangesMax = 1_024
     package static let textBytesMax = 255
     /// Deletions kept for the change feed. A follower that is further behind gets the whole state.
-    package static var deletionsMax: Int { ProcessDoors.limit(4_096, tight: 2) }
+    package static var deletionsMax: Int { ProcessOverrides.limit(4_096, tight: 2) }
 
     /// Page caches, filled as needed. A reader's is emptied by every commit, so it stays small.
     package static let writerCacheKiB = 32 << 10
@@ -114,11 +114,11 @@ package enum CatalogueLimits {
     package static let readersMax = 4
     /// Beyond this many pages, `apply` itself checkpoints the write-ahead log, in case no other
     /// caller has.
-    package static var writeAheadPagesMax: Int { ProcessDoors.limit(32 << 10, tight: 64) }
+    package static var writeAheadPagesMax: Int { ProcessOverrides.limit(32 << 10, tight: 64) }
     /// From this size, a file's write-ahead log is checkpointed concurrently with `apply`, each
     /// time that it has grown by so many pages.
     static var backgroundCheckpoints: (fileBytes: Int, pages: Int) {
-        ProcessDoors.limit((64 << 20, 8 << 10), tight: (0, 16))
+        ProcessOverrides.limit((64 << 20, 8 << 10), tight: (0, 16))
     }
     /// Checkpoint passes that run concurrently with `apply`, before the final one that blocks it.
     static let checkpointPassesMax: Int = 4

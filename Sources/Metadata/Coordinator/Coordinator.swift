@@ -51,7 +51,7 @@ package final class Coordinator: Service {
     }
 
     /// The networking, clocks and callbacks that the hosting process or the simulation provides.
-    package struct Foundation: Sendable {
+    package struct Dependencies: Sendable {
         package var pool: WirePool
         package var server: WireServer
         /// The server from which nodes without `CLUSTER_SECRET` request certificates.
@@ -68,10 +68,10 @@ package final class Coordinator: Service {
         /// Whether disks of this process are still starting. The first cluster map waits for them.
         package var awaitsDisks: @Sendable () -> Bool = { false }
         /// Called when the cluster has become idle.
-        package var becameIdle: @Sendable () -> Void = {}
+        package var onIdle: @Sendable () -> Void = {}
         /// Called once the cluster id is known, before any request is served. The id is stored in
         /// `node.json` and sent in all later handshakes.
-        package var clusterIsKnown: @Sendable (ClusterID) throws -> Void
+        package var onClusterKnown: @Sendable (ClusterID) throws -> Void
         package var openConsensus:
             @Sendable (FormationProposal, any ConsensusObserver) async throws ->
                 any RunningConsensus
@@ -80,7 +80,7 @@ package final class Coordinator: Service {
             pool: WirePool, server: WireServer, enrolment: EnrolmentServer,
             certificates: NodeCertificates, addresses: AddressBook, clocks: any Clocks,
             logger: Logger, seeds: @escaping @Sendable () async -> [String],
-            clusterIsKnown: @escaping @Sendable (ClusterID) throws -> Void,
+            onClusterKnown: @escaping @Sendable (ClusterID) throws -> Void,
             openConsensus:
                 @escaping @Sendable (FormationProposal, any ConsensusObserver)
                 async throws -> any RunningConsensus
@@ -93,13 +93,13 @@ package final class Coordinator: Service {
             self.clocks = clocks
             self.logger = logger
             self.seeds = seeds
-            self.clusterIsKnown = clusterIsKnown
+            self.onClusterKnown = onClusterKnown
             self.openConsensus = openConsensus
         }
     }
 
     let configuration: Configuration
-    let base: Foundation
+    let dependencies: Dependencies
     private let formation: Formation
     let follower: ClusterFollower
     let probes: CoordinatorProbes
@@ -116,27 +116,30 @@ package final class Coordinator: Service {
     private let isDeparting = Atomic(false)
 
     /// - Throws: ``FormationError`` if the formation record cannot be read.
-    package init(_ configuration: Configuration, on base: Foundation) throws {
+    package init(_ configuration: Configuration, on dependencies: Dependencies) throws {
         CoordinatorLimits.check()
         self.configuration = configuration
-        self.base = base
+        self.dependencies = dependencies
         formation = try Formation(
             me: configuration.me, policy: configuration.policy,
-            directory: configuration.directory, pool: base.pool, clocks: base.clocks,
-            logger: base.logger, discover: base.seeds)
+            directory: configuration.directory, pool: dependencies.pool,
+            clocks: dependencies.clocks,
+            logger: dependencies.logger, discover: dependencies.seeds)
         // Add this node's own address: it may be the leader itself, and discovery may not return it
         // when it is the only coordinator.
-        let seeds = base.seeds
+        let seeds = dependencies.seeds
         let own = configuration.me.address
         follower = ClusterFollower(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
+            pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
+            logger: dependencies.logger,
             seeds: {
                 let found = await seeds()
                 return found.contains(own) ? found : found + [own]
             }, featureVersion: configuration.supportedVersions.newest)
-        probes = CoordinatorProbes(me: configuration.me.node, pool: base.pool, follower: follower)
+        probes = CoordinatorProbes(
+            me: configuration.me.node, pool: dependencies.pool, follower: follower)
         adoptIncarnation(of: formation.formedAtStart)
-        base.server.setRoutes(formationRoutes)
+        dependencies.server.setRoutes(formationRoutes)
     }
 
     /// The readiness check. A coordinator is ready when it belongs to a cluster, is in contact with
@@ -173,7 +176,7 @@ package final class Coordinator: Service {
     }
 
     private func keepsWaitingForPromotion() -> Bool {
-        let now = base.clocks.monotonic
+        let now = dependencies.clocks.monotonic
         let since = promotionAwaitedSince.withLock { since in
             since = since ?? now
             return since ?? now
@@ -252,11 +255,13 @@ package final class Coordinator: Service {
             try await formation.run()
         }
         adoptIncarnation(of: proposal)
-        try base.clusterIsKnown(proposal.cluster)
+        try dependencies.onClusterKnown(proposal.cluster)
         try FormationStore(directory: configuration.directory).protect()
-        for member in proposal.members { base.addresses.set(member.address, of: member.node) }
+        for member in proposal.members {
+            dependencies.addresses.set(member.address, of: member.node)
+        }
         let leadership = LeadershipRelay()
-        let consensus = try await base.openConsensus(proposal, leadership)
+        let consensus = try await dependencies.openConsensus(proposal, leadership)
         running.withLock { $0 = consensus }
         try await serve(proposal, consensus, leadership)
     }
@@ -266,40 +271,45 @@ package final class Coordinator: Service {
         _ leadership: LeadershipRelay
     ) async throws {
         let mirror = SystemMirror(
-            consensus: consensus, addresses: base.addresses, clocks: base.clocks,
+            consensus: consensus, addresses: dependencies.addresses, clocks: dependencies.clocks,
             told: { [follower] in follower.state })
         let changed = ChangeSignal()
         let nodeController = NodeController(
-            consensus: consensus, mirror: mirror, changed: changed, clocks: base.clocks,
-            logger: base.logger)
-        let paced = PacedClocks(base.clocks, mode: configuration.isAllInOne ? .forming : .normal)
+            consensus: consensus, mirror: mirror, changed: changed, clocks: dependencies.clocks,
+            logger: dependencies.logger)
+        let paced = PacedClocks(
+            dependencies.clocks, mode: configuration.isAllInOne ? .forming : .normal)
         let context = CoordinatorContext(
             me: configuration.me.node, directory: configuration.directory, consensus: consensus,
-            mirror: mirror, follower: follower, pool: base.pool, clocks: paced, logger: base.logger)
+            mirror: mirror, follower: follower, pool: dependencies.pool, clocks: paced,
+            logger: dependencies.logger)
         let services = serveRequests(context, proposal, nodeController, changed)
         let heartbeats = Heartbeats(
-            node: .of(configuration), pool: base.pool, follower: follower, logger: base.logger,
+            node: .of(configuration), pool: dependencies.pool, follower: follower,
+            logger: dependencies.logger,
             report: { [self] in report(of: services) })
         self.heartbeats.withLock { $0 = heartbeats }
         defer { self.heartbeats.withLock { $0 = nil } }
         census.withLock { $0 = services.census }
         stalls.withLock { $0 = services.stalls }
         let supersession = SupersessionCheck(
-            proposal: proposal, follower: follower, pool: base.pool, seeds: base.seeds,
-            clocks: base.clocks)
+            proposal: proposal, follower: follower, pool: dependencies.pool,
+            seeds: dependencies.seeds,
+            clocks: dependencies.clocks)
         let issuer = CertificateIssuer(
-            consensus: consensus, mirror: mirror, certificates: base.certificates,
+            consensus: consensus, mirror: mirror, certificates: dependencies.certificates,
             secretEncryptionKeys: configuration.secretEncryptionKeys, cluster: proposal.cluster,
-            clocks: base.clocks,
-            logger: base.logger)
-        base.enrolment.serve { await issuer.answer($0) }
-        follower.observe { [server = base.server] in server.setExpelled($0.expelled) }
+            clocks: dependencies.clocks,
+            logger: dependencies.logger)
+        dependencies.enrolment.serve { await issuer.answer($0) }
+        follower.observe { [server = dependencies.server] in server.setExpelled($0.expelled) }
         follower.observe { state in
             consensus.setCramped(
                 state.liveness.filter(\.value.isShortOfRoom).mapValues(\.freeBytes))
         }
         let jobs = CoordinatorJobs(
-            configuration: configuration, base: base, consensus: consensus, mirror: mirror,
+            configuration: configuration, dependencies: dependencies, consensus: consensus,
+            mirror: mirror,
             nodeController: nodeController, probes: probes, proposal: proposal, changed: changed,
             leadership: leadership, blockers: blockers, backlog: backlog, services: services,
             context: context, lifecycle: lifecycle, paced: paced)
@@ -330,7 +340,8 @@ package final class Coordinator: Service {
     }
 
     private func report(of services: CoordinatorServices) -> Heartbeats.Report {
-        var report = Heartbeats.Report(problems: base.problems() + services.comparison.problems)
+        var report = Heartbeats.Report(
+            problems: dependencies.problems() + services.comparison.problems)
         report.repairDelayMilliseconds = configuration.policy.settings.repairDelayMilliseconds
         if let note = InitialErasurePlan.note(on: configuration.erasureCoding, follower.state) {
             report.notes.append(note)
@@ -364,8 +375,8 @@ package final class Coordinator: Service {
 
     /// Must run before any handshake in which this node claims to belong to the cluster.
     private func adoptIncarnation(of proposal: FormationProposal?) {
-        base.pool.incarnation.raise(to: proposal?.incarnation ?? 0)
-        base.server.incarnation.raise(to: proposal?.incarnation ?? 0)
+        dependencies.pool.incarnation.raise(to: proposal?.incarnation ?? 0)
+        dependencies.server.incarnation.raise(to: proposal?.incarnation ?? 0)
     }
 
     private func serveRequests(
@@ -380,7 +391,7 @@ package final class Coordinator: Service {
         var routes = formationRoutes
         context.consensus.addRoutes(to: &routes)
         services.addRoutes(to: &routes)
-        base.server.setRoutes(routes)
+        dependencies.server.setRoutes(routes)
         return services
     }
 }

@@ -11,7 +11,7 @@ import Wire
 /// collecting garbage. Each job is a loop that acts only on the ranges that this node leads.
 struct CoordinatorJobs: Sendable {
     let configuration: Coordinator.Configuration
-    let base: Coordinator.Foundation
+    let dependencies: Coordinator.Dependencies
     let consensus: any Consensus
     let mirror: SystemMirror
     let nodeController: NodeController
@@ -34,16 +34,17 @@ struct CoordinatorJobs: Sendable {
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
         let mover = PartitionMover(
             consensus: consensus, mirror: mirror, nodes: nodeController, blockers: blockers,
-            backlog: backlog, pool: base.pool, clocks: paced, logger: base.logger,
+            backlog: backlog, pool: dependencies.pool, clocks: paced, logger: dependencies.logger,
             isStandalone: configuration.isAllInOne && proposal.members.count == 1,
-            awaitsDisks: base.awaitsDisks)
+            awaitsDisks: dependencies.awaitsDisks)
         let voters = VoterController(
             consensus: consensus, mirror: mirror, probes: probes,
-            expectedCount: configuration.policy.expectedCount, clocks: base.clocks, paced: paced,
-            logger: base.logger)
+            expectedCount: configuration.policy.expectedCount, clocks: dependencies.clocks,
+            paced: paced,
+            logger: dependencies.logger)
         let mirrorController = MirrorController(
             mirror: mirror, nodes: nodeController, changed: changed, leadership: leadership,
-            clocks: base.clocks, logger: base.logger)
+            clocks: dependencies.clocks, logger: dependencies.logger)
         services.repairStatus.report(on: backlog)
         leadership.onChange.set { [paced] _ in paced.noteChange() }
         let housekeeper = makeHousekeeper()
@@ -69,32 +70,34 @@ struct CoordinatorJobs: Sendable {
             consensus: consensus, allowsDeletion: { [mirror] in mirror.allowsDeletion },
             garbage: GarbageWorker(
                 consensus: consensus, witnesses: services.witnesses, mirror: mirror,
-                pool: base.pool, clocks: base.clocks,
-                logger: base.logger,
+                pool: dependencies.pool, clocks: dependencies.clocks,
+                logger: dependencies.logger,
                 graceMilliseconds: configuration.settings.milliseconds(.data.garbageGrace)),
             repairs: RepairWorker(
-                consensus: consensus, mirror: mirror, backlog: backlog, pool: base.pool,
-                clocks: base.clocks, logger: base.logger,
+                consensus: consensus, mirror: mirror, backlog: backlog, pool: dependencies.pool,
+                clocks: dependencies.clocks, logger: dependencies.logger,
                 down: { [status = services.repairStatus] in status.downNodes }),
             fences: BucketFenceWorker(
                 consensus: consensus,
                 client: LeaderClient(
-                    pool: base.pool, clocks: base.clocks, coordinators: coordinators),
-                clocks: base.clocks, logger: base.logger),
+                    pool: dependencies.pool, clocks: dependencies.clocks, coordinators: coordinators
+                ),
+                clocks: dependencies.clocks, logger: dependencies.logger),
             uploads: StaleUploadWorker(
-                consensus: consensus, witnesses: services.witnesses, clocks: base.clocks,
-                logger: base.logger,
+                consensus: consensus, witnesses: services.witnesses, clocks: dependencies.clocks,
+                logger: dependencies.logger,
                 expiryMilliseconds: configuration.settings.milliseconds(.data.staleUploadsExpiry),
                 sweepAgeMilliseconds: configuration.settings.milliseconds(.data.sweepAge)),
-            usage: UsageWorker(consensus: consensus, clocks: base.clocks, logger: base.logger),
-            clocks: paced, logger: base.logger)
+            usage: UsageWorker(
+                consensus: consensus, clocks: dependencies.clocks, logger: dependencies.logger),
+            clocks: paced, logger: dependencies.logger)
     }
 
     private func tick() async throws {
-        var pace = Pace(now: base.clocks.monotonic)
+        var pace = Pace(now: dependencies.clocks.monotonic)
         while !Task.isCancelled {
             if paced.mode == .idle {
-                try await base.clocks.tick(every: Self.idleTickPause)
+                try await dependencies.clocks.tick(every: Self.idleTickPause)
             } else {
                 try await paced.tick(every: Self.tickPause)
             }
@@ -113,8 +116,8 @@ struct CoordinatorJobs: Sendable {
                 && (state.cluster == nil ? isSoleFounder : state.isOneProcess),
             hasMap: state.partitions.first?.nodes.isEmpty == false,
             isCalm: isQuiescent, changeCount: leadership.changeCount &+ changed.generation,
-            now: base.clocks.monotonic)
-        if mode == .idle, paced.mode != .idle { base.becameIdle() }
+            now: dependencies.clocks.monotonic)
+        if mode == .idle, paced.mode != .idle { dependencies.onIdle() }
         paced.update(mode)
     }
 
@@ -138,7 +141,9 @@ struct CoordinatorJobs: Sendable {
         guard consensus.isLeader(.system), mirror.state.cluster == nil else { return }
         let count = UInt64(proposal.settings.rangeCount)
         let width = UInt64.max / count
-        let result = await SystemProposal.propose(consensus, base.clocks, base.logger) { command in
+        let result = await SystemProposal.propose(
+            consensus, dependencies.clocks, dependencies.logger
+        ) { command in
             command.initialize.cluster = proposal.cluster.data
             command.initialize.name = proposal.settings.clusterName
             command.initialize.settings = proposal.message.settings
@@ -161,7 +166,7 @@ struct CoordinatorJobs: Sendable {
             }
         }
         if result?.failure == ProtoCatalogueFailure.none {
-            base.logger.notice(
+            dependencies.logger.notice(
                 "cluster initialized", metadata: ["cluster": "\(proposal.cluster)"])
         }
     }

@@ -4,7 +4,7 @@ import RaftLog
 import Wire
 
 /// The limits and timeouts of the coordinator's services and background jobs. ``check()`` asserts
-/// how they relate. `ProcessDoors.limit(_:tight:)` returns its first argument, except in tests that
+/// how they relate. `ProcessOverrides.limit(_:tight:)` returns its first argument, except in tests that
 /// force small limits.
 package enum CoordinatorLimits {
     /// How long a new node waits for a previous node with the same name and address to count as
@@ -52,11 +52,11 @@ package enum CoordinatorLimits {
     /// How often the planner samples the disk usage of the storage nodes.
     package static let diskLookMilliseconds: UInt64 = 10_000
     /// The garbage and repair rows that one round processes in one range.
-    package static var garbageRowsPerPage: Int { ProcessDoors.limit(500, tight: 2) }
+    package static var garbageRowsPerPage: Int { ProcessOverrides.limit(500, tight: 2) }
     package static let garbagePagesPerRound = 4
-    package static var repairRowsPerPage: Int { ProcessDoors.limit(1_000, tight: 2) }
+    package static var repairRowsPerPage: Int { ProcessOverrides.limit(1_000, tight: 2) }
     /// Pages of a range's repair queue that one pass orders by urgency: about 10 MiB of memory.
-    package static var repairPagesPerPass: Int { ProcessDoors.limit(128, tight: 1) }
+    package static var repairPagesPerPass: Int { ProcessOverrides.limit(128, tight: 1) }
     static var repairRowsPerPass: Int { repairPagesPerPass * 1_000 }
     /// The chunks in one repair request, and the number of such requests in flight for one node.
     static let repairsPerPull = 50
@@ -69,19 +69,19 @@ package enum CoordinatorLimits {
     static let repairRestMilliseconds = 200
     package static let fencesPerRound = 100
     /// The open multipart uploads that one round examines in one range.
-    package static var uploadsPerRound: Int { ProcessDoors.limit(500, tight: 2) }
+    package static var uploadsPerRound: Int { ProcessOverrides.limit(500, tight: 2) }
     /// Versions and uploads that lifecycle examines in one query, and deletes in one command. A
     /// command delays the range's other writes while it is applied.
-    static var lifecycleRowsPerPage: Int { ProcessDoors.limit(1_000, tight: 3) }
-    static var lifecycleActionsPerCommand: Int { ProcessDoors.limit(500, tight: 2) }
+    static var lifecycleRowsPerPage: Int { ProcessOverrides.limit(1_000, tight: 3) }
+    static var lifecycleActionsPerCommand: Int { ProcessOverrides.limit(500, tight: 2) }
     static let lifecycleCommandBytesMax = 512 << 10
     static let lifecycleAbortsInFlight = 32
     /// After this time, lifecycle turns to the next bucket.
     static let lifecycleTurnMilliseconds: Int64 = 2_000
     /// Rows from before feature version 3 that one command adds to their buckets' usage.
-    static var usageRowsPerRound: Int { ProcessDoors.limit(2_000, tight: 20) }
+    static var usageRowsPerRound: Int { ProcessOverrides.limit(2_000, tight: 20) }
     /// Chunks in one request to delete (see chunk.proto).
-    package static var chunksPerDelete: Int { ProcessDoors.limit(1_000, tight: 1) }
+    package static var chunksPerDelete: Int { ProcessOverrides.limit(1_000, tight: 1) }
     package static let problemsPerNodeMax = 16
     /// The timeout of one catalogue query before a certificate is issued. There are at most two.
     static let enrolmentQueryTime = TimeAmount.seconds(4)

@@ -14,7 +14,7 @@ package enum RaftLogLimits {
     /// The largest valid segment size, since offsets in a segment are 32-bit.
     package static let segmentBytesMax = 1 << 30
     /// Items are batched into one record up to about this size; a single item may exceed it.
-    package static var recordBytesTarget: Int { ProcessDoors.limit(1 << 20, tight: 256) }
+    package static var recordBytesTarget: Int { ProcessOverrides.limit(1 << 20, tight: 256) }
     /// The most groups on one node: the data ranges and the system range. All their hard states and
     /// marks must fit in the first record of a segment.
     package static let groupCountMax = 257

@@ -4,14 +4,14 @@ import Core
 /// in milliseconds. A `tight` value applies only in simulation runs, to exercise the limit.
 package enum ObjectStoreLimits {
     /// The most blocks that one fetch reads into memory, normally and while memory is scarce.
-    package static var fetchBlocksMax: Int { ProcessDoors.limit(16, tight: fetchBlocksLean) }
+    package static var fetchBlocksMax: Int { ProcessOverrides.limit(16, tight: fetchBlocksLean) }
     package static let fetchBlocksLean = 4
     /// The blocks that are encrypted and sent as one piece.
-    package static var sendBlocksMax: Int { ProcessDoors.limit(4, tight: 1) }
+    package static var sendBlocksMax: Int { ProcessOverrides.limit(4, tight: 1) }
     /// How much of an erasure-coded chunk is encoded before its fragments are sent.
     static var stripeBatchBytes: Int { 3 * sendBlocksMax * Limits.encryptedBlockBytes }
     /// The send buffers that one upload keeps for reuse.
-    package static var sendBuffersMax: Int { ProcessDoors.limit(4, tight: 1) }
+    package static var sendBuffersMax: Int { ProcessOverrides.limit(4, tight: 1) }
     /// The encrypted bytes of a chunk that are buffered for a retry in another partition. This
     /// exceeds a stream's window and queue, which can fill before a moving partition refuses the
     /// write.
@@ -57,15 +57,15 @@ package enum ObjectStoreLimits {
     /// The most concurrent conditional deletes of one request, before feature version 3.
     static let deletesInFlightMax = 128
     /// The parts that the completion of an upload reads in one query.
-    static var partsPerPage: Int { ProcessDoors.limit(pageEntriesMax, tight: 2) }
+    static var partsPerPage: Int { ProcessOverrides.limit(pageEntriesMax, tight: 2) }
     /// The parts that a reader looks up in one query.
-    package static var readPartsMax: Int { ProcessDoors.limit(100, tight: 1) }
+    package static var readPartsMax: Int { ProcessOverrides.limit(100, tight: 1) }
     /// The most chunks in one discard request to a node.
-    package static var discardedMax: Int { ProcessDoors.limit(1000, tight: 1) }
+    package static var discardedMax: Int { ProcessOverrides.limit(1000, tight: 1) }
     package static let bucketPageMax = 10_000
     /// The uploads that DeleteBucket aborts before it retries the bucket fence, and its total time
     /// limit. After that the client must retry, because many clients time out after a minute.
-    static var uploadsPerFence: Int { ProcessDoors.limit(100, tight: 5) }
+    static var uploadsPerFence: Int { ProcessOverrides.limit(100, tight: 5) }
     static let fence: UInt64 = 20_000
 
     /// How long a write waits for stragglers: the nodes that have not replied when a write quorum
@@ -129,7 +129,7 @@ package enum ObjectStoreLimits {
     package static let smallStreamBytesMax = 256 << 10
     /// The most requests in each of the two memory queues. Each one's client may already have sent
     /// about 100 KiB. Further requests get SlowDown at once, and queued ones after ``memoryWait``.
-    package static var memoryWaitersMax: Int { ProcessDoors.limit(128, tight: 1) }
+    package static var memoryWaitersMax: Int { ProcessOverrides.limit(128, tight: 1) }
     package static let memoryWait: UInt64 = 5_000
     /// The memory reserved for one upload. The module page derives these sizes under "Memory".
     package static let putStreamBytes = 3 << 20

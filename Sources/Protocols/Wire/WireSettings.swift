@@ -8,7 +8,7 @@ package struct WireSettings: Sendable {
     package var connectionWindowBytes = WireLimits.connectionWindowBytes
     package var messageBytesMax = WireLimits.messageBytesMax
     package var streamsMax = WireLimits.streamsMax
-    package var callsPerConnectionMax = ProcessDoors.limit(
+    package var callsPerConnectionMax = ProcessOverrides.limit(
         WireLimits.callsPerConnectionMax, tight: 30, name: "callsPerConnectionMax")
     package var queuedBytesHigh = WireLimits.queuedBytesHigh
     package var connectTimeout = TimeAmount.seconds(3)

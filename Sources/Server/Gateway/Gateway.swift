@@ -72,7 +72,7 @@ package final class Gateway: Service {
     }
 
     /// The dependencies that the node provides, whatever its role.
-    package struct Foundation: Sendable {
+    package struct Dependencies: Sendable {
         /// The node's data directory.
         package var directory: String
         /// Whether to save the mark, the newest catalogue position seen. `false` in a process with
@@ -91,7 +91,7 @@ package final class Gateway: Service {
         /// `nil` until the node knows its cluster.
         package var cluster: @Sendable () -> ClusterID?
         /// Called when the cluster has been found, to save its id on disk.
-        package var clusterIsKnown: @Sendable (ClusterID) throws -> Void
+        package var onClusterKnown: @Sendable (ClusterID) throws -> Void
         /// Creates this node's metrics.
         package var metrics: any MetricsFactory
         /// For `/metrics`.
@@ -106,7 +106,7 @@ package final class Gateway: Service {
             logger: Logger,
             seeds: @escaping @Sendable () async -> [String],
             cluster: @escaping @Sendable () -> ClusterID?,
-            clusterIsKnown: @escaping @Sendable (ClusterID) throws -> Void,
+            onClusterKnown: @escaping @Sendable (ClusterID) throws -> Void,
             metrics: any MetricsFactory, metricsText: @escaping @Sendable () -> String
         ) {
             self.directory = directory
@@ -116,14 +116,14 @@ package final class Gateway: Service {
             self.logger = logger
             self.seeds = seeds
             self.cluster = cluster
-            self.clusterIsKnown = clusterIsKnown
+            self.onClusterKnown = onClusterKnown
             self.metrics = metrics
             self.metricsText = metricsText
         }
     }
 
     private let configuration: Configuration
-    private let base: Foundation
+    private let dependencies: Dependencies
     package let follower: ClusterFollower
     let chunks: RemoteChunkClient
     private let heartbeats: Heartbeats
@@ -141,21 +141,23 @@ package final class Gateway: Service {
     private let kms: KMSService?
     private let listeners: Listeners
 
-    package init(_ configuration: Configuration, on base: Foundation) {
+    package init(_ configuration: Configuration, on dependencies: Dependencies) {
         GatewayLimits.check()
         self.configuration = configuration
-        self.base = base
-        base.pool.roundTrips.enable()
+        self.dependencies = dependencies
+        dependencies.pool.roundTrips.enable()
         let follower = ClusterFollower(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds,
+            pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
+            logger: dependencies.logger,
+            seeds: dependencies.seeds,
             mark: HighWaterMark(
-                directory: base.directory, isSaved: base.savesMark, logger: base.logger))
+                directory: dependencies.directory, isSaved: dependencies.savesMark,
+                logger: dependencies.logger))
         self.follower = follower
-        let catalogue = RemoteCatalogueClient(follower: follower, clocks: base.clocks)
+        let catalogue = RemoteCatalogueClient(follower: follower, clocks: dependencies.clocks)
         keyRing = KeyRingController(
             values: configuration.encryptionKeys, vault: configuration.vault, follower: follower,
-            catalogue: catalogue, logger: base.logger)
+            catalogue: catalogue, logger: dependencies.logger)
         let keyCheck = keyRing.check
         let ring = keyCheck.ring
         let cluster = ClusterSnapshotSource(
@@ -164,11 +166,12 @@ package final class Gateway: Service {
         let keys = AccessKeys(
             root: configuration.rootKey, secretEncryptionKeys: configuration.secretEncryptionKeys)
         let access = AccessStore(
-            follower: follower, catalogue: catalogue, logger: base.logger,
+            follower: follower, catalogue: catalogue, logger: dependencies.logger,
             rootKeyID: configuration.rootKey?.id,
             corrections: MinIOCorrections(rootName: configuration.rootKey?.id))
-        let startup = StartupProvisioning(configuration.provisioning, directory: base.directory)
-        providers = IdentityProviders(registeredIn: access, on: base)
+        let startup = StartupProvisioning(
+            configuration.provisioning, directory: dependencies.directory)
+        providers = IdentityProviders(registeredIn: access, on: dependencies)
         let refusals = RefusalReporter(
             follower: follower, keyCheck: keyCheck, keys: keys, access: access,
             audit: configuration.audit, provisioning: startup, identityProviders: providers)
@@ -178,34 +181,39 @@ package final class Gateway: Service {
             keys.update(state.accessKeys, users: state.users)
         }
         let readsDirectly: Bool = configuration.settings[.data.directReads]
-        chunks = RemoteChunkClient(pool: base.pool, clocks: base.clocks, logger: base.logger) {
+        chunks = RemoteChunkClient(
+            pool: dependencies.pool, clocks: dependencies.clocks, logger: dependencies.logger
+        ) {
             readsDirectly && follower.state.featureVersion >= FeatureVersion.integrity
         }
         let objects = ObjectService(
-            cluster: cluster, catalogue: catalogue, chunks: chunks, keys: ring, clocks: base.clocks,
+            cluster: cluster, catalogue: catalogue, chunks: chunks, keys: ring,
+            clocks: dependencies.clocks,
             memoryBytesMax: configuration.settings[.s3.gatewayMemory])
         self.objects = objects
         heartbeats = Heartbeats(
-            node: configuration.node, pool: base.pool, follower: follower, logger: base.logger,
+            node: configuration.node, pool: dependencies.pool, follower: follower,
+            logger: dependencies.logger,
             report: { [keyRing] in
                 let keyProblems = [keyCheck.problem, keyRing.vaultProblem, ring.problem]
                 var report = Heartbeats.Report(
-                    problems: base.problems() + keyProblems.compactMap { $0 })
+                    problems: dependencies.problems() + keyProblems.compactMap { $0 })
                 report.encryptionKeys = keyCheck.reportedValueIDs
                 refusals.describe(in: &report)
                 report.notes +=
-                    base.notes + Self.notes(onSlow: objects.slowNodes, in: follower.state)
+                    dependencies.notes + Self.notes(onSlow: objects.slowNodes, in: follower.state)
                 return report
             },
             heard: { _ in refusals.heartbeatWasAccepted() },
             answered: { [keyRing] in keyRing.recordHeartbeat($0, $1) })
-        limiter = AccountLimiter(configuration, base, follower: follower, objects: objects)
+        limiter = AccountLimiter(configuration, dependencies, follower: follower, objects: objects)
         let context = AdminContext(
-            pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
-            objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
+            pool: dependencies.pool, follower: follower, catalogue: catalogue, chunks: chunks,
+            objects: objects, access: access, ring: ring, clocks: dependencies.clocks,
+            logger: dependencies.logger,
             region: configuration.settings[.s3.region] ?? "us-east-1",
             secretsWarning: configuration.secretsWarning, startupFiles: configuration.startupFiles)
-        kms = configuration.vault.map { KMSService(vault: $0, clocks: base.clocks) }
+        kms = configuration.vault.map { KMSService(vault: $0, clocks: dependencies.clocks) }
         jobs = BackgroundJobs(
             context, version: configuration.node.version,
             backupSchedule: configuration.backupSchedule, keyCheck: keyCheck, keys: keys,
@@ -214,16 +222,16 @@ package final class Gateway: Service {
             follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup,
             targets: DeclaredTargets(configuration.targets), takeover: jobs.migration.gate)
         ImportService(objects).attach(imports: jobs.migration.directory, kms: kms?.importKeys)
-        traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
+        traffic = TrafficCounters(node: configuration.node, clocks: dependencies.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
         provisioner = Provisioner(
             context, keys: keys, rootAccessKey: configuration.rootKey?.id, kmsRules: kms?.rules,
             audit: configuration.audit)
         let admin = AdminRouter(
             context, keys: keys, jobs: jobs, traffic: traffic, keyRing: keyRing,
-            provisioner: provisioner, localProblems: base.problems)
+            provisioner: provisioner, localProblems: dependencies.problems)
         listeners = Listeners(
-            log: jobs.delivery.log, clocks: base.clocks, region: context.region,
+            log: jobs.delivery.log, clocks: dependencies.clocks, region: context.region,
             requestsInFlightMax: configuration.requestsInFlightMax,
             timeline: { follower.state.timeline })
         directories = configuration.bucketDrives.map { [provisioner, status] in
@@ -233,18 +241,20 @@ package final class Gateway: Service {
         var settings = GatewayContext.Configuration(configuration.settings)
         settings.requestsInFlightMax = configuration.requestsInFlightMax
         let authenticator = Authenticator(
-            keys: keys, region: settings.region, clocks: base.clocks,
+            keys: keys, region: settings.region, clocks: dependencies.clocks,
             allowsVersion2Headers: configuration.settings[.http.signatureV2])
         let shared = GatewayContext(
             configuration: settings, objects: objects,
             gate: AccessGate(
                 authenticator: authenticator, access: access, isFresh: { follower.isFresh }),
-            limiter: limiter, refusals: refusals, logger: base.logger, clocks: base.clocks,
+            limiter: limiter, refusals: refusals, logger: dependencies.logger,
+            clocks: dependencies.clocks,
             keyRefusal: { keyCheck.refusal })
         let features = S3Handler.Features(
             kms: kms, delivery: jobs.delivery, listeners: listeners, directories: directories)
         let recorder = RequestRecorder(
-            context: shared, metrics: RequestMetrics(factory: base.metrics), traffic: traffic,
+            context: shared, metrics: RequestMetrics(factory: dependencies.metrics),
+            traffic: traffic,
             auditLog: configuration.audit, accessLogLevel: configuration.accessLogLevel)
         let router = RequestRouter(
             s3: S3Handler(context: shared, features: features), admin: admin,
@@ -252,21 +262,23 @@ package final class Gateway: Service {
             identityProviders: providers, recorder: recorder, takeover: jobs.migration.gate,
             cluster: { follower.state.cluster })
         service = HTTPService(
-            endpoints: Self.endpoints(status, base), application: router,
-            options: configuration.http, logger: base.logger, clocks: base.clocks)
+            endpoints: Self.endpoints(status, dependencies), application: router,
+            options: configuration.http, logger: dependencies.logger, clocks: dependencies.clocks)
     }
 
-    private static func endpoints(_ status: GatewayStatus, _ base: Foundation) -> NodeEndpoints {
-        guard let checks = base.processChecks else {
+    private static func endpoints(_ status: GatewayStatus, _ dependencies: Dependencies)
+        -> NodeEndpoints
+    {
+        guard let checks = dependencies.processChecks else {
             return NodeEndpoints(
                 health: { status.health }, readiness: { status.readiness },
-                metrics: base.metricsText)
+                metrics: dependencies.metricsText)
         }
         return NodeEndpoints(
             health: { NodeEndpoints.Verdict(problem: await checks.health()) },
             readiness: { NodeEndpoints.Verdict(problem: await checks.ready()) },
             redundancy: { NodeEndpoints.Verdict(problem: await checks.redundant()) },
-            metrics: base.metricsText)
+            metrics: dependencies.metricsText)
     }
 
     private static func notes(onSlow nodes: Set<NodeID>, in state: ClusterState) -> [String] {
@@ -313,7 +325,9 @@ package final class Gateway: Service {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await self.service.run() }
             group.addTask { try await self.serve() }
-            group.addTask { try await self.configuration.vault?.run(logger: self.base.logger) }
+            group.addTask {
+                try await self.configuration.vault?.run(logger: self.dependencies.logger)
+            }
             group.addTask {
                 try? await gracefulShutdown()
                 // Report not ready, announce the shutdown to the cluster, and let the requests in
@@ -341,18 +355,19 @@ package final class Gateway: Service {
         let timeout = configuration.stopTimeout
         let unfinished = await service.shutdown(atMost: timeout - HTTPLimits.noticeTime)
         guard unfinished > 0 else { return }
-        base.logger.warning(
+        dependencies.logger.warning(
             "shutdown timed out with requests in flight: their clients must retry",
             metadata: ["connections": "\(unfinished)", "waited": "\(timeout)"])
     }
 
     private func serve() async throws {
-        if base.cluster() == nil {
+        if dependencies.cluster() == nil {
             let finder = ClusterFinder(
-                pool: base.pool, addresses: base.addresses, clocks: base.clocks,
-                logger: base.logger,
-                seeds: base.seeds, waits: follower.waits)
-            try base.clusterIsKnown(try await finder.findCluster())
+                pool: dependencies.pool, addresses: dependencies.addresses,
+                clocks: dependencies.clocks,
+                logger: dependencies.logger,
+                seeds: dependencies.seeds, waits: follower.waits)
+            try dependencies.onClusterKnown(try await finder.findCluster())
         }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await self.follower.run() }

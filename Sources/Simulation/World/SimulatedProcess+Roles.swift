@@ -38,12 +38,12 @@ extension SimulatedProcess {
         let (me, disk, watch, name) = (identity.node, logDisk, node.watch, node.name)
         let coordinator = try Coordinator(
             configuration,
-            on: Coordinator.Foundation(
+            on: Coordinator.Dependencies(
                 pool: pool, server: server,
                 enrolment: EnrolmentServer(certificates: base.certificates, logger: logger),
                 certificates: base.certificates, addresses: base.addresses, clocks: clocks,
                 logger: logger, seeds: { [network = node.network] in network.seeds },
-                clusterIsKnown: base.join,
+                onClusterKnown: base.join,
                 openConsensus: { proposal, observer in
                     let host = try await RaftHost.open(
                         try Self.raft(me, directory.path, proposal, disk, node),
@@ -87,13 +87,13 @@ extension SimulatedProcess {
             SimulatedFiles.faults(under: home)?.bytesLeft
         }
         let raft = configuration.raft
-        configuration.raft.inflightAppendsMax = ProcessDoors.limit(
+        configuration.raft.inflightAppendsMax = ProcessOverrides.limit(
             raft.inflightAppendsMax, tight: 1, name: "inflightAppendsMax")
-        configuration.raft.commitBatchBytesMax = ProcessDoors.limit(
+        configuration.raft.commitBatchBytesMax = ProcessOverrides.limit(
             raft.commitBatchBytesMax, tight: 512, name: "commitBatchBytesMax")
-        configuration.raft.appendBytesMax = ProcessDoors.limit(
+        configuration.raft.appendBytesMax = ProcessOverrides.limit(
             raft.appendBytesMax, tight: 512, name: "appendBytesMax")
-        configuration.raft.tailBytesMax = ProcessDoors.limit(
+        configuration.raft.tailBytesMax = ProcessOverrides.limit(
             raft.tailBytesMax, tight: configuration.raft.appendBytesMax, name: "tailBytesMax")
         configuration.checkpoints.keptEntries = settings.keptEntries
         configuration.checkpoints.bytes =

@@ -70,7 +70,7 @@ final class SimulatedProcess: @unchecked Sendable {
         var configuration = WirePool.Configuration(
             certificates: certificates, group: loop, logger: logger, cluster: cluster,
             addressOf: { addresses.address(of: $0) })
-        configuration.settings.connectionWindowBytes = ProcessDoors.limit(
+        configuration.settings.connectionWindowBytes = ProcessOverrides.limit(
             configuration.settings.connectionWindowBytes, tight: 4 << 20,
             name: "connectionWindowBytes")
         configuration.settings.isOverloaded = { network.refusesCall() }

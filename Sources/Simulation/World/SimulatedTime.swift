@@ -173,7 +173,7 @@ package final class SimulatedTime: @unchecked Sendable {
         afterDiskJob = nil
     }
 
-    /// Whether a limit (see `ProcessDoors.limit`) takes its tight value in this run. An eighth to
+    /// Whether a limit (see `ProcessOverrides.limit`) takes its tight value in this run. An eighth to
     /// three quarters of the limits do, on all nodes and for the whole run.
     func isTight(_ limit: StaticString) -> Bool {
         let hash = limit.withUTF8Buffer { self.hash($0) }
@@ -220,8 +220,8 @@ package final class SimulatedTime: @unchecked Sendable {
                 guard let simulation, let job else { return }
                 Unmanaged<SimulatedTime>.fromOpaque(simulation).takeUnretainedValue().add(job)
             }
-            ProcessDoors.replace(
-                with: ProcessDoors.Replacement(
+            ProcessOverrides.replace(
+                with: ProcessOverrides.Replacement(
                     random: { running?.random.next() ?? 0 },
                     disk: { name in
                         let lane = SimulatedLane(running, name)

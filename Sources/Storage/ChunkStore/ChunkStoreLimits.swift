@@ -34,9 +34,11 @@ package enum ChunkStoreLimits {
     /// the small uploads of every gateway.
     static let waitingImageBytesMin: Int = 16 << 20
     /// The most small chunks in one vectored write.
-    static var piecesPerWriteMax: Int { ProcessDoors.limit(64, tight: 1) }
+    static var piecesPerWriteMax: Int { ProcessOverrides.limit(64, tight: 1) }
     /// A large write goes to the disk in pieces of this size.
-    static var writeWindowBytes: Int { ProcessDoors.limit(usualWindowBytes, tight: 16 * alignment) }
+    static var writeWindowBytes: Int {
+        ProcessOverrides.limit(usualWindowBytes, tight: 16 * alignment)
+    }
     private static let usualWindowBytes: Int =
         ProcessMemory.current.hasSmallBuffers ? 256 << 10 : 1 << 20
     /// The most large writes in flight, each with two window buffers. Further writes are refused
@@ -51,16 +53,18 @@ package enum ChunkStoreLimits {
     package static let writeThreadCount = 2
     /// Recent changes are flushed to the index once they reach this count, `recentBytesFlush` of
     /// payload, or `recentAgeMilliseconds` of age.
-    static var recentCountFlush: Int { ProcessDoors.limit(2048, tight: 1) }
+    static var recentCountFlush: Int { ProcessOverrides.limit(2048, tight: 1) }
     static let recentBytesFlush = 512 << 20
     static let recentAgeMilliseconds: UInt64 = 2_000
     /// Writers wait for a flush once there are this many recent changes.
     static let recentCountMax = 65_536
     /// The size of each of the location cache's two generations.
-    static var cachedLocationsPerGeneration: Int { ProcessDoors.limit(usualLocations, tight: 1) }
+    static var cachedLocationsPerGeneration: Int {
+        ProcessOverrides.limit(usualLocations, tight: 1)
+    }
     private static let usualLocations: Int = ProcessMemory.cache(32_768, atLeast: 4_096)
     /// The most segment files that are kept open.
-    static var openFilesMax: Int { ProcessDoors.limit(512, tight: 1) }
+    static var openFilesMax: Int { ProcessOverrides.limit(512, tight: 1) }
     /// Free space reserved for the index and tombstones: a 50th of the capacity, within these
     /// bounds.
     static let reserveBytesMin = 8 << 20
@@ -79,21 +83,21 @@ package enum ChunkStoreLimits {
     package static let listCountMax = 10_000
     /// Punched holes are synced once they reach this count or `unsyncedHolesMilliseconds` of age.
     /// After a power loss, recovery punches the unsynced ones again.
-    static var unsyncedHolesMax: Int { ProcessDoors.limit(16_384, tight: 1) }
+    static var unsyncedHolesMax: Int { ProcessOverrides.limit(16_384, tight: 1) }
     static let unsyncedHolesMilliseconds: UInt64 = 60_000
     /// The most stale copies that may wait for a drop record. Beyond it writes fail with `full`,
     /// because only a full disk keeps records from being written.
     static let staleCopiesMax = 65_536
     /// The most extents that may wait for their holes. Beyond it the delete thread punches them
     /// itself.
-    static var buriedMax: Int { ProcessDoors.limit(16_384, tight: 2) }
+    static var buriedMax: Int { ProcessOverrides.limit(16_384, tight: 2) }
     /// Rows per transaction in recovery: enough for several per partition, whose rows share a page.
-    static var scannedRowsMax: Int { ProcessDoors.limit(recentCountMax, tight: 1) }
+    static var scannedRowsMax: Int { ProcessOverrides.limit(recentCountMax, tight: 1) }
     /// The number of chunks of damaged segments that one pass over the index collects.
-    static var suspectChunksMax: Int { ProcessDoors.limit(262_144, tight: 1) }
+    static var suspectChunksMax: Int { ProcessOverrides.limit(262_144, tight: 1) }
     /// The batch size for extents that recovery frees, and for expired tombstone rows that one
     /// transaction deletes.
-    static var recoveryBatchCount: Int { ProcessDoors.limit(4_096, tight: 1) }
+    static var recoveryBatchCount: Int { ProcessOverrides.limit(4_096, tight: 1) }
 
     /// Sampling of chunk sizes (``ChunkSizes``): the fewest chunks that a store needs for a sample,
     /// the most partitions to sample, and the most chunks to read in each.

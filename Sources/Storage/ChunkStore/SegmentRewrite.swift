@@ -8,7 +8,7 @@ import Core
 struct SegmentRewrite: Sendable {
     /// Limits of one step, which occupies the maintenance thread and so delays index flushes.
     static let stepMilliseconds: UInt64 = 250
-    static var stepExtentsMax: Int { ProcessDoors.limit(1_024, tight: 4) }
+    static var stepExtentsMax: Int { ProcessOverrides.limit(1_024, tight: 4) }
     static let examinedPerStepMax: Int = 64
     static let blocksPerRead: Int = 16
 

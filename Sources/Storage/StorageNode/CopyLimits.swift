@@ -8,7 +8,7 @@ import NIOCore
 enum CopyLimits {
     /// Concurrent transfers to this node, enough for small chunks to share syncs. Each buffers
     /// about 1 MiB.
-    static var copiesAtOnce: Int { ProcessDoors.limit(32, tight: 1) }
+    static var copiesAtOnce: Int { ProcessOverrides.limit(32, tight: 1) }
     /// Additional slots that are reserved for last copies.
     static var lastCopySlots: Int { slotsPerRequest }
     /// The most slots that one request uses, so that a large partition leaves some for others.

@@ -5,20 +5,20 @@ import Placement
 
 /// The limits and timeouts of a storage node. ``check()`` asserts the relations between them.
 ///
-/// `ProcessDoors.limit` returns its first argument in production. Simulations can select the
+/// `ProcessOverrides.limit` returns its first argument in production. Simulations can select the
 /// `tight` value, so that small workloads reach the limit.
 package enum StorageNodeLimits {
     /// Blocks that are read and sent at once: about 1 MiB.
-    static var blocksPerPiece: Int { ProcessDoors.limit(16, tight: 1) }
+    static var blocksPerPiece: Int { ProcessOverrides.limit(16, tight: 1) }
     /// The most blocks that the event loop reads from the page cache in one step.
     static var blocksOnLoopMax: Int { min(4, blocksPerPiece) }
     package static let chunksPerPull = 100
     /// Chunk ids per `chunk.list` page when a destination lists a partition.
     static var chunksPerList: Int {
-        ProcessDoors.limit(ChunkStoreLimits.listCountMax, tight: 2)
+        ProcessOverrides.limit(ChunkStoreLimits.listCountMax, tight: 2)
     }
     /// The size and age at which ``ReadBackChunks`` starts a new generation. It keeps two.
-    static var readBackCountMax: Int { ProcessDoors.limit(65_536, tight: 2) }
+    static var readBackCountMax: Int { ProcessOverrides.limit(65_536, tight: 2) }
     static let readBackMilliseconds: UInt64 = 300_000
     /// The most ids of failed chunks that a `partition.pull` response lists.
     static let failedNamesMax = 100
@@ -36,10 +36,10 @@ package enum StorageNodeLimits {
     static let corruptPause = Duration.seconds(5)
     static let strayPause = Duration.seconds(10)
     /// Strays that a replica node is asked to verify in one request: at most 128 MiB.
-    static var straysPerOffer: Int { ProcessDoors.limit(16, tight: 1) }
+    static var straysPerOffer: Int { ProcessOverrides.limit(16, tight: 1) }
     /// Chunks per sweep request, and the pause after each batch. 2,000 chunks a second put little
     /// load on the ranges' leaders.
-    package static var sweepBatch: Int { ProcessDoors.limit(1_000, tight: 2) }
+    package static var sweepBatch: Int { ProcessOverrides.limit(1_000, tight: 2) }
     static let sweepBatchPause = Duration.milliseconds(500)
     /// The sweep pauses for `sweepPartitionsPause` each time it has listed this many partitions.
     static let sweepPartitions = 16
@@ -49,7 +49,7 @@ package enum StorageNodeLimits {
     static let sweepPauseMax = Duration.seconds(6 * 3600)
     static let sweepDeadline = TimeAmount.seconds(15)
     /// Unreferenced chunks that a round keeps in memory until it has counted all: 4 MiB.
-    static var sweepRememberedMax: Int { ProcessDoors.limit(262_144, tight: 2) }
+    static var sweepRememberedMax: Int { ProcessOverrides.limit(262_144, tight: 2) }
     /// The sweep brake engages at this many unreferenced chunks, if they are also this share of the
     /// node's chunks. The longest interrupted PUT leaves 640; the second pair is for small nodes.
     static let brakeThresholds = [(chunks: 1_000, percent: 1), (chunks: 100, percent: 50)]

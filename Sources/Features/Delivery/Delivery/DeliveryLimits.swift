@@ -4,10 +4,10 @@ import Core
 enum DeliveryLimits {
     /// Records in memory. A target's busy consumers share the first number.
     static let targetRecords = 8_192
-    static var consumerRecordsMax: Int { ProcessDoors.limit(1_024, tight: 8) }
+    static var consumerRecordsMax: Int { ProcessOverrides.limit(1_024, tight: 8) }
     static let consumerRecordsMin = 4
-    static var keyRecordsMax: Int { ProcessDoors.limit(64, tight: 2) }
-    static var changePageRecords: Int { ProcessDoors.limit(256, tight: 3) }
+    static var keyRecordsMax: Int { ProcessOverrides.limit(64, tight: 2) }
+    static var changePageRecords: Int { ProcessOverrides.limit(256, tight: 3) }
     /// Catalogue calls in flight for one target in one range.
     static let rangeCallsMax = 8
     /// Versions from this size on get at most half of a handler's calls.

@@ -6,7 +6,7 @@ import SQLite
 /// The replication state of versions, and the scan that queues those without a change record.
 extension BucketChange {
     /// Versions that one scan command examines.
-    private static var scanRowsMax: Int { ProcessDoors.limit(500, tight: 3) }
+    private static var scanRowsMax: Int { ProcessOverrides.limit(500, tight: 3) }
     /// A scan waits at this backlog, because new changes queue behind its records.
     private static let scanBacklogMax: UInt64 = 1_000
     /// Older versions that a write queues ahead of the scan.

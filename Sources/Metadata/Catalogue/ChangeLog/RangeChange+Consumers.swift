@@ -6,7 +6,7 @@ import SQLite
 /// Adds and removes the consumers of buckets.
 extension RangeChange {
     /// Rows of a removed consumer that each later command deletes, so that none takes long.
-    private static var purgedRowsMax: Int { ProcessDoors.limit(256, tight: 2) }
+    private static var purgedRowsMax: Int { ProcessOverrides.limit(256, tight: 2) }
 
     func setConsumers(_ command: ProtoSetConsumers) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }

@@ -24,7 +24,7 @@ struct ReplicationTables {
     ]
 
     /// The deletions that one bucket keeps.
-    static var deletionsMax: Int { ProcessDoors.limit(100_000, tight: 50) }
+    static var deletionsMax: Int { ProcessOverrides.limit(100_000, tight: 50) }
 
     let connection: SQLiteConnection
     let bucket: UInt64

@@ -4,8 +4,8 @@ import Messages
 /// Limits of conversion, and the checks of its commands that need no state.
 enum ConversionLimits {
     /// Beyond this many tasks in a range, a key is covered by the task of its whole bucket.
-    static var tasksMax: Int { ProcessDoors.limit(10_000, tight: 2) }
-    static var chunksPerPageMax: Int { ProcessDoors.limit(16, tight: 2) }
+    static var tasksMax: Int { ProcessOverrides.limit(10_000, tight: 2) }
+    static var chunksPerPageMax: Int { ProcessOverrides.limit(16, tight: 2) }
     static let tasksPerAnswerMax = 16
 
     static func violation(by policy: ProtoConversionPolicy) -> String? {

@@ -8,7 +8,7 @@ enum ImportLimits {
     static let overridesPerQueryMax = 500
     /// Changes that are still recorded after a migration was interrupted.
     static let laterChangesMax: UInt32 = 1_000_000
-    static var rowsPerEndMax: Int { ProcessDoors.limit(5_000, tight: 2) }
+    static var rowsPerEndMax: Int { ProcessOverrides.limit(5_000, tight: 2) }
 
     static func migration(_ id: UInt64) -> String? { id == 0 ? "a migration's id is not 0" : nil }
 

@@ -50,7 +50,7 @@ struct KeyScan {
 
     /// Rows of one common prefix passed over before the index is searched for its end instead: a
     /// search costs about as much as this many steps.
-    static var stepsBeforeSeek: Int { ProcessDoors.limit(8, tight: 1) }
+    static var stepsBeforeSeek: Int { ProcessOverrides.limit(8, tight: 1) }
 
     private(set) var entryCount = 0
     private(set) var isTruncated = false

@@ -125,7 +125,7 @@ final class BackupSnapshots: Sendable {
     /// requests. On Linux the priority is that of the calling thread.
     private static func check(_ path: String) throws(CatalogueError) {
         #if os(Linux)
-            if ProcessDoors.replacement == nil {
+            if ProcessOverrides.replacement == nil {
                 // Without the permission, the check runs at the normal priority.
                 _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, checkNiceness)
             }

@@ -5,7 +5,7 @@ import NIOCore
 /// replica nodes. Times without a unit are milliseconds.
 enum CensusLimits {
     /// The most chunks that one `chunk.probe` request may list.
-    static var chunksPerPage: Int { ProcessDoors.limit(1_000, tight: 3) }
+    static var chunksPerPage: Int { ProcessOverrides.limit(1_000, tight: 3) }
     static let probeDeadline = TimeAmount.seconds(5)
     /// For a node without recent heartbeats. It is still probed, since it may just have returned.
     static let probeDeadlineWhenDown = TimeAmount.seconds(1)
@@ -26,7 +26,7 @@ enum CensusLimits {
 
     /// The interval between checkpoints of a long census or catalogue comparison, which bounds the
     /// work that a restart repeats.
-    static var checkpoint: UInt64 { ProcessDoors.limit(5_000, tight: 20) }
+    static var checkpoint: UInt64 { ProcessOverrides.limit(5_000, tight: 20) }
 
     static let tick = Duration.milliseconds(500)
     static let refreshPause = Duration.seconds(2)

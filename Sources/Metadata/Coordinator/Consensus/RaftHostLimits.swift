@@ -24,17 +24,17 @@ package enum RaftHostLimits {
     /// Object look-ups in one job of a reader thread. The first response waits for the last.
     static let lookupsPerBatchMax = 32
     /// How often one group's Raft core is asked for output within one turn of the loop.
-    static var readyRoundsMax: Int { ProcessDoors.limit(4, tight: 1) }
+    static var readyRoundsMax: Int { ProcessOverrides.limit(4, tight: 1) }
     /// Bytes of a snapshot read, sent and written at once.
-    static var snapshotPieceBytes: Int { ProcessDoors.limit(256 << 10, tight: 8 << 10) }
+    static var snapshotPieceBytes: Int { ProcessOverrides.limit(256 << 10, tight: 8 << 10) }
     /// A snapshot's receiver saves its position every `stepBytes`. If a transfer longer than one
     /// step is interrupted, both ends keep their files for `milliseconds` without progress.
     static var resumption: (stepBytes: Int, milliseconds: UInt64) {
-        ProcessDoors.limit(
+        ProcessOverrides.limit(
             (CatalogueLimits.snapshotUnsyncedBytesMax, 600_000), tight: (16 << 10, 10_000))
     }
     /// Larger snapshots have a queue and a thread of their own.
-    static var smallSnapshotBytesMax: Int { ProcessDoors.limit(64 << 20, tight: 256 << 10) }
+    static var smallSnapshotBytesMax: Int { ProcessOverrides.limit(64 << 20, tight: 256 << 10) }
     /// Concurrent snapshot transfers, and queued ones, in each size class (small and large).
     static let snapshotSendersMax = 2
     static let snapshotJobsMax = 64

@@ -135,7 +135,7 @@ final class ReplicaChecks: Sendable {
         try store.check(until: interruption) {
             progress.wrappingAdd(1, ordering: .relaxed)
             update(range) { $0.steps? += 1 }
-            guard ProcessDoors.replacement == nil else { return }
+            guard ProcessOverrides.replacement == nil else { return }
             if exchange(&applied, with: context.appliedTotal) != applied {
                 usleep(UInt32(min(now - resumed, 500)) * 1_000)
             }

@@ -19,7 +19,7 @@ extension Coordinator {
     /// - Returns: `nil` for a token that is unknown, revoked, or names another certificate
     ///   authority than the current one.
     package func expiry(of token: JoinToken) async throws -> WallTime? {
-        guard token.fingerprint == base.certificates.fingerprint else { return nil }
+        guard token.fingerprint == dependencies.certificates.fingerprint else { return nil }
         let query = try ProtoSystemQuery.with { $0.getJoinToken.id = Data(token.id) }
             .serializedData()
         guard let consensus = running.withLock({ $0 }),
@@ -38,11 +38,13 @@ extension Coordinator {
 
     package func createJoinToken(for role: NodeRole, expiry: WallTime) async throws -> JoinToken {
         guard let consensus = running.withLock({ $0 }),
-            let fingerprint = base.certificates.fingerprint
+            let fingerprint = dependencies.certificates.fingerprint
         else { throw JoinTokenError(description: "this coordinator is not part of a cluster") }
         var random = SystemRandomNumberGenerator()
         let token = JoinToken(role: role, fingerprint: fingerprint, using: &random)
-        let result = await SystemProposal.propose(consensus, base.clocks, base.logger) {
+        let result = await SystemProposal.propose(
+            consensus, dependencies.clocks, dependencies.logger
+        ) {
             $0.putJoinToken.token = .with {
                 $0.id = Data(token.id)
                 $0.secretHash = Data(JoinToken.hash(ofSecret: token.secret))

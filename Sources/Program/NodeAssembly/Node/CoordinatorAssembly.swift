@@ -24,25 +24,25 @@ enum CoordinatorAssembly {
         (settings.machine, settings.disk) = (configuration.machine, configuration.disk)
         settings.eventLoops = base.group
         let consensusMetrics = ConsensusMetrics(base)
-        var foundation = Coordinator.Foundation(
+        var dependencies = Coordinator.Dependencies(
             pool: base.pool, server: base.server, enrolment: base.enrolment,
             certificates: base.certificates, addresses: base.addresses, clocks: base.clocks,
             logger: base.logger, seeds: base.seeds,
-            clusterIsKnown: { try directory.join($0) },
+            onClusterKnown: { try directory.join($0) },
             openConsensus: { proposal, observer in
                 let host = try await openConsensus(base, proposal, observer)
                 consensusMetrics.observe(host)
                 return host
             })
         let publishers = TokenPublisher.all(of: base)
-        foundation.becameIdle = { dst_allocator_trim() }
+        dependencies.onIdle = { dst_allocator_trim() }
         let disks = base.shared?.disks
-        foundation.awaitsDisks = { disks?.hasStarted == false }
-        foundation.problems = {
+        dependencies.awaitsDisks = { disks?.hasStarted == false }
+        dependencies.problems = {
             base.problems() + publishers.compactMap(\.problem)
                 + (disks?.problems(reportedBy: nil) ?? [])
         }
-        let coordinator = try Coordinator(settings, on: foundation)
+        let coordinator = try Coordinator(settings, on: dependencies)
         base.shared?.add(coordinator, as: directory.identity.node)
         defer { base.shared?.removeCoordinator(directory.identity.node) }
         CoordinatorMetrics.register(coordinator, on: base)

@@ -34,21 +34,23 @@ enum GatewayAssembly {
         settings.backupSchedule = schedule
         let audit = try AuditAssembly.log(base)
         settings.audit = audit
-        var foundation = Gateway.Foundation(
+        var dependencies = Gateway.Dependencies(
             directory: directory.path,
             pool: base.pool, addresses: base.addresses, clocks: base.clocks,
             logger: base.logger, seeds: base.seeds,
             cluster: { directory.identity.cluster },
-            clusterIsKnown: { try directory.join($0) },
+            onClusterKnown: { try directory.join($0) },
             metrics: metrics, metricsText: { base.shared?.metricsText ?? metrics.text })
-        foundation.processChecks = (base.shared?.checks).map { ($0.health, $0.ready, $0.redundant) }
-        foundation.problems = {
+        dependencies.processChecks = (base.shared?.checks).map {
+            ($0.health, $0.ready, $0.redundant)
+        }
+        dependencies.problems = {
             base.problems() + (base.shared?.replicaProblems ?? [])
                 + [schedule?.targetProblem].compactMap { $0 }
         }
-        foundation.notes = configuration.notes
-        foundation.savesMark = configuration.disks.paths.isEmpty
-        let gateway = Gateway(settings, on: foundation)
+        dependencies.notes = configuration.notes
+        dependencies.savesMark = configuration.disks.paths.isEmpty
+        let gateway = Gateway(settings, on: dependencies)
         base.shared?.follow(gateway.follower)
         gateway.servePeers(on: base.server)
         guard let audit else { return try await serve(gateway, on: base) }

@@ -47,15 +47,15 @@ enum StorageAssembly {
         if sharesCatalogueDisk {
             settings.keptFreeBytes = CatalogueBudget(directory: directory.path).reservedBytes
         }
-        var foundation = StorageNode.Foundation(
+        var dependencies = StorageNode.Foundation(
             pool: base.pool, server: base.server, addresses: base.addresses,
             clocks: base.clocks, logger: base.logger, seeds: base.seeds,
             cluster: directory.identity.cluster,
             clusterIsKnown: { try directory.join($0) })
-        foundation.problems = problems
-        foundation.disk = disk
-        foundation.raiseDirectoryFormat = { try directory.raiseFormat() }
-        let node = StorageNode(settings, on: foundation)
+        dependencies.problems = problems
+        dependencies.disk = disk
+        dependencies.raiseDirectoryFormat = { try directory.raiseFormat() }
+        let node = StorageNode(settings, on: dependencies)
         registerMetrics(of: node, on: base)
         return node
     }

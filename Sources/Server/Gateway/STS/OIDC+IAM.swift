@@ -25,8 +25,8 @@ extension Issuer {
 }
 
 extension IdentityProviders {
-    convenience init(registeredIn access: AccessStore, on base: Gateway.Foundation) {
-        self.init(clocks: base.clocks, logger: base.logger) {
+    convenience init(registeredIn access: AccessStore, on dependencies: Gateway.Dependencies) {
+        self.init(clocks: dependencies.clocks, logger: dependencies.logger) {
             access.loadedDirectory?.registrations.map { Issuer($0) }
         }
     }

@@ -21,18 +21,18 @@ final class AccountLimiter: Sendable {
     private let applied = Mutex<(revision: UInt64, peers: [NodeID])>((0, []))
 
     init(
-        _ configuration: Gateway.Configuration, _ base: Gateway.Foundation,
+        _ configuration: Gateway.Configuration, _ dependencies: Gateway.Dependencies,
         follower: ClusterFollower, objects: ObjectService
     ) {
         self.objects = objects
         node = NodeID(bytes: configuration.node.id)
         requestsMax = configuration.requestsInFlightMax
-        clocks = base.clocks
-        reporter = ConsumptionReporter(base)
+        clocks = dependencies.clocks
+        reporter = ConsumptionReporter(dependencies)
         refusals = AccountLimit.allCases.reduce(into: [:]) { counters, limit in
             counters[limit] = Counter(
                 label: "dst_account_limit_refusals", dimensions: [("limit", limit.rawValue)],
-                factory: base.metrics)
+                factory: dependencies.metrics)
         }
         follower.observe { [weak self] in self?.update($0) }
     }

@@ -18,9 +18,10 @@ final class ConsumptionReporter: Sendable {
     private let due = Mutex<[AccountThrottle]>([])
     private let signal = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
-    init(_ base: Gateway.Foundation) {
-        (pool, clocks, logger) = (base.pool, base.clocks, base.logger)
-        failures = Counter(label: "dst_account_limit_report_failures", factory: base.metrics)
+    init(_ dependencies: Gateway.Dependencies) {
+        (pool, clocks, logger) = (dependencies.pool, dependencies.clocks, dependencies.logger)
+        failures = Counter(
+            label: "dst_account_limit_report_failures", factory: dependencies.metrics)
     }
 
     func setPeers(_ nodes: [NodeID]) { peers.withLock { $0 = nodes } }

@@ -22,7 +22,7 @@ package struct VersionStream: Sendable {
     /// A listing of one key also returns those that start with it, so its first page is short.
     private static func firstLimit(_ prefix: [UInt8]) -> Int { prefix.isEmpty ? pageLimit : 16 }
     private static var pageLimit: Int {
-        ProcessDoors.limit(ObjectStoreLimits.pageEntriesMax, tight: 3)
+        ProcessOverrides.limit(ObjectStoreLimits.pageEntriesMax, tight: 3)
     }
 
     package init(_ source: any ObjectSource, prefix: [UInt8] = [], after: [UInt8] = []) {

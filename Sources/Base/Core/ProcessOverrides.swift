@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// A replacement applies only on the thread that runs the simulation. So one thread and one seed
 /// determine the whole run, and the other threads of the process are unaffected.
-package enum ProcessDoors {
+package enum ProcessOverrides {
     package struct Replacement: Sendable {
         /// Random bits.
         package var random: @Sendable () -> UInt64
