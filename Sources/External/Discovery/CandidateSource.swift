@@ -10,18 +10,18 @@ struct CandidateSource: Sendable {
         case recovered
         case found(count: Int, isPartial: Bool)
         /// The source responded with no peers. The payload lists what it found but rejected.
-        case nobody([LeftOut])
+        case noPeers([LeftOut])
     }
 
     private(set) var schedule: DiscoverySchedule
     private(set) var report: DiscoveryReport.Source
     /// Whether the source has ever returned a peer. Until then, the list on disk is used as well.
-    private(set) var hasAnswered = false
+    private(set) var hasFoundPeers = false
     private var lastErrorKind: String?
-    private var findsNobody = false
+    private var wasEmpty = false
 
-    init(name: String, price: DiscoveryPrice) {
-        schedule = DiscoverySchedule(price: price)
+    init(name: String, price: DiscoveryCost) {
+        schedule = DiscoverySchedule(cost: price)
         report = DiscoveryReport.Source(name: name)
     }
 
@@ -41,18 +41,19 @@ struct CandidateSource: Sendable {
 
     /// Records the outcome of a round, and returns the changes to log.
     mutating func end(
-        _ outcome: DiscoveryOutcome, now: MonotonicTime, wall: WallTime, chance: Double
+        _ outcome: DiscoveryOutcome, now: MonotonicTime, wall: WallTime, randomFraction: Double
     ) -> [Event] {
-        report.askedAt = wall
+        report.lastRoundAt = wall
         report.roundCount += 1
         switch outcome.result {
         case .success(let found):
-            return succeeded(found, now, chance)
+            return succeeded(found, now, randomFraction)
         case .failure(let error):
             // A round that failed before any API call is still charged as one call.
-            let callCount = schedule.price == .calls ? max(1, outcome.callCount) : 0
+            let callCount = schedule.cost == .apiQuota ? max(1, outcome.callCount) : 0
             schedule.failed(
-                now, callCount: callCount, retryAfter: error.retryAfter, chance: chance)
+                now, callCount: callCount, retryAfter: error.retryAfter,
+                randomFraction: randomFraction)
             report.failureCount += 1
             report.callCount += callCount
             report.error = "\(error)"
@@ -63,20 +64,20 @@ struct CandidateSource: Sendable {
     }
 
     private mutating func succeeded(
-        _ found: Discovered, _ now: MonotonicTime, _ chance: Double
+        _ found: Discovered, _ now: MonotonicTime, _ randomFraction: Double
     ) -> [Event] {
         var events: [Event] = lastErrorKind == nil ? [] : [.recovered]
         lastErrorKind = nil
         let before = Set(report.peers)
         if !found.peers.isEmpty {
-            hasAnswered = true
+            hasFoundPeers = true
             // A peer that is missing from a partial list may be in the part that was not returned.
             let known = found.isPartial ? report.peers : []
             report.peers = Self.merged(found.peers, known)
         }
         let isChanged = Set(report.peers) != before
         schedule.succeeded(
-            now, callCount: found.callCount, isChanged: isChanged, chance: chance)
+            now, callCount: found.callCount, isChanged: isChanged, randomFraction: randomFraction)
         report.callCount += found.callCount
         report.error = nil
         report.failingSince = nil
@@ -85,8 +86,8 @@ struct CandidateSource: Sendable {
             events.append(.found(count: found.peers.count, isPartial: found.isPartial))
         }
         report.isPartial = found.isPartial
-        if found.peers.isEmpty, !findsNobody { events.append(.nobody(report.leftOut)) }
-        findsNobody = found.peers.isEmpty
+        if found.peers.isEmpty, !wasEmpty { events.append(.noPeers(report.leftOut)) }
+        wasEmpty = found.peers.isEmpty
         return events
     }
 

@@ -17,35 +17,35 @@ package final class Candidates: Sendable {
     private struct State {
         var sources: [CandidateSource]
         /// The list as it was last read from or written to disk.
-        var kept: [String]
+        var saved: [String]
     }
 
     private let plugins: [any DiscoveryPlugin]
     private let path: String?
     private let logger: Logger
     private let clocks: any Clocks
-    private let chance: @Sendable () -> Double
+    private let randomFraction: @Sendable () -> Double
     private let state: Mutex<State>
 
     /// - Parameters:
     ///   - plugins: At most ``DiscoveryLimits/sourcesMax``.
     ///   - path: The file, whose directory must exist. With `nil`, nothing is saved.
-    ///   - chance: Returns a random number in `0..<1`, for jitter.
+    ///   - randomFraction: Returns a random number in `0..<1`, for jitter.
     package init(
         plugins: [any DiscoveryPlugin], path: String?, logger: Logger,
         clocks: any Clocks = SystemClocks(),
-        chance: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
+        randomFraction: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
     ) {
         precondition(plugins.count <= DiscoveryLimits.sourcesMax)
         self.plugins = plugins
         self.path = path
         self.logger = logger
         self.clocks = clocks
-        self.chance = chance
+        self.randomFraction = randomFraction
         state = Mutex(
             State(
-                sources: plugins.map { CandidateSource(name: $0.name, price: $0.price) },
-                kept: path.map(Self.read) ?? []))
+                sources: plugins.map { CandidateSource(name: $0.name, price: $0.cost) },
+                saved: path.map(Self.read) ?? []))
     }
 
     /// Queries the sources that are due, concurrently, and returns the latest candidates of all
@@ -60,30 +60,31 @@ package final class Candidates: Sendable {
             }
         }
         await withDiscardingTaskGroup { group in
-            for index in due { group.addTask { await self.ask(index) } }
+            for index in due { group.addTask { await self.query(index) } }
         }
         let (found, isNew) = state.withLock { Self.update(&$0) }
-        if isNew { keep(found) }
+        if isNew { save(found) }
         return found
     }
 
     /// Refreshes the list and the report in the background, until cancelled.
     package func run() async {
         while !Task.isCancelled {
-            let pause = DiscoveryLimits.settledPause * (1 + DiscoveryLimits.jitter * chance())
+            let pause =
+                DiscoveryLimits.settledPause * (1 + DiscoveryLimits.jitter * randomFraction())
             // The sleep fails only on cancellation.
             guard (try? await Task.sleep(for: pause)) != nil else { return }
             _ = await find(isAwaited: false)
         }
     }
 
-    private func ask(_ index: Int) async {
-        let outcome = await CombinedDiscovery.ask(plugins[index])
+    private func query(_ index: Int) async {
+        let outcome = await CombinedDiscovery.query(plugins[index])
         let now = clocks.monotonic
         let wall = clocks.wall
-        let chance = chance()
+        let randomFraction = randomFraction()
         let events = state.withLock { state in
-            state.sources[index].end(outcome, now: now, wall: wall, chance: chance)
+            state.sources[index].end(outcome, now: now, wall: wall, randomFraction: randomFraction)
         }
         for event in events { log(event, outcome.name) }
     }
@@ -92,10 +93,10 @@ package final class Candidates: Sendable {
     /// in this process.
     private static func update(_ state: inout State) -> (found: [String], isNew: Bool) {
         var found = Set(state.sources.flatMap(\.candidates))
-        if !state.sources.allSatisfy(\.hasAnswered) { found.formUnion(state.kept) }
+        if !state.sources.allSatisfy(\.hasFoundPeers) { found.formUnion(state.saved) }
         let list = Array(found.sorted().prefix(countMax))
-        let isNew = list != state.kept
-        state.kept = list
+        let isNew = list != state.saved
+        state.saved = list
         return (list, isNew)
     }
 
@@ -106,7 +107,7 @@ package final class Candidates: Sendable {
                 "discovery failed; using the last known peers",
                 metadata: ["source": "\(source)", "error": "\(reason)"])
         case .recovered: logger.info("discovery recovered", metadata: ["source": "\(source)"])
-        case .nobody(let leftOut):
+        case .noPeers(let leftOut):
             let seen = leftOut.prefix(3).map { "\($0.what): \($0.reason)" }
             logger.warning(
                 "discovery found no peers",
@@ -127,7 +128,7 @@ package final class Candidates: Sendable {
         DiscoveryReport(sources: state.withLock { $0.sources.map(\.report) })
     }
 
-    private func keep(_ found: [String]) {
+    private func save(_ found: [String]) {
         guard let path else { return }
         do {
             try DurableFile.replace(path, with: Array(try JSONEncoder().encode(found)))

@@ -21,7 +21,7 @@ package struct CloudDiscovery: DiscoveryPlugin {
     }
 
     package var name: String { provider?.rawValue ?? "cloud" }
-    package var price: DiscoveryPrice { .calls }
+    package var cost: DiscoveryCost { .apiQuota }
     package var callCount: Int { clients.shell.callCount }
 
     /// The peers' source is the actual cloud, even if this plugin's name is `cloud`.

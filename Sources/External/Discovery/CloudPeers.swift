@@ -58,9 +58,9 @@ enum CloudPeers {
 
     /// - Returns: `nil` if `host` is not an IPv4 or IPv6 address.
     static func address(_ host: String, port: Int) -> HostPort? {
-        var room = in6_addr()
+        var buffer = in6_addr()
         let family = host.contains(":") ? AF_INET6 : AF_INET
-        guard inet_pton(family, host, &room) == 1 else { return nil }
+        guard inet_pton(family, host, &buffer) == 1 else { return nil }
         return HostPort(host: host, port: port)
     }
 }

@@ -6,7 +6,7 @@ import Core
 package protocol DiscoveryPlugin: Sendable {
     /// `static`, `dns`, `aws`, …: also the ``Peer/source`` of what it finds.
     var name: String { get }
-    var price: DiscoveryPrice { get }
+    var cost: DiscoveryCost { get }
     /// The number of API calls so far, including those of failed queries.
     var callCount: Int { get }
 
@@ -23,13 +23,13 @@ extension DiscoveryPlugin {
 }
 
 /// The cost of querying a source, which determines how often ``DiscoverySchedule`` allows it.
-package enum DiscoveryPrice: Sendable, Equatable {
+package enum DiscoveryCost: Sendable, Equatable {
     /// Free: queried on every request.
-    case nothing
+    case free
     /// Costs network traffic: queried at most once per ``DiscoveryLimits/freePause``.
     case packets
     /// Costs API calls from a quota that is shared with other clients.
-    case calls
+    case apiQuota
 }
 
 /// An address at which a node of the cluster may be.

@@ -5,7 +5,7 @@ package struct DiscoveryReport: Sendable, Equatable {
     package struct Source: Sendable, Equatable {
         package var name: String
         /// When the last round (query of the source) ended; `nil` before the first.
-        package var askedAt: WallTime?
+        package var lastRoundAt: WallTime?
         /// The error of the last round; `nil` if it succeeded.
         package var error: String?
         /// When the current series of failures began.
@@ -49,10 +49,10 @@ package struct DiscoveryOutcome: Sendable {
 /// Queries several sources concurrently, as `dstnode discover` does. A failure of one does not
 /// affect the others.
 package enum CombinedDiscovery {
-    package static func ask(_ plugins: [any DiscoveryPlugin]) async -> [DiscoveryOutcome] {
+    package static func query(_ plugins: [any DiscoveryPlugin]) async -> [DiscoveryOutcome] {
         await withTaskGroup(of: (Int, DiscoveryOutcome).self) { group in
             for (index, plugin) in plugins.enumerated() {
-                group.addTask { (index, await ask(plugin)) }
+                group.addTask { (index, await query(plugin)) }
             }
             var outcomes: [(Int, DiscoveryOutcome)] = []
             for await outcome in group { outcomes.append(outcome) }
@@ -60,7 +60,7 @@ package enum CombinedDiscovery {
         }
     }
 
-    static func ask(_ plugin: any DiscoveryPlugin) async -> DiscoveryOutcome {
+    static func query(_ plugin: any DiscoveryPlugin) async -> DiscoveryOutcome {
         let before = plugin.callCount
         do throws(DiscoveryError) {
             return DiscoveryOutcome(name: plugin.name, result: .success(try await plugin.find()))

@@ -9,7 +9,7 @@ import Core
 /// due ── began ──► in flight ── succeeded / failed ──► waits until `nextAt` ──► due
 /// ```
 package struct DiscoverySchedule: Sendable, Equatable {
-    package let price: DiscoveryPrice
+    package let cost: DiscoveryCost
     package private(set) var isInFlight = false
     package private(set) var nextAt = MonotonicTime(milliseconds: 0)
     /// The number of consecutive failed rounds.
@@ -20,7 +20,7 @@ package struct DiscoverySchedule: Sendable, Equatable {
     /// The times of the last ``DiscoveryLimits/callsPerMinuteMax`` API calls, oldest first.
     private var calls: [MonotonicTime] = []
 
-    package init(price: DiscoveryPrice) { self.price = price }
+    package init(cost: DiscoveryCost) { self.cost = cost }
 
     package func isDue(_ now: MonotonicTime) -> Bool { !isInFlight && now >= nextAt }
 
@@ -41,9 +41,9 @@ package struct DiscoverySchedule: Sendable, Equatable {
     /// - Parameters:
     ///   - callCount: The API calls that the round took; may be 0.
     ///   - isChanged: Whether the result differs from the previous one.
-    ///   - chance: A random number in `0..<1`, for jitter.
+    ///   - randomFraction: A random number in `0..<1`, for jitter.
     package mutating func succeeded(
-        _ now: MonotonicTime, callCount: Int, isChanged: Bool, chance: Double
+        _ now: MonotonicTime, callCount: Int, isChanged: Bool, randomFraction: Double
     ) {
         isInFlight = false
         failureCount = 0
@@ -51,14 +51,14 @@ package struct DiscoverySchedule: Sendable, Equatable {
         lastCallCount = max(1, callCount)
         charge(lastCallCount, now)
         let pause: Duration
-        switch price {
-        case .nothing: pause = .zero
+        switch cost {
+        case .free: pause = .zero
         case .packets: pause = DiscoveryLimits.freePause
-        case .calls:
+        case .apiQuota:
             let quiet = now.milliseconds - (changedAt ?? now).milliseconds
             let isSettled = quiet >= DiscoveryLimits.settlingTime.wholeMilliseconds
             let base = isSettled ? DiscoveryLimits.settledPause : DiscoveryLimits.joiningPause
-            pause = base * lastCallCount * (1 + DiscoveryLimits.jitter * chance)
+            pause = base * lastCallCount * (1 + DiscoveryLimits.jitter * randomFraction)
         }
         wait(pause, now)
     }
@@ -67,7 +67,7 @@ package struct DiscoverySchedule: Sendable, Equatable {
     ///   - callCount: The API calls that the round took; `nil` assumes as many as the last round.
     ///   - retryAfter: The delay that the source requested.
     package mutating func failed(
-        _ now: MonotonicTime, callCount: Int? = nil, retryAfter: Duration?, chance: Double
+        _ now: MonotonicTime, callCount: Int? = nil, retryAfter: Duration?, randomFraction: Double
     ) {
         isInFlight = false
         failureCount += 1
@@ -75,12 +75,12 @@ package struct DiscoverySchedule: Sendable, Equatable {
         lastCallCount = max(lastCallCount, callCount ?? 1)
         let retries = max(1, failureCount - DiscoveryLimits.quickTries)
         let pause = DiscoveryLimits.backoff.fullJitter(
-            afterRetries: retries, randomFraction: chance)
+            afterRetries: retries, randomFraction: randomFraction)
         wait(max(pause, retryAfter ?? .zero), now)
     }
 
     private mutating func charge(_ count: Int, _ now: MonotonicTime) {
-        guard price == .calls else { return }
+        guard cost == .apiQuota else { return }
         calls += Array(repeating: now, count: min(count, DiscoveryLimits.callsPerMinuteMax))
         calls.removeFirst(max(0, calls.count - DiscoveryLimits.callsPerMinuteMax))
     }
@@ -89,12 +89,12 @@ package struct DiscoverySchedule: Sendable, Equatable {
     /// minute.
     private mutating func wait(_ pause: Duration, _ now: MonotonicTime) {
         var at = now.milliseconds + pause.wholeMilliseconds
-        let room =
+        let priorCallsMax =
             DiscoveryLimits.callsPerMinuteMax
             - min(
                 lastCallCount, DiscoveryLimits.callsPerMinuteMax)
-        if price == .calls, calls.count > room {
-            let blocking = calls[calls.count - room - 1]
+        if cost == .apiQuota, calls.count > priorCallsMax {
+            let blocking = calls[calls.count - priorCallsMax - 1]
             at = max(at, blocking.milliseconds + 60_000)
         }
         nextAt = MonotonicTime(milliseconds: at)

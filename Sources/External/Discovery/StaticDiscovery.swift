@@ -8,7 +8,7 @@ package struct StaticDiscovery: DiscoveryPlugin {
     package init(seeds: [HostPort]) { self.seeds = seeds }
 
     package var name: String { "static" }
-    package var price: DiscoveryPrice { .nothing }
+    package var cost: DiscoveryCost { .free }
 
     package func find() async throws(DiscoveryError) -> Discovered {
         var found = Discovered()

@@ -34,7 +34,7 @@ private final class LineCounter: LogHandler {
     {
         Candidates(
             plugins: plugins, path: path, logger: logger ?? self.logger, clocks: clocks,
-            chance: { 0.5 })
+            randomFraction: { 0.5 })
     }
 
     private func seeds(_ texts: String...) -> [HostPort] { texts.compactMap { HostPort($0) } }
@@ -154,7 +154,7 @@ private final class LineCounter: LogHandler {
 
     @Test func `frequent callers cause no additional API calls`() async {
         defer { try? FileManager.default.removeItem(atPath: path) }
-        let plugin = ScriptedPlugin([.peers("a:1")], price: .calls)
+        let plugin = ScriptedPlugin([.peers("a:1")], cost: .apiQuota)
         let candidates = candidates(plugin)
         for _ in 0..<240 {
             _ = await candidates.find()

@@ -10,14 +10,14 @@ final class ScriptedPlugin: DiscoveryPlugin {
     typealias Answer = Result<Discovered, DiscoveryError>
 
     let name: String
-    let price: DiscoveryPrice
+    let cost: DiscoveryCost
     private let answers: Mutex<[Answer]>
     private let asked = Mutex(0)
 
-    init(_ answers: [Answer], name: String = "scripted", price: DiscoveryPrice = .nothing) {
+    init(_ answers: [Answer], name: String = "scripted", cost: DiscoveryCost = .free) {
         self.answers = Mutex(answers)
         self.name = name
-        self.price = price
+        self.cost = cost
     }
 
     var askedCount: Int { asked.withLock { $0 } }

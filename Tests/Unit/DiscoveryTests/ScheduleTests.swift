@@ -13,10 +13,10 @@ import Testing
 
     /// Simulates 250 ms polling; returns when rounds were started.
     private func run(
-        _ price: DiscoveryPrice, seconds: Int, calls: Int = 1, seed: UInt64 = 1,
+        _ price: DiscoveryCost, seconds: Int, calls: Int = 1, seed: UInt64 = 1,
         fails: (Int) -> Bool = { _ in false }, changes: Bool = false
     ) -> [Double] {
-        var schedule = DiscoverySchedule(price: price)
+        var schedule = DiscoverySchedule(cost: price)
         var random = SeededRandom(seed: seed)
         var starts: [Double] = []
         for tick in 0..<(seconds * 4) {
@@ -25,9 +25,10 @@ import Testing
             schedule.began(now)
             let chance = Double.random(in: 0..<1, using: &random)
             if fails(starts.count) {
-                schedule.failed(now, retryAfter: nil, chance: chance)
+                schedule.failed(now, retryAfter: nil, randomFraction: chance)
             } else {
-                schedule.succeeded(now, callCount: calls, isChanged: changes, chance: chance)
+                schedule.succeeded(
+                    now, callCount: calls, isChanged: changes, randomFraction: chance)
             }
             starts.append(Double(tick) / 4)
         }
@@ -42,61 +43,62 @@ import Testing
     @Test(arguments: 0..<50 as Range<UInt64>)
     func `no minute has more than ten calls`(seed: UInt64) {
         for calls in [1, 2, 3] {
-            let failing = run(.calls, seconds: 600, calls: calls, seed: seed, fails: { _ in true })
+            let failing = run(
+                .apiQuota, seconds: 600, calls: calls, seed: seed, fails: { _ in true })
             #expect(worst(failing) <= 10)
             let halved = run(
-                .calls, seconds: 600, calls: calls, seed: seed, fails: { $0 % 2 == 0 },
+                .apiQuota, seconds: 600, calls: calls, seed: seed, fails: { $0 % 2 == 0 },
                 changes: true)
             #expect(worst(halved, calls: calls) <= 10 + calls)
-            let joining = run(.calls, seconds: 300, calls: calls, seed: seed, changes: true)
+            let joining = run(.apiQuota, seconds: 300, calls: calls, seed: seed, changes: true)
             #expect(worst(joining, calls: calls) <= 10)
         }
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>)
     func `one call a minute when nothing changes`(seed: UInt64) {
-        let starts = run(.calls, seconds: 3600, seed: seed).filter { $0 > 380 }
+        let starts = run(.apiQuota, seconds: 3600, seed: seed).filter { $0 > 380 }
         #expect(worst(starts) == 1)
         #expect(starts.count > 40)
     }
 
     @Test func `a background refresh waits a minute for each call of the last round`() {
-        var schedule = DiscoverySchedule(price: .calls)
+        var schedule = DiscoverySchedule(cost: .apiQuota)
         #expect(schedule.isStale(time(0)))
         schedule.began(time(0))
-        schedule.succeeded(time(1), callCount: 2, isChanged: true, chance: 0)
+        schedule.succeeded(time(1), callCount: 2, isChanged: true, randomFraction: 0)
         #expect(!schedule.isStale(time(119)) && schedule.isStale(time(120)))
         #expect(!schedule.isDue(time(12)) && schedule.isDue(time(13)))
     }
 
     @Test func `the first rounds after startup are frequent`() {
-        #expect(run(.calls, seconds: 15).count >= 2)
+        #expect(run(.apiQuota, seconds: 15).count >= 2)
         #expect(run(.packets, seconds: 15).count >= 14)
-        #expect(run(.nothing, seconds: 15).count == 60)
+        #expect(run(.free, seconds: 15).count == 60)
     }
 
     @Test func `a source's retry-after delay is respected`() {
-        var schedule = DiscoverySchedule(price: .calls)
+        var schedule = DiscoverySchedule(cost: .apiQuota)
         schedule.began(time(0))
-        schedule.failed(time(0), retryAfter: .seconds(90), chance: 0)
+        schedule.failed(time(0), retryAfter: .seconds(90), randomFraction: 0)
         #expect(!schedule.isDue(time(89)) && schedule.isDue(time(90)))
     }
 
     @Test func `only one round runs at a time`() {
-        var schedule = DiscoverySchedule(price: .nothing)
+        var schedule = DiscoverySchedule(cost: .free)
         schedule.began(time(0))
         #expect(!schedule.isDue(time(100)))
-        schedule.succeeded(time(100), callCount: 0, isChanged: false, chance: 0)
+        schedule.succeeded(time(100), callCount: 0, isChanged: false, randomFraction: 0)
         #expect(schedule.isDue(time(100)))
     }
 
     @Test func `the calls of a failed round count against the limit`() {
-        var schedule = DiscoverySchedule(price: .calls)
+        var schedule = DiscoverySchedule(cost: .apiQuota)
         var at = 0.0
         // Two calls each: after five rounds the minute is used up.
         for _ in 0..<5 {
             schedule.began(time(at))
-            schedule.failed(time(at), callCount: 2, retryAfter: nil, chance: 0)
+            schedule.failed(time(at), callCount: 2, retryAfter: nil, randomFraction: 0)
             if !schedule.isDue(time(at + 1)) { break }
             at += 1
         }
@@ -105,12 +107,12 @@ import Testing
     }
 
     @Test func `pauses after errors grow to a minute`() {
-        var schedule = DiscoverySchedule(price: .packets)
+        var schedule = DiscoverySchedule(cost: .packets)
         var at = 0.0
         var pauses: [Double] = []
         for _ in 0..<10 {
             schedule.began(time(at))
-            schedule.failed(time(at), retryAfter: nil, chance: 0.999)
+            schedule.failed(time(at), retryAfter: nil, randomFraction: 0.999)
             let pause = Double(schedule.nextAt.milliseconds - time(at).milliseconds) / 1000
             pauses.append(pause.rounded())
             at += pause

@@ -8,11 +8,11 @@ package enum DNSAnswer: Equatable, Sendable {
     /// next.
     case alias(DNSName, ttl: Duration)
     /// The name has no record of the type (NODATA), or does not exist (NXDOMAIN).
-    case nothing(exists: Bool, ttl: Duration)
+    case negative(exists: Bool, ttl: Duration)
 
     package var ttl: Duration {
         switch self {
-        case .found(_, let ttl), .alias(_, let ttl), .nothing(_, let ttl): ttl
+        case .found(_, let ttl), .alias(_, let ttl), .negative(_, let ttl): ttl
         }
     }
 }
@@ -76,7 +76,7 @@ extension DNSAnswer {
             }
         }.first
         let seconds = start.map { Duration.seconds(Int64($0)) } ?? .zero
-        return .nothing(exists: reply.code == 0, ttl: bounded(min(ttl, seconds)))
+        return .negative(exists: reply.code == 0, ttl: bounded(min(ttl, seconds)))
     }
 
     private static func datum(

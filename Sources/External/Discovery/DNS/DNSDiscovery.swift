@@ -45,7 +45,7 @@ package struct DNSDiscovery: DiscoveryPlugin {
     }
 
     package var name: String { "dns" }
-    package var price: DiscoveryPrice { .packets }
+    package var cost: DiscoveryCost { .packets }
 
     /// The result of resolving one name.
     private struct Outcome: Sendable {
@@ -60,7 +60,7 @@ package struct DNSDiscovery: DiscoveryPlugin {
     /// - Throws: If every lookup fails.
     package func find() async throws(DiscoveryError) -> Discovered {
         let outcomes = await withTaskGroup(of: Outcome.self) { group in
-            for name in names { group.addTask { await look(name) } }
+            for name in names { group.addTask { await resolve(name) } }
             var outcomes: [Outcome] = []
             for await outcome in group { outcomes.append(outcome) }
             return outcomes.sorted { $0.name.description < $1.name.description }
@@ -75,7 +75,7 @@ package struct DNSDiscovery: DiscoveryPlugin {
                 found.isPartial = true
                 leaveOut(outcome, "\(error)", &found)
             } else if outcome.addresses.isEmpty {
-                leaveOut(outcome, Self.nothing, &found)
+                leaveOut(outcome, Self.noAddressReason, &found)
             }
             for address in outcome.addresses where seen.insert(address).inserted {
                 found.peers.append(Peer(address: address, source: name))
@@ -84,7 +84,7 @@ package struct DNSDiscovery: DiscoveryPlugin {
         return found
     }
 
-    private static let nothing =
+    private static let noAddressReason =
         "no such name, or it has no address; check DISCOVERY_DNS_NAMES and the name's zone"
 
     private func leaveOut(_ outcome: Outcome, _ reason: String, _ found: inout Discovered) {
@@ -92,7 +92,7 @@ package struct DNSDiscovery: DiscoveryPlugin {
             LeftOut(what: outcome.name.description, reason: reason, source: name))
     }
 
-    private func look(_ name: DNSDiscoveryName) async -> Outcome {
+    private func resolve(_ name: DNSDiscoveryName) async -> Outcome {
         var outcome = Outcome(name: name)
         do throws(DNSError) {
             switch name {

@@ -18,14 +18,14 @@ package enum DNSError: Error, Equatable, Sendable, CustomStringConvertible {
             "no DNS server responds for \(name) (\(reason)); check /etc/resolv.conf or "
                 + "DISCOVERY_DNS_SERVER"
         case .refused(let name, let code):
-            "the DNS server returned \(Self.word(code)) for \(name)"
+            "the DNS server returned \(Self.rcodeName(code)) for \(name)"
         case .aliasLoop(let name):
             "\(name) has too many aliases (CNAME), or they form a loop; check its zone"
         case .cancelled: "cancelled"
         }
     }
 
-    private static func word(_ code: UInt8) -> String {
+    private static func rcodeName(_ code: UInt8) -> String {
         switch code {
         case 1: "FORMERR"
         case 2: "SERVFAIL"

@@ -10,27 +10,27 @@ enum DNSMessage {
     /// gives the largest datagram that this client accepts.
     static func query(id: UInt16, _ question: DNSQuestion) -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.appendBig(id)
-        bytes.appendBig(UInt16(0x0100))
-        for count in [1, 0, 0, 1] as [UInt16] { bytes.appendBig(count) }
+        bytes.appendBigEndian(id)
+        bytes.appendBigEndian(UInt16(0x0100))
+        for count in [1, 0, 0, 1] as [UInt16] { bytes.appendBigEndian(count) }
         for label in question.name.labels {
             bytes.append(UInt8(label.count))
             bytes += label
         }
         bytes.append(0)
-        bytes.appendBig(question.type.rawValue)
-        bytes.appendBig(internet)
+        bytes.appendBigEndian(question.type.rawValue)
+        bytes.appendBigEndian(internetClass)
         // The OPT record: root name, type 41, datagram size in the class field, no flags or
         // options.
         bytes.append(0)
-        bytes.appendBig(UInt16(41))
-        bytes.appendBig(UInt16(DiscoveryLimits.dnsDatagramBytes))
+        bytes.appendBigEndian(UInt16(41))
+        bytes.appendBigEndian(UInt16(DiscoveryLimits.dnsDatagramBytes))
         bytes += [0, 0, 0, 0, 0, 0]
         return bytes
     }
 
     /// The class IN.
-    static let internet: UInt16 = 1
+    static let internetClass: UInt16 = 1
 
     /// Parses a reply. It never reads beyond `bytes`, whose length bounds the work.
     ///
@@ -43,8 +43,8 @@ enum DNSMessage {
             let authorityCount = reader.number(), let additionalCount = reader.number(),
             // A response (QR) to a standard query (opcode 0).
             flags & 0xF800 == 0x8000, questionCount == 1,
-            let name = reader.name(), let type = reader.number(), let family = reader.number(),
-            family == internet
+            let name = reader.name(), let type = reader.number(), let recordClass = reader.number(),
+            recordClass == internetClass
         else { return nil }
         var reply = DNSReply(
             id: id, name: name, type: type, isTruncated: flags & 0x0200 != 0,
@@ -113,7 +113,7 @@ struct DNSRecord: Equatable, Sendable {
 }
 
 extension [UInt8] {
-    fileprivate mutating func appendBig(_ number: UInt16) {
+    fileprivate mutating func appendBigEndian(_ number: UInt16) {
         append(UInt8(number >> 8))
         append(UInt8(number & 0xFF))
     }

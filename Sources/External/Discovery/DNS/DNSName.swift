@@ -26,7 +26,7 @@ package struct DNSName: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Returns the name with `suffix` appended; `nil` if that is too long.
-    func under(_ suffix: DNSName) -> DNSName? { DNSName(labels: labels + suffix.labels) }
+    func appending(_ suffix: DNSName) -> DNSName? { DNSName(labels: labels + suffix.labels) }
 
     /// Bytes that are not valid in a host name are escaped as `\DDD` (RFC 1035 section 5.1).
     package var description: String {

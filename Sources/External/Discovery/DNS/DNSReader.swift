@@ -64,12 +64,12 @@ struct DNSReader {
     }
 
     mutating func record() -> DNSRecord? {
-        guard let name = name(), let type = number(), let family = number(),
+        guard let name = name(), let type = number(), let recordClass = number(),
             let ttl = number32(), let length = number(), bytes.count - position >= Int(length)
         else { return nil }
         let end = position + Int(length)
         let content =
-            family == DNSMessage.internet ? content(type: type, end: end) : .other
+            recordClass == DNSMessage.internetClass ? content(type: type, end: end) : .other
         guard let content else { return nil }
         position = end
         // A TTL with the highest bit set counts as 0 (RFC 2181 section 8).

@@ -11,21 +11,21 @@ package final class DNSResolver: Sendable {
     private let fixed: ResolverSettings?
     private let transport: any DNSTransport
     private let clocks: any Clocks
-    private let chance: @Sendable () -> UInt16
+    private let makeQueryID: @Sendable () -> UInt16
     private let cache = Mutex(DNSCache())
 
     /// - Parameters:
     ///   - settings: With `nil`, /etc/resolv.conf is read for every lookup.
-    ///   - chance: Returns a random query id. The id and the source port are all that a spoofer has
+    ///   - makeQueryID: Returns a random query id. The id and the source port are all that a spoofer has
     ///     to guess.
     package init(
         settings: ResolverSettings?, transport: any DNSTransport, clocks: any Clocks,
-        chance: @escaping @Sendable () -> UInt16 = { UInt16.random(in: 0...UInt16.max) }
+        makeQueryID: @escaping @Sendable () -> UInt16 = { UInt16.random(in: 0...UInt16.max) }
     ) {
         fixed = settings
         self.transport = transport
         self.clocks = clocks
-        self.chance = chance
+        self.makeQueryID = makeQueryID
     }
 
     /// The settings and deadline that all queries of one lookup share.
@@ -61,7 +61,7 @@ package final class DNSResolver: Sendable {
         for _ in 0...DiscoveryLimits.dnsAliasesMax {
             switch try await answer(next, search) {
             case .found(let data, _): return data
-            case .nothing: return []
+            case .negative: return []
             case .alias(let name, _): next = DNSQuestion(name: name, type: question.type)
             }
         }
@@ -73,13 +73,13 @@ package final class DNSResolver: Sendable {
     ) async throws(DNSError) -> DNSAnswer {
         let now = clocks.monotonic
         if let known = cache.withLock({ $0.answer(question, now) }) { return known }
-        let answer = try await ask(question, search)
-        cache.withLock { $0.keep(answer, to: question, clocks.monotonic) }
+        let answer = try await query(question, search)
+        cache.withLock { $0.insert(answer, to: question, clocks.monotonic) }
         return answer
     }
 
     /// Tries the servers in order, going through the list up to ``DiscoveryLimits/dnsTries`` times.
-    private func ask(
+    private func query(
         _ question: DNSQuestion, _ search: Search
     ) async throws(DNSError) -> DNSAnswer {
         var last = DNSError.silent("\(question.name)", reason: "timed out")
@@ -87,7 +87,7 @@ package final class DNSResolver: Sendable {
             for server in search.settings.servers {
                 if Task.isCancelled { throw .cancelled }
                 do throws(DNSError) {
-                    return try await ask(question, server, search)
+                    return try await query(question, server, search)
                 } catch {
                     if case .aliasLoop = error { throw error }
                     last = error
@@ -97,7 +97,7 @@ package final class DNSResolver: Sendable {
         throw last
     }
 
-    private func ask(
+    private func query(
         _ question: DNSQuestion, _ server: HostPort, _ search: Search
     ) async throws(DNSError) -> DNSAnswer {
         let reply: DNSReply
@@ -113,7 +113,7 @@ package final class DNSResolver: Sendable {
     private func exchange(
         _ question: DNSQuestion, _ server: HostPort, _ search: Search
     ) async throws(DNSTransportError) -> DNSReply {
-        let id = chance()
+        let id = makeQueryID()
         let query = DNSMessage.query(id: id, question)
         for isStream in [false, true] {
             let now = clocks.monotonic
@@ -147,7 +147,7 @@ struct DNSCache: Sendable {
         return entry.answer
     }
 
-    mutating func keep(_ answer: DNSAnswer, to question: DNSQuestion, _ now: MonotonicTime) {
+    mutating func insert(_ answer: DNSAnswer, to question: DNSQuestion, _ now: MonotonicTime) {
         if entries.count >= DiscoveryLimits.dnsCacheMax {
             entries = entries.filter { now < $0.value.until }
             if entries.count >= DiscoveryLimits.dnsCacheMax { entries.removeAll() }

@@ -54,7 +54,7 @@ package struct ResolverSettings: Equatable, Sendable {
     package func candidates(of text: String) -> [DNSName] {
         guard let name = DNSName(text) else { return [] }
         if text.hasSuffix(".") { return [name] }
-        let long = searches.compactMap { name.under($0) }
+        let long = searches.compactMap { name.appending($0) }
         return name.labels.count - 1 >= dots ? [name] + long : long + [name]
     }
 

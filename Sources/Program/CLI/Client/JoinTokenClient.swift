@@ -40,7 +40,7 @@ enum JoinTokenClient: Sendable {
                 plan,
                 clouds: try DiscoveryAssembly.clouds(plan.discovery, environment: environment),
                 group: group, clocks: clocks)
-            let found = DiscoverCommand.peers(await CombinedDiscovery.ask(plugins))
+            let found = DiscoverCommand.peers(await CombinedDiscovery.query(plugins))
             let seeds = [LocalNode.address()] + found.filter(\.isCandidate).map(\.address)
             try await requireReachable(seeds)
             return try DirectTokens(

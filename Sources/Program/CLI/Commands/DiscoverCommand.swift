@@ -48,7 +48,7 @@ struct DiscoverCommand: AsyncParsableCommand {
             Terminal.printError(
                 "a discovery source is slow or unreachable; waiting for its timeout")
         }
-        let outcomes = await CombinedDiscovery.ask(plugins)
+        let outcomes = await CombinedDiscovery.query(plugins)
         notice.cancel()
         let peers = Self.peers(outcomes)
         switch output {

@@ -52,7 +52,7 @@ package enum DiscoveryAssembly {
                 MetricRegistry.Sample("discovery.failing", labels, source.error == nil ? 0 : 1),
                 MetricRegistry.Sample(
                     "discovery.asked.seconds", labels,
-                    (source.askedAt?.milliseconds ?? 0) / 1000),
+                    (source.lastRoundAt?.milliseconds ?? 0) / 1000),
                 count("rounds", source.roundCount), count("failures", source.failureCount),
                 count("calls", source.callCount),
             ]
