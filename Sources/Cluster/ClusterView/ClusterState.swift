@@ -41,7 +41,7 @@ package struct ClusterState: PartitionMap, Sendable {
         /// Of a coordinator: it is far behind the committed log.
         package let isBehind: Bool
         /// Of a coordinator: its disk has too little free space for more objects.
-        package let isShortOfRoom: Bool
+        package let isBelowReserve: Bool
         /// Of a coordinator: its disk is close to that, so gateways store nothing inline.
         package let isLowOnSpace: Bool
         /// Whether these values come from a heartbeat, to this leader or an earlier one.
@@ -310,7 +310,8 @@ extension ClusterState.Liveness {
         self.init(
             state: entry.state, usedBytes: entry.usedBytes, freeBytes: entry.freeBytes,
             refusesWrites: entry.refusesWrites, isBehind: entry.isBehind,
-            isShortOfRoom: entry.isShortOfRoom, isLowOnSpace: entry.isLowOnSpace, isReported: true,
+            isBelowReserve: entry.isBelowReserve, isLowOnSpace: entry.isLowOnSpace,
+            isReported: true,
             sizeMix: SizeMix(
                 replicatedPercent: entry.replicatedPercent, paddingPercent: entry.paddingPercent))
     }
@@ -320,7 +321,7 @@ extension ClusterState.Liveness {
             state: entry.state == .up ? before?.state ?? .up : entry.state,
             usedBytes: before?.usedBytes ?? 0, freeBytes: before?.freeBytes ?? 0,
             refusesWrites: before?.refusesWrites ?? true, isBehind: before?.isBehind ?? true,
-            isShortOfRoom: before?.isShortOfRoom ?? false,
+            isBelowReserve: before?.isBelowReserve ?? false,
             isLowOnSpace: before?.isLowOnSpace ?? false, isReported: before?.isReported ?? false,
             sizeMix: before?.sizeMix ?? SizeMix())
     }

@@ -19,7 +19,7 @@ package final class Heartbeats: Sendable {
         /// Of a coordinator: it is far behind the committed log.
         package var isBehind = false
         /// Of a coordinator: its disk has too little free space for more objects.
-        package var isShortOfRoom = false
+        package var isBelowReserve = false
         /// The node requested a drain because its machine was about to be terminated, but it is
         /// still running.
         package var isBack = false
@@ -155,7 +155,7 @@ package final class Heartbeats: Sendable {
             $0.refusesWrites = report.refusesWrites || isLeaving
             $0.isLeaving = isLeaving
             $0.isBehind = report.isBehind
-            $0.isShortOfRoom = report.isShortOfRoom
+            $0.isBelowReserve = report.isBelowReserve
             $0.isBack = report.isBack
             $0.wantsCensus = report.wantsCensus
             $0.notes = report.notes

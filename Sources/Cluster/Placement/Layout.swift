@@ -8,23 +8,23 @@ package struct LayoutNode: Hashable, Sendable {
     package let machine: String
     package let capacityBytes: UInt64
     /// The bytes that chunks may occupy on its disk (``DiskUse/roomBytes``).
-    package let roomBytes: UInt64
+    package let usableBytes: UInt64
     /// The bytes that chunks occupy now; `nil` if unknown.
     package let usedBytes: UInt64?
     /// A full node keeps its replicas but gets no new ones.
     package let isFull: Bool
 
-    /// - Parameter roomBytes: `nil` if unknown, in which case `capacityBytes` is used.
+    /// - Parameter usableBytes: `nil` if unknown, in which case `capacityBytes` is used.
     package init(
         id: NodeID, zone: String, machine: String = "", capacityBytes: UInt64,
-        roomBytes: UInt64? = nil,
+        usableBytes: UInt64? = nil,
         usedBytes: UInt64? = nil, isFull: Bool = false
     ) {
         self.id = id
         self.zone = zone
         self.machine = machine
         self.capacityBytes = capacityBytes
-        self.roomBytes = roomBytes ?? capacityBytes
+        self.usableBytes = usableBytes ?? capacityBytes
         self.usedBytes = usedBytes
         self.isFull = isFull
     }

@@ -14,7 +14,7 @@ package struct DiskUse: Hashable, Sendable {
 
     /// The usable space: how much chunks may occupy before the node refuses them. It is less than
     /// the configured capacity if the disk is smaller than that, or also holds other data.
-    package var roomBytes: UInt64 {
+    package var usableBytes: UInt64 {
         usedBytes + freeBytes - min(freeBytes, UInt64(PlacementLimits.refusalBytes))
     }
 
@@ -84,12 +84,12 @@ struct ReplicaLimits {
             isShedding = nodes.map { _ in false }
             return
         }
-        let fair = shares.fair(by: nodes.map { Quota.weight(ofBytes: $0.roomBytes) })
+        let fair = shares.fair(by: nodes.map { Quota.weight(ofBytes: $0.usableBytes) })
         var most: [Int] = []
         var isShedding: [Bool] = []
         for (index, node) in nodes.enumerated() {
             func replicas(filling percent: Int) -> Int {
-                let count = node.roomBytes / 100 * UInt64(percent) / partitionBytes
+                let count = node.usableBytes / 100 * UInt64(percent) / partitionBytes
                 return max(fair[index], Int(min(count, UInt64(partitions))))
             }
             let slack = 1 + fair[index] * PlacementLimits.fairSlackPercent / 100
@@ -115,6 +115,6 @@ struct ReplicaLimits {
 extension LayoutNode {
     /// Whether chunks occupy more than `percent` of the usable space; `true` if usage is unknown.
     fileprivate func isFilled(toPercent percent: Int) -> Bool {
-        usedBytes.map { $0 > roomBytes / 100 * UInt64(percent) } ?? true
+        usedBytes.map { $0 > usableBytes / 100 * UInt64(percent) } ?? true
     }
 }

@@ -304,8 +304,8 @@ package final class Coordinator: Service {
         dependencies.enrolment.serve { await issuer.answer($0) }
         follower.observe { [server = dependencies.server] in server.setExpelled($0.expelled) }
         follower.observe { state in
-            consensus.setCramped(
-                state.liveness.filter(\.value.isShortOfRoom).mapValues(\.freeBytes))
+            consensus.setLowSpaceNodes(
+                state.liveness.filter(\.value.isBelowReserve).mapValues(\.freeBytes))
         }
         let jobs = CoordinatorJobs(
             configuration: configuration, dependencies: dependencies, consensus: consensus,
@@ -358,11 +358,11 @@ package final class Coordinator: Service {
             report.notes.append("its disk is slow, so other coordinators lead: check the disk")
         }
         if let note = services.slowDiskNote { report.notes.append(note) }
-        guard let room = consensus?.room else { return report }
-        services.disk.record(freeBytes: room.freeBytes)
-        report.freeBytes = UInt64(room.freeBytes)
-        report.isShortOfRoom = room.isShort
-        if room.isShort { report.problems.append(room.problem) }
+        guard let diskSpace = consensus?.diskSpace else { return report }
+        services.disk.record(freeBytes: diskSpace.freeBytes)
+        report.freeBytes = UInt64(diskSpace.freeBytes)
+        report.isBelowReserve = diskSpace.isBelowReserve
+        if diskSpace.isBelowReserve { report.problems.append(diskSpace.problem) }
         return report
     }
 
@@ -412,11 +412,11 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     /// This node's replica of a range, for snapshots; `nil` if it has none.
     func store(of range: RangeID) -> (any CatalogueStore)?
     /// The free space on this node's disk, or `nil` if it is unknown.
-    var room: HostRoom.Left? { get }
+    var diskSpace: HostDiskSpace.Reading? { get }
     /// The size in bytes of the largest replica, and of all temporary snapshot files.
     func fileSizes() async throws -> (largestRange: Int, snapshots: Int)
     /// Records which coordinators have too little space for more objects, with their free bytes.
-    func setCramped(_ freeBytes: [NodeID: UInt64])
+    func setLowSpaceNodes(_ freeBytes: [NodeID: UInt64])
     /// The leader and the voters of each group, read without going through the event loop.
     var memberships: [(leader: NodeID?, voters: [NodeID])] { get }
 

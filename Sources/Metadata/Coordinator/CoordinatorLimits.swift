@@ -40,7 +40,7 @@ package enum CoordinatorLimits {
     static let pullDeadline = TimeAmount.hours(7 * 24)
     /// How long a node that reported a full or failed disk gets no partitions before it is tried
     /// again.
-    package static let fullMilliseconds: UInt64 = 60_000
+    package static let fullNodeBackoffMilliseconds: UInt64 = 60_000
     /// A move whose pulls have failed for this long is cancelled if other moves are waiting.
     package static let failingMilliseconds: UInt64 = 60_000
     /// How long the partition of such a move then goes behind all others. An unreachable node gets
@@ -50,7 +50,7 @@ package enum CoordinatorLimits {
     /// ``failingMilliseconds``.
     package static let progressMilliseconds: UInt64 = 300_000
     /// How often the planner samples the disk usage of the storage nodes.
-    package static let diskLookMilliseconds: UInt64 = 10_000
+    package static let diskSampleMilliseconds: UInt64 = 10_000
     /// The garbage and repair rows that one round processes in one range.
     package static var garbageRowsPerPage: Int { ProcessOverrides.limit(500, tight: 2) }
     package static let garbagePagesPerRound = 4

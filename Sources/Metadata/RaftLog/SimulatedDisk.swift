@@ -39,7 +39,7 @@ package final class SimulatedDisk: LogDisk {
     }
 
     /// Raises the free space to at least `bytes`, as an operator would by clearing the disk.
-    package func makeRoom(_ bytes: Int) {
+    package func ensureFreeBytes(_ bytes: Int) {
         state.withLock { $0.capacity = max($0.capacity, $0.usedBytes + bytes) }
     }
 

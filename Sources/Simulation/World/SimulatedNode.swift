@@ -132,7 +132,7 @@ final class SimulatedNode: @unchecked Sendable {
     func ended(_ ended: SimulatedProcess) {
         time.after(SimulatedTime.milliseconds(Self.restartMilliseconds)) { [self] in
             guard process === ended else { return }
-            if logCapacity < .max { logDisk.makeRoom(2 * logSegmentBytes) }
+            if logCapacity < .max { logDisk.ensureFreeBytes(2 * logSegmentBytes) }
             do {
                 try crash(losesPower: false)
                 try start()

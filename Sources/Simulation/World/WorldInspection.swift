@@ -243,7 +243,7 @@ struct WorldInspection {
                 case .none, .damaged: break
                 }
             }
-            let promised = store.usage.promisedBytes
+            let promised = store.usage.reservedBytes
             if promised > 0 { unfinished.append("\(name) keeps \(promised) bytes for writers") }
             if !isRotten { inspectUnwanted(in: store, name, wanted, isDeep: isDeep) }
         }

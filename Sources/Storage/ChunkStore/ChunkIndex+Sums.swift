@@ -38,7 +38,7 @@ struct ChunkSums: Hashable, Sendable {
         partitions[chunk.partition, default: 0] -= 1
     }
 
-    mutating func raise(_ segment: UInt32, to end: Int) {
+    mutating func extendEnd(_ segment: UInt32, to end: Int) {
         segments[segment, default: SegmentUsage()].end = max(segments[segment]?.end ?? 0, end)
     }
 

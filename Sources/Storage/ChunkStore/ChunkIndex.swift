@@ -199,7 +199,7 @@ final class ChunkIndex: Sendable {
         try pool.write { db in
             let isTrusted = try batch.hasAllEnds || Self.isTrusted(in: db)
             var change = ChunkSums()
-            for (segment, end) in batch.ends { change.raise(segment, to: end) }
+            for (segment, end) in batch.ends { change.extendEnd(segment, to: end) }
             for (chunk, entry) in batch.entries {
                 if let former = try Self.entry(of: chunk, in: db)?.location {
                     change.remove(chunk, from: former.extent)

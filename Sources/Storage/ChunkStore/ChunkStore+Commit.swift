@@ -82,7 +82,7 @@ extension ChunkStore {
                 replacing: pending.replaces)
             if isKnown { return nil }
             if let fragment { try ensureVersion(for: fragment) }
-            let extent = try take(pending.extentBytes, kind: kind)
+            let extent = try allocateExtent(pending.extentBytes, kind: kind)
             return Placed(pending: pending, extent: extent, former: entry?.location)
         }
     }
@@ -92,7 +92,7 @@ extension ChunkStore {
         state.withLock { state in
             Self.unregisterWrite(pending.chunk, in: &state)
             if case .image = pending.source {
-                state.segments.breakPromise(pending.extentBytes)
+                state.segments.cancelReservation(pending.extentBytes)
             }
         }
         if case .streamed(let extent) = pending.source {
@@ -188,7 +188,7 @@ extension ChunkStore {
                     outcome = .success(.written)
                 }
                 let isAlive = outcome == .success(.written)
-                state.segments.end(write.extent, holding: isAlive ? pending.chunk : nil)
+                state.segments.endWrite(write.extent, holding: isAlive ? pending.chunk : nil)
                 if isAlive {
                     let recent = state.recent[pending.chunk]
                     let former = recent == nil && !writing.isDropped ? write.former : nil

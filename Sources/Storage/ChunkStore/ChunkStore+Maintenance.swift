@@ -11,7 +11,7 @@ extension ChunkStore {
             store.checkFilesRoutinely()
             store.checkOtherFiles()
             if let free = try? store.disk.freeBytes() {
-                store.noteFreeSpace(free)
+                store.recordFreeSpace(free)
                 store.resumeIndexWrites(freeBytes: free)
             }
             let isDue = store.state.withLock { state in
@@ -86,7 +86,7 @@ extension ChunkStore {
     /// and tells recovery that every extent in the segment was completely synced.
     func sealRetired() {
         let ready = state.withLock { state in
-            state.segments.retired.filter { state.segments[$0]?.reserved.isEmpty ?? false }
+            state.segments.retired.filter { state.segments[$0]?.inFlightOffsets.isEmpty ?? false }
         }
         for number in ready where failure == nil {
             // Under the lock, because a delete of the last chunk would otherwise remove the file.

@@ -103,7 +103,7 @@ extension ChunkStore {
             guard committers[kind]!.offer(pending) else {
                 state.withLock { state in
                     Self.unregisterWrite(chunk, in: &state)
-                    state.segments.breakPromise(extentBytes)
+                    state.segments.cancelReservation(extentBytes)
                     state.waitingImageBytes -= extentBytes
                 }
                 throw .overloaded
@@ -160,7 +160,7 @@ extension ChunkStore {
             if !hasExtent {
                 state.withLock { state in
                     Self.unregisterWrite(chunk, in: &state)
-                    state.segments.breakPromise(extentBytes)
+                    state.segments.cancelReservation(extentBytes)
                 }
             }
         }
@@ -174,9 +174,9 @@ extension ChunkStore {
         let kind = SegmentKind(of: chunk, payloadBytes: bytes)
         let extent =
             kind == .large
-            ? try take(extentBytes, kind: kind, isRewrite: isRewrite)
+            ? try allocateExtent(extentBytes, kind: kind, isRewrite: isRewrite)
             : try prefilled.withLock { _ throws(ChunkStoreError) in
-                try take(extentBytes, kind: kind, isRewrite: isRewrite)
+                try allocateExtent(extentBytes, kind: kind, isRewrite: isRewrite)
             }
         guard let segment = state.withLock({ $0.segments[extent.segment]?.identity }) else {
             preconditionFailure("a segment with a reserved extent stays")
@@ -241,7 +241,7 @@ extension ChunkStore {
             guard waiting <= limit else { throw .overloaded }
             guard state.stale.count < ChunkStoreLimits.staleCopiesMax,
                 isRewrite || !state.isUsingReserve,
-                state.segments.promise(extentBytes, capacity: space.capacityBytes ?? .max)
+                state.segments.reserve(extentBytes, capacity: space.capacityBytes ?? .max)
             else { throw .full }
             state.waitingImageBytes = waiting
             state.writing[chunk, default: InFlightWrites(slot: slot)].count += 1
@@ -279,15 +279,18 @@ extension ChunkStore {
 
     /// Allocates an extent for bytes that are already reserved, creating a segment if needed.
     /// Blocks.
-    func take(_ bytes: Int, kind: SegmentKind, isRewrite: Bool = false) throws(ChunkStoreError)
+    func allocateExtent(_ bytes: Int, kind: SegmentKind, isRewrite: Bool = false)
+        throws(ChunkStoreError)
         -> Extent
     {
-        if let extent = state.withLock({ $0.segments.take(bytes, kind: kind) }) { return extent }
+        if let extent = state.withLock({ $0.segments.allocate(bytes, kind: kind) }) {
+            return extent
+        }
         precondition(
             ChunkStoreLimits.segmentHeaderBytes + bytes <= segmentBytes, "a new segment holds it")
         return try creation.withLock { _ throws(ChunkStoreError) in
             while true {
-                let extent = state.withLock { $0.segments.take(bytes, kind: kind) }
+                let extent = state.withLock { $0.segments.allocate(bytes, kind: kind) }
                 if let extent { return extent }
                 try createSegment(kind, isRewrite: isRewrite)
             }
@@ -295,14 +298,14 @@ extension ChunkStore {
     }
 
     private func createSegment(_ kind: SegmentKind, isRewrite: Bool) throws(ChunkStoreError) {
-        let number = state.withLock { $0.segments.takeNumber() }
+        let number = state.withLock { $0.segments.allocateNumber() }
         var random = Randomness.system
         let header = SegmentHeader(
             kind: kind, number: number, store: identity, identity: .random(using: &random),
             bytes: segmentBytes)
         let free: Int
         do throws(DiskError) {
-            noteFreeSpace(try disk.freeBytes())
+            recordFreeSpace(try disk.freeBytes())
             free = try state.withLock { state throws(DiskError) in
                 let free: Int = state.diskFreeBytes
                 // The index needs free space of its own: it cannot use what is left inside
@@ -352,7 +355,7 @@ extension ChunkStore {
     /// content.
     func abandon(_ extent: Extent, of chunk: ChunkID, _ remains: ExtentContent) {
         state.withLock { state in
-            state.segments.end(extent, holding: nil)
+            state.segments.endWrite(extent, holding: nil)
             switch remains {
             case .nothing: break
             case .payload: state.extentsToFree.append(extent)

@@ -140,15 +140,15 @@ package final class ChunkStore: Sendable {
             committers[kind]!.start { [weak self] group in self?.commit(group, kind: kind) }
         }
         deletes.start { [weak self] group in self?.delete(group) }
-        noteFreeSpace(diskFree)
+        recordFreeSpace(diskFree)
         checkFiles(isForced: true)
     }
 
     /// Records a measurement of the file system's free space. Blocks.
-    func noteFreeSpace(_ bytes: Int) {
+    func recordFreeSpace(_ bytes: Int) {
         let lacksInodes: Bool = disk.lacksInodes()
         state.withLock { state in
-            let unallocated: Int = disk.isCopyOnWrite ? state.segments.unwrittenBytes : 0
+            let unallocated: Int = disk.isCopyOnWrite ? state.segments.unallocatedBytes : 0
             state.diskFreeBytes = lacksInodes ? 0 : max(0, bytes - unallocated)
             state.fileSystemFreeBytes = bytes
             state.lacksInodes = lacksInodes
@@ -190,16 +190,16 @@ package final class ChunkStore: Sendable {
 
     package var usage: ChunkStoreUsage {
         state.withLock { state in
-            let taken = state.segments.liveBytes + state.segments.promisedBytes
+            let taken = state.segments.liveBytes + state.segments.reservedBytes
             let allocatable = space.allocatableBytes(
                 used: state.segments.liveBytes, diskFree: state.diskFreeBytes)
             // Free space that is too small for a whole segment cannot be used.
             let newSegments = allocatable / segmentBytes
-            let disk = state.segments.roomBytes(newSegments: newSegments, of: segmentBytes)
+            let disk = state.segments.availableBytes(newSegments: newSegments, of: segmentBytes)
             let capacityBytes = space.capacityBytes ?? taken + disk
             return ChunkStoreUsage(
                 chunkCount: state.segments.liveCount, usedBytes: state.segments.liveBytes,
-                promisedBytes: state.segments.promisedBytes,
+                reservedBytes: state.segments.reservedBytes,
                 freeBytes: max(0, min(capacityBytes - taken, disk)),
                 capacityBytes: capacityBytes, segmentCount: state.segments.segments.count,
                 fragmentCount: state.segments.fragmentCount)

@@ -34,7 +34,7 @@ package struct ChunkStoreUsage: Sendable, Equatable {
     /// Bytes of extents that hold chunks.
     package let usedBytes: Int
     /// Bytes reserved for writes in flight.
-    package let promisedBytes: Int
+    package let reservedBytes: Int
     /// Space that is available to new chunks of any size; 0 means full.
     package let freeBytes: Int
     package let capacityBytes: Int

@@ -29,7 +29,7 @@ extension Recovery {
                 throw ChunkIndex.damage(
                     "chunk index is corrupt: chunks lie outside segment \(number)")
             }
-            found[number]!.raise(used.end)
+            found[number]!.markAllocated(used.end)
         }
         try writeMarks()
         try addSegments(sums)
@@ -99,7 +99,7 @@ extension Recovery {
                     from: position, isAllNeeded: isAllNeeded, unreadable
                 ) { record, isNew in
                     if let place = record.place, segmentExists(place) {
-                        found[place.extent.segment]!.raise(place.extent.range.upperBound)
+                        found[place.extent.segment]!.markAllocated(place.extent.range.upperBound)
                     }
                     if isNew { try apply(record, markOf) }
                 })
@@ -187,7 +187,7 @@ extension Recovery {
             extent in
             try recoverExtent(extent, in: number, isSealed: segment.header.isSealed)
         }
-        found[number]!.raise(end)
+        found[number]!.markAllocated(end)
         found[number]!.unreadableFrom = unreadableFrom
     }
 
@@ -209,7 +209,7 @@ extension Recovery {
                 guard try entry(of: extent.header.chunk) != .stored(location),
                     try scan.isIntact(extent.header)
                 else { return }
-                found[number]?.raise(location.extent.range.upperBound)
+                found[number]?.markAllocated(location.extent.range.upperBound)
                 try recoverExtent(extent, in: number, isSealed: segment.header.isSealed)
             }
         }
@@ -306,7 +306,7 @@ extension Recovery {
                 // The running store writes a new drop record and retries. Until then the extent
                 // must not be allocated again.
                 stale.append(copy)
-                found[copy.extent.segment]!.raise(copy.extent.range.upperBound)
+                found[copy.extent.segment]!.markAllocated(copy.extent.range.upperBound)
             }
         }
         dead = []
@@ -345,7 +345,7 @@ extension Recovery {
             segment.tail = tails[number]
             // Treat an unreadable extent as a write that never ends, so that the mark does not pass
             // it and the file is not removed.
-            if let place = found.unreadableFrom { segment.reserved = [place] }
+            if let place = found.unreadableFrom { segment.inFlightOffsets = [place] }
             segment.liveCount = sums.segments[number]?.chunkCount ?? 0
             segment.liveBytes = sums.segments[number]?.bytes ?? 0
             segments.add(number, segment)

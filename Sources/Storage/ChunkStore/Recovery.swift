@@ -69,7 +69,7 @@ struct Recovery {
 
         /// Marks the space up to `end` as allocated. Clamped, because a record may point past the
         /// end of the segment.
-        mutating func raise(_ end: Int) { next = max(next, min(end, header.bytes)) }
+        mutating func markAllocated(_ end: Int) { next = max(next, min(end, header.bytes)) }
     }
 
     static let storeFile = "store"

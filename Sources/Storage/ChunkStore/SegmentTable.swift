@@ -23,7 +23,7 @@ struct SegmentTable: Sendable {
         var liveCount = 0
         var liveBytes = 0
         /// Offsets of extents that are being written, ascending.
-        var reserved: [Int] = []
+        var inFlightOffsets: [Int] = []
         /// The number of dead extents that still need a drop record in the tombstone log.
         var staleCount = 0
         /// Its file is being removed.
@@ -34,8 +34,10 @@ struct SegmentTable: Sendable {
 
         /// The offset below which no write is in flight. Once the index has stored it, along with
         /// the chunks below it, recovery need only scan from here.
-        var mark: Int { reserved.first ?? next }
-        var isDead: Bool { liveCount == 0 && staleCount == 0 && !isActive && reserved.isEmpty }
+        var mark: Int { inFlightOffsets.first ?? next }
+        var isDead: Bool {
+            liveCount == 0 && staleCount == 0 && !isActive && inFlightOffsets.isEmpty
+        }
     }
 
     private(set) var segments: [UInt32: Segment] = [:]
@@ -47,7 +49,7 @@ struct SegmentTable: Sendable {
     /// How many of the live chunks are fragments.
     private(set) var fragmentCount = 0
     /// Bytes reserved for in-flight writes, whether or not they have an extent yet.
-    private(set) var promisedBytes = 0
+    private(set) var reservedBytes = 0
     /// Segments whose mark has moved, and segments that were removed, since ``takeChanges()``.
     private var changed: Set<UInt32> = []
     private var removed: Set<UInt32> = []
@@ -62,29 +64,29 @@ struct SegmentTable: Sendable {
     /// Reserves space for a write, so that concurrent writes cannot exceed the capacity together.
     ///
     /// - Returns: `false` if the reservation would exceed `capacity`.
-    mutating func promise(_ bytes: Int, capacity: Int) -> Bool {
-        guard liveBytes + promisedBytes + bytes <= capacity else { return false }
-        promisedBytes += bytes
+    mutating func reserve(_ bytes: Int, capacity: Int) -> Bool {
+        guard liveBytes + reservedBytes + bytes <= capacity else { return false }
+        reservedBytes += bytes
         return true
     }
 
-    mutating func breakPromise(_ bytes: Int) {
-        promisedBytes -= bytes
-        precondition(promisedBytes >= 0, "a promise is broken once")
+    mutating func cancelReservation(_ bytes: Int) {
+        reservedBytes -= bytes
+        precondition(reservedBytes >= 0, "a promise is broken once")
     }
 
     /// Allocates the next extent of the active segment. Its bytes stay reserved until the write
     /// ends.
     ///
     /// - Returns: `nil` if a new segment is needed. A full active segment is retired.
-    mutating func take(_ bytes: Int, kind: SegmentKind) -> Extent? {
+    mutating func allocate(_ bytes: Int, kind: SegmentKind) -> Extent? {
         guard let number = active[kind], var segment = segments[number] else { return nil }
         guard segment.next + bytes <= segment.bytes else {
             retire(number)
             return nil
         }
         let extent = Extent(segment: number, offset: segment.next, bytes: bytes)
-        segment.reserved.append(segment.next)
+        segment.inFlightOffsets.append(segment.next)
         segment.next += bytes
         segments[number] = segment
         changed.insert(number)
@@ -94,13 +96,13 @@ struct SegmentTable: Sendable {
     /// Ends the write of an extent, and releases its reservation.
     ///
     /// - Parameter chunk: The chunk that the extent holds; `nil` if the write stored none.
-    mutating func end(_ extent: Extent, holding chunk: ChunkID?) {
-        promisedBytes -= extent.bytes
-        precondition(promisedBytes >= 0, "an extent ends once")
+    mutating func endWrite(_ extent: Extent, holding chunk: ChunkID?) {
+        reservedBytes -= extent.bytes
+        precondition(reservedBytes >= 0, "an extent ends once")
         guard var segment = segments[extent.segment],
-            let place = segment.reserved.firstIndex(of: extent.offset)
+            let place = segment.inFlightOffsets.firstIndex(of: extent.offset)
         else { preconditionFailure("an extent that was taken is known") }
-        segment.reserved.remove(at: place)
+        segment.inFlightOffsets.remove(at: place)
         if let chunk {
             partitionCounts[chunk.partition, default: 0] += 1
             if chunk.profile != nil { fragmentCount += 1 }
@@ -157,7 +159,7 @@ struct SegmentTable: Sendable {
 
     // MARK: Segments
 
-    mutating func takeNumber() -> UInt32 {
+    mutating func allocateNumber() -> UInt32 {
         defer { nextNumber += 1 }
         return nextNumber
     }
@@ -246,13 +248,13 @@ struct SegmentTable: Sendable {
     }
 
     /// The space in the active segments that is not allocated to an extent yet.
-    var unwrittenBytes: Int {
+    var unallocatedBytes: Int {
         active.values.compactMap { segments[$0] }.reduce(0) { $0 + $1.bytes - $1.next }
     }
 
     /// The space for new extents, if the disk fits `count` more segments. If it fits none, only one
     /// kind of chunk may still have space, so the smaller remainder counts.
-    func roomBytes(newSegments count: Int, of bytes: Int) -> Int {
+    func availableBytes(newSegments count: Int, of bytes: Int) -> Int {
         let left = SegmentKind.allCases.map { kind -> Int in
             guard let number = active[kind], let segment = segments[number] else { return 0 }
             return segment.bytes - segment.next

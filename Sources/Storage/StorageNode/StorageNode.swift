@@ -256,10 +256,12 @@ package final class StorageNode: Service {
     package func run() async throws {
         do {
             let store = try await open(after: nil)
-            try DiskRoom.check(
+            try DiskSpaceCheck.check(
                 store.usage, path: configuration.directory,
                 isAutomatic: configuration.capacityBytes == nil, isMember: base.cluster != nil)
-            if let problem = DiskRoom.problem(store.usage) { base.logger.warning("\(problem)") }
+            if let problem = DiskSpaceCheck.problem(store.usage) {
+                base.logger.warning("\(problem)")
+            }
             try await diskMark.load()
             try await scrubProgress.load()
             try await join()
@@ -391,7 +393,7 @@ package final class StorageNode: Service {
         report.diskMark = diskMark.value
         report.wantsCensus = census.takeForHeartbeat()
         report.problems = store?.problems ?? [Self.reopeningText(reopening?.reason ?? "")]
-        if let problem = usage.flatMap(DiskRoom.problem) { report.problems.append(problem) }
+        if let problem = usage.flatMap(DiskSpaceCheck.problem) { report.problems.append(problem) }
         let progress = store?.threadProgress ?? []
         if let stall = diskStall.withLock({ $0.sample(progress) }) { report.problems.append(stall) }
         report.problems += base.problems()

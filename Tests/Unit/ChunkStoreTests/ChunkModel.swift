@@ -176,9 +176,9 @@ struct ChunkModel: Hashable, Sendable {
                 wrong.append("\(last) lies where the next write goes")
             }
         }
-        let isIdle = segments.segments.values.allSatisfy { $0.reserved.isEmpty }
-        if isIdle, segments.promisedBytes != 0 {
-            wrong.append("\(segments.promisedBytes) bytes are promised to nobody")
+        let isIdle = segments.segments.values.allSatisfy { $0.inFlightOffsets.isEmpty }
+        if isIdle, segments.reservedBytes != 0 {
+            wrong.append("\(segments.reservedBytes) bytes are promised to nobody")
         }
         return wrong
     }

@@ -78,7 +78,7 @@ import Testing
         long.abort()
         #expect(throws: ChunkStoreError.notFound(chunk(1))) { try store.open(chunk(1)) }
         #expect(store.usage.usedBytes == 0)
-        #expect(store.state.withLock { $0.segments.promisedBytes } == 0)
+        #expect(store.state.withLock { $0.segments.reservedBytes } == 0)
         #expect(store.state.withLock { $0.writing.isEmpty })
         await store.close()
     }
@@ -95,7 +95,7 @@ import Testing
             _ = try await store.write(chunk(1), owner: [], payload: [1])
         }
         #expect(store.usage.usedBytes == used)
-        #expect(store.state.withLock { $0.segments.promisedBytes } == 0)
+        #expect(store.state.withLock { $0.segments.reservedBytes } == 0)
         await store.close()
     }
 
@@ -133,7 +133,7 @@ import Testing
         }
         while store.onWriteThread(for: chunk(1), {}) {}
         await #expect(throws: ChunkStoreError.overloaded) { _ = try await write.commit() }
-        #expect(store.state.withLock { $0.segments.promisedBytes } == 0)
+        #expect(store.state.withLock { $0.segments.reservedBytes } == 0)
         gate.signal()
         await store.close()
     }

@@ -64,7 +64,7 @@ import Testing
             }
         }
         #expect(store.failure == nil)
-        #expect(store.state.withLock { $0.segments.promisedBytes } == 0)
+        #expect(store.state.withLock { $0.segments.reservedBytes } == 0)
         let kept = try store.listAll(chunk(0).partition, pageCount: 50)
         #expect(kept.count == 8 * 50)
         for chunk in kept { #expect(try store.readAll(chunk).starts(with: chunk.bytes)) }

@@ -55,7 +55,7 @@ import Testing
         liveness.tick(now: 5_000)
         #expect(liveness.version == version + 2)
         liveness.heard(node, .init(), isLeaving: false, now: 5_001)
-        liveness.heard(node, .init(isShortOfRoom: true), isLeaving: false, now: 5_002)
+        liveness.heard(node, .init(isBelowReserve: true), isLeaving: false, now: 5_002)
         #expect(liveness.version == version + 4)
     }
 
@@ -93,7 +93,7 @@ import Testing
 
     @Test(arguments: [
         Liveness.Report(freeBytes: 1 << 30, refusesWrites: true), .init(freeBytes: 0),
-        .init(freeBytes: 1 << 30, isBehind: true), .init(freeBytes: 1 << 30, isShortOfRoom: true),
+        .init(freeBytes: 1 << 30, isBehind: true), .init(freeBytes: 1 << 30, isBelowReserve: true),
     ])
     func `a change that decides routing is not held back`(report: Liveness.Report) {
         var liveness = Liveness()

@@ -25,7 +25,8 @@ import Testing
         self.wakeUps = wakeUps
         inbox = HostInbox { waker.yield() }
         lane = LogLane(
-            log, room: HostRoom(freeBytes: { nil }, segmentBytes: segmentBytes), inbox: inbox)
+            log, diskSpace: HostDiskSpace(freeBytes: { nil }, segmentBytes: segmentBytes),
+            inbox: inbox)
     }
 
     private func write(

@@ -148,7 +148,7 @@ import Testing
         queue.ended(pull, .full, now: 5)
         #expect(queue.done.isEmpty)
         #expect(queue.unable(now: 6) == [pull.taker])
-        #expect(queue.unable(now: 5 + CoordinatorLimits.fullMilliseconds).isEmpty)
+        #expect(queue.unable(now: 5 + CoordinatorLimits.fullNodeBackoffMilliseconds).isEmpty)
     }
 
     @Test func `a completed pull counts even if its destination is down`() {

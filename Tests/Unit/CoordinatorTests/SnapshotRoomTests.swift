@@ -26,21 +26,21 @@ import Testing
     }
 
     @Test func `a snapshot must leave free space for the reserved log segments`() throws {
-        let room = HostRoom(
+        let room = HostDiskSpace(
             freeBytes: { 10 * (RaftHostLimits.segmentsReserved + 6) }, segmentBytes: 10)
         try room.check(forSnapshotOf: 60)
-        #expect(throws: NoRoomForSnapshot.self) { try room.check(forSnapshotOf: 61) }
-        try HostRoom(freeBytes: { nil }, segmentBytes: 10).check(forSnapshotOf: 61)
+        #expect(throws: NoSpaceForSnapshot.self) { try room.check(forSnapshotOf: 61) }
+        try HostDiskSpace(freeBytes: { nil }, segmentBytes: 10).check(forSnapshotOf: 61)
     }
 
     @Test func `the log retained for a snapshot is bounded by the snapshot's size`() {
-        let room = HostRoom(freeBytes: { nil }, segmentBytes: 10)
+        let room = HostDiskSpace(freeBytes: { nil }, segmentBytes: 10)
         let usual = RaftHostLimits.segmentsKeptForSnapshots
         #expect(room.segmentsKept(forSnapshotsOf: 0) == usual)
         #expect(room.segmentsKept(forSnapshotsOf: 10 * usual + 50) == usual + 5)
-        #expect(!room.isShort)
+        #expect(!room.isTooLowToRetainEntries)
         let little = 10 * usual - 1
-        #expect(HostRoom(freeBytes: { little }, segmentBytes: 10).isShort)
+        #expect(HostDiskSpace(freeBytes: { little }, segmentBytes: 10).isTooLowToRetainEntries)
     }
 
     /// SQLite files do not shrink, so if only free disk space counted, deleting objects would never
@@ -51,32 +51,36 @@ import Testing
         try await withCluster(TestCluster(rangeCount: 2)) { cluster in
             try await cluster.startAll()
             let leader = try #require(await cluster.leader())
-            let isLookedAt = await TestCluster.wait { leader.room != nil }
+            let isLookedAt = await TestCluster.wait { leader.diskSpace != nil }
             #expect(isLookedAt)
-            let half = UInt64(try #require(leader.room).reservedBytes / 2)
+            let half = UInt64(try #require(leader.diskSpace).reservedBytes / 2)
             let stores = cluster.node(leader.me).stores
             let voters = cluster.founders
-            leader.setCramped([voters[0]: half, voters[1]: half])
+            leader.setLowSpaceNodes([voters[0]: half, voters[1]: half])
             func set(_ bytes: Int, in range: RangeID) {
                 stores[range]?.reusableBytes.store(bytes, ordering: .relaxed)
             }
             set(.max, in: RangeID(rawValue: 2))
-            #expect(!leader.hasRoomWithin(testRange))
+            #expect(!leader.hasReusableSpace(testRange))
             set(RaftHostLimits.reusableBytesMin, in: testRange)
-            #expect(leader.hasRoomWithin(testRange))
+            #expect(leader.hasReusableSpace(testRange))
             // The log also needs some free disk space.
-            leader.setCramped([voters[0]: half, voters[1]: half - 1])
-            #expect(leader.hasRoomWithin(testRange))
-            leader.setCramped([voters[0]: half - 1, voters[1]: half - 1])
-            #expect(!leader.hasRoomWithin(testRange))
+            leader.setLowSpaceNodes([voters[0]: half, voters[1]: half - 1])
+            #expect(leader.hasReusableSpace(testRange))
+            leader.setLowSpaceNodes([voters[0]: half - 1, voters[1]: half - 1])
+            #expect(!leader.hasReusableSpace(testRange))
         }
     }
 
     @Test func `a disk is low on space when less than the reserve is free`() {
         let reserved = RaftHostLimits.segmentsForDeletions * 10
-        #expect(HostRoom(freeBytes: { reserved }, segmentBytes: 10).left?.isShort == false)
-        #expect(HostRoom(freeBytes: { reserved - 1 }, segmentBytes: 10).left?.isShort == true)
-        #expect(HostRoom(freeBytes: { nil }, segmentBytes: 10).left == nil)
+        #expect(
+            HostDiskSpace(freeBytes: { reserved }, segmentBytes: 10).reading?.isBelowReserve
+                == false)
+        #expect(
+            HostDiskSpace(freeBytes: { reserved - 1 }, segmentBytes: 10).reading?.isBelowReserve
+                == true)
+        #expect(HostDiskSpace(freeBytes: { nil }, segmentBytes: 10).reading == nil)
     }
 
     @Test func `while most voters are low on space, additions are refused and deletions allowed`()
@@ -86,12 +90,12 @@ import Testing
             try await cluster.startAll()
             let leader = try #require(await cluster.leader())
             let voters = cluster.founders
-            leader.setCramped([voters[0]: 0])
-            #expect(!leader.isCramped(testRange))
-            leader.setCramped([voters[0]: 0, voters[1]: 0])
-            #expect(leader.isCramped(testRange))
-            leader.setCramped([:])
-            #expect(!leader.isCramped(testRange))
+            leader.setLowSpaceNodes([voters[0]: 0])
+            #expect(!leader.isLowOnSpace(testRange))
+            leader.setLowSpaceNodes([voters[0]: 0, voters[1]: 0])
+            #expect(leader.isLowOnSpace(testRange))
+            leader.setLowSpaceNodes([:])
+            #expect(!leader.isLowOnSpace(testRange))
 
             func adds(_ fill: (inout ProtoRangeCommand) -> Void) throws -> Bool {
                 leader.addsObjects(

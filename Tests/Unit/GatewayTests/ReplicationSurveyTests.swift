@@ -92,7 +92,7 @@ import Testing
         for (isHeard, text) in [(true, "it is full"), (false, "it has not reported")] {
             let state: ClusterState = three(isHeard: isHeard)
             #expect(
-                RoomReport.problem(of: state.nodes[id]!, state.liveness[id])?.hasPrefix(text)
+                SpaceReport.problem(of: state.nodes[id]!, state.liveness[id])?.hasPrefix(text)
                     == true)
         }
     }

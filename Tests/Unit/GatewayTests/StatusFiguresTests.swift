@@ -69,10 +69,10 @@ import Testing
     }
 
     @Test func `usable space needs a different node for each copy`() {
-        #expect(RoomReport.usableBytes(free: [90, 90, 90, 90, 90], copies: 3) == 150)
-        #expect(RoomReport.usableBytes(free: [1_000, 10, 1_000], copies: 3) == 10)
-        #expect(RoomReport.usableBytes(free: [1_000, 10, 10, 20], copies: 3) == 20)
-        #expect(RoomReport.usableBytes(free: [1_000, 1_000], copies: 3) == 0)
+        #expect(SpaceReport.usableBytes(free: [90, 90, 90, 90, 90], copies: 3) == 150)
+        #expect(SpaceReport.usableBytes(free: [1_000, 10, 1_000], copies: 3) == 10)
+        #expect(SpaceReport.usableBytes(free: [1_000, 10, 10, 20], copies: 3) == 20)
+        #expect(SpaceReport.usableBytes(free: [1_000, 1_000], copies: 3) == 0)
     }
 
     @Test func `the node with the skewed clock is the one that is reported`() {

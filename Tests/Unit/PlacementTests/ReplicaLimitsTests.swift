@@ -84,7 +84,7 @@ struct ReplicaLimitsTests {
         let small = nodes.map {
             LayoutNode(
                 id: $0.id, zone: "a", capacityBytes: $0.capacityBytes,
-                roomBytes: $0.id == single ? 20 * Self.gigabyte : nil)
+                usableBytes: $0.id == single ? 20 * Self.gigabyte : nil)
         }
         let lists = Layout.target(
             current: LayoutFixture.nothing, nodes: small, replicas: 3,
@@ -109,10 +109,10 @@ struct ReplicaLimitsTests {
                         id: .random(using: &random),
                         zone: "z\(Int.random(in: 0..<zoneCount, using: &random))",
                         capacityBytes: capacity,
-                        roomBytes: percent < 100 ? capacity / 100 * percent : nil))
+                        usableBytes: percent < 100 ? capacity / 100 * percent : nil))
             }
             let copies = min(replicas, nodes.count)
-            let room = nodes.reduce(0) { $0 + $1.roomBytes }
+            let room = nodes.reduce(0) { $0 + $1.usableBytes }
             let bytes =
                 room / 100 * UInt64.random(in: 10...110, using: &random) / UInt64(60 * copies)
             // A chain of moves may leave a little for the next time, never for long.

@@ -103,7 +103,7 @@ struct MigrationPreflight: Sendable {
         }
         if context.objects.isClusterFull { refusals.append(SlowDownCause.clusterFull.summary) }
         let coordinators = state.nodes(of: .coordinator).filter(\.isMember)
-        let short = coordinators.count { state.liveness[$0.id]?.isShortOfRoom == true }
+        let short = coordinators.count { state.liveness[$0.id]?.isBelowReserve == true }
         if 2 * short >= max(1, coordinators.count) {
             refusals.append(SlowDownCause.coordinatorsFull.summary)
         }

@@ -41,7 +41,7 @@ extension SystemChange {
         }
         if node == old { return result(.none) }
         if try isLabelTaken(node) { return result(.duplicateNodeLabel, node.label) }
-        if old == nil, !(try makeRoom()) { return result(.tooMany, "nodes") }
+        if old == nil, !(try ensureNodeCapacity()) { return result(.tooMany, "nodes") }
         if old == nil { writer.registers[.nodeCount] += 1 }
         try write(node, revision: nextRevision())
         return result(.none)
@@ -77,7 +77,7 @@ extension SystemChange {
 
     /// Two live nodes may not share a name. A lost node may be replaced by one of the same name.
     private func isLabelTaken(_ node: ProtoNode) throws(SQLiteError) -> Bool {
-        guard isLiving(node.membership), !node.label.isEmpty else { return false }
+        guard isLive(node.membership), !node.label.isEmpty else { return false }
         let rows = try connection.statement(
             "SELECT 1 FROM nodes WHERE label = ?1 AND id <> ?2 AND membership IN (1, 2) LIMIT 1"
         )
@@ -86,7 +86,7 @@ extension SystemChange {
         return try rows.step()
     }
 
-    private func isLiving(_ membership: ProtoMembership) -> Bool {
+    private func isLive(_ membership: ProtoMembership) -> Bool {
         membership == .member || membership == .draining
     }
 
@@ -95,13 +95,13 @@ extension SystemChange {
     /// nodes may still be needed (decision 14).
     ///
     /// - Returns: `false` if the node does not fit.
-    private func makeRoom() throws(SQLiteError) -> Bool {
+    private func ensureNodeCapacity() throws(SQLiteError) -> Bool {
         let count = try connection.statement(
             "SELECT count(*) FROM nodes WHERE membership IN (1, 2)")
-        var living: Int64 = 0
-        if try count.step() { living = count.integer(0) }
+        var liveCount: Int64 = 0
+        if try count.step() { liveCount = count.integer(0) }
         count.reset()
-        if living >= Limits.nodeCountMax { return false }
+        if liveCount >= Limits.nodeCountMax { return false }
         if writer.registers[.nodeCount] < CatalogueLimits.nodeRowsMax { return true }
         let oldest = try connection.statement(
             """

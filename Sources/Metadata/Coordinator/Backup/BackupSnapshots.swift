@@ -135,12 +135,12 @@ final class BackupSnapshots: Sendable {
 
     /// Refuses a snapshot that would use the space reserved for catalogue writes. Blocks.
     private func checkFreeSpace(for bytes: Int, in directory: String) throws {
-        guard let reserved = context.consensus.room?.reservedBytes else { return }
+        guard let reserved = context.consensus.diskSpace?.reservedBytes else { return }
         let attributes = try FileManager.default.attributesOfFileSystem(forPath: directory)
         guard let free = (attributes[.systemFreeSize] as? NSNumber)?.intValue,
             free - bytes < reserved
         else { return }
-        let shortage = NoRoomForSnapshot(bytes: bytes, freeBytes: free, logBytes: reserved)
+        let shortage = NoSpaceForSnapshot(bytes: bytes, freeBytes: free, logBytes: reserved)
         throw WireFailure(.unavailable, "\(shortage)")
     }
 

@@ -88,7 +88,7 @@ struct PinController {
             let reports = entries.filter { $0.value.state == .up }.mapValues(\.report)
             return PinPlan.isSharedDiskFull(
                 voterCount: voters.count,
-                shortVoters: voters.compactMap { reports[$0] }.filter(\.isShortOfRoom).map(
+                shortVoters: voters.compactMap { reports[$0] }.filter(\.isBelowReserve).map(
                     \.freeBytes),
                 storageNodes: reports.values.compactMap(\.fileSystemFreeBytes))
         }

@@ -55,8 +55,8 @@ struct PinPlan {
         // Both values are 0 for a node that has not reported yet.
         let disks = disks.filter { $0.usedBytes > 0 || $0.freeBytes > 0 }
         guard !disks.isEmpty else { return false }
-        let roomy = disks.count { !isShort($0.usedBytes, $0.freeBytes) }
-        return roomy < min(replicationFactor, disks.count)
+        let withSpace = disks.count { !isShort($0.usedBytes, $0.freeBytes) }
+        return withSpace < min(replicationFactor, disks.count)
             || isShort(disks.reduce(0) { $0 + $1.usedBytes }, disks.reduce(0) { $0 + $1.freeBytes })
     }
 

@@ -18,12 +18,12 @@ final class CatalogueDiskReport: Sendable {
     /// Adds nothing if the disk cannot be examined, so that the rest of the status is still
     /// returned. Temporary snapshot files count as free space.
     func describe(in reply: inout ProtoStatusReply) async {
-        guard let room = context.consensus.room,
+        guard let diskSpace = context.consensus.diskSpace,
             let files = try? await context.consensus.fileSizes()
         else { return }
         reply.disk = .with {
-            $0.freeBytes = UInt64(room.freeBytes + files.snapshots)
-            $0.reservedBytes = UInt64(room.reservedBytes)
+            $0.freeBytes = UInt64(diskSpace.freeBytes + files.snapshots)
+            $0.reservedBytes = UInt64(diskSpace.reservedBytes)
             $0.largestRangeBytes = UInt64(files.largestRange)
             $0.lossPerDayBytes = trend.withLock { $0.lossPerDay }
         }

@@ -46,7 +46,7 @@ extension GroupRunner {
     // MARK: State machine
 
     func receive(
-        _ report: ApplyLane.Report, isPinning: Bool, isShortOfRoom: Bool, now: MonotonicTime,
+        _ report: ApplyLane.Report, isPinning: Bool, isLowOnSpace: Bool, now: MonotonicTime,
         _ effects: inout HostEffects
     ) {
         isDirty = true
@@ -59,7 +59,7 @@ extension GroupRunner {
             // A background checkpoint may report after a newer snapshot was installed.
             checkpoint.durable = max(checkpoint.durable, durable)
             storeBytes = bytes
-            compact(isPinning: isPinning, isShortOfRoom: isShortOfRoom, now: now, &effects)
+            compact(isPinning: isPinning, isLowOnSpace: isLowOnSpace, now: now, &effects)
         case .installed(let mark):
             // The store is durable at the snapshot. The log must restart from the same position.
             applied = mark.position
@@ -94,17 +94,17 @@ extension GroupRunner {
     /// since entries are cheaper than a snapshot. A group that pins the log keeps only the entries
     /// that followers still need, and only while there is enough free space.
     private func compact(
-        isPinning: Bool, isShortOfRoom: Bool, now: MonotonicTime, _ effects: inout HostEffects
+        isPinning: Bool, isLowOnSpace: Bool, now: MonotonicTime, _ effects: inout HostEffects
     ) {
         var index = min(checkpoint.durable, applied.index)
-        if !isShortOfRoom, let floor = lowestSnapshotFloor(below: index, now: now) { index = floor }
+        if !isLowOnSpace, let floor = lowestSnapshotFloor(below: index, now: now) { index = floor }
         if !isPinning {
             let kept = UInt64(policy.keptEntries)
             index = min(
                 index,
                 LogIndex(rawValue: applied.index.rawValue - min(applied.index.rawValue, kept)))
         }
-        if !isPinning || !isShortOfRoom {
+        if !isPinning || !isLowOnSpace {
             for peer in node.status.peers where isFollowing(peer, now: now) {
                 index = min(index, peer.match)
             }

@@ -20,7 +20,7 @@ package struct RaftHostMetrics: Hashable, Sendable {
     /// Replicas of this node that were rebuilt.
     package var rebuilds: UInt64 = 0
     /// The disk's free space at the last measurement; `nil` if unknown.
-    package var room: HostRoom.Left?
+    package var diskSpace: HostDiskSpace.Reading?
 }
 
 /// Collects ``RaftHostMetrics`` from any thread.
@@ -47,7 +47,7 @@ final class HostCounters: Sendable {
         }
     }
 
-    func set(_ room: HostRoom.Left?) { state.withLock { $0.room = room } }
+    func set(_ diskSpace: HostDiskSpace.Reading?) { state.withLock { $0.diskSpace = diskSpace } }
     func messageWasDropped() { state.withLock { $0.messagesDropped += 1 } }
     func messageWasMalformed() { state.withLock { $0.messagesMalformed += 1 } }
     func requestWasRefused() { state.withLock { $0.requestsRefused += 1 } }

@@ -21,7 +21,7 @@ final class HostLoop {
     private let eventLoop: any EventLoop
     private let inbox: HostInbox
     private let log: LogLane
-    private let room: HostRoom
+    private let diskSpace: HostDiskSpace
     private let readers: ReaderPool
     private let transport: any RaftTransport
     private let clocks: any Clocks
@@ -50,8 +50,8 @@ final class HostLoop {
     private var pin: RangeID?
     /// The log's segment count at its last report.
     private var segmentCount = 0
-    private var isShortOfRoom = false
-    private var roomWait = RoomWait()
+    private var isLowOnSpace = false
+    private var fullDiskWait = FullDiskWait()
     private var slowLog = SlowLog()
     private var balancingResumesAt: UInt64 = 0
     private var writtenAt: MonotonicTime
@@ -61,7 +61,7 @@ final class HostLoop {
         var eventLoop: any EventLoop
         var inbox: HostInbox
         var log: LogLane
-        var room: HostRoom
+        var diskSpace: HostDiskSpace
         var readers: ReaderPool
         var transport: any RaftTransport
         var clocks: any Clocks
@@ -87,7 +87,7 @@ final class HostLoop {
         eventLoop = around.eventLoop
         inbox = around.inbox
         log = around.log
-        room = around.room
+        diskSpace = around.diskSpace
         readers = around.readers
         transport = around.transport
         clocks = around.clocks
@@ -133,7 +133,7 @@ final class HostLoop {
     /// Nothing was written since the last tick, and no heartbeat or election is due at the next.
     private var maySkipTick: Bool {
         let next = MonotonicTime(milliseconds: lastTick.milliseconds + tickMilliseconds * 3 / 2)
-        return !roomWait.isWaiting
+        return !fullDiskWait.isWaiting
             && lastTick.milliseconds > writtenAt.milliseconds + tickMilliseconds
             && groups.allSatisfy { group in
                 group.look { !$0.isTickDue(now: next) && $0.appliedIndex == $0.lastPosition.index }
@@ -142,7 +142,7 @@ final class HostLoop {
 
     private func schedule(_ ticker: Ticker) {
         let untilMaintenance = maintenanceTicks - tickCount % maintenanceTicks
-        let isSlow = slowsDownAlone && !roomWait.isWaiting && leadsAlone
+        let isSlow = slowsDownAlone && !fullDiskWait.isWaiting && leadsAlone
         tickStride =
             isSlow ? min(RaftHostLimits.soleMemberTicks, untilMaintenance) : maySkipTick ? 2 : 1
         let deadline = eventLoop.now + .milliseconds(Int64(tickMilliseconds * tickStride))
@@ -181,7 +181,7 @@ final class HostLoop {
             for answer in effects.answers { answer.done(answer.outcome) }
             return
         }
-        if roomWait.isWaiting { waitForRoom(now: now) }
+        if fullDiskWait.isWaiting { waitForDiskSpace(now: now) }
         checkLogSpeed(now: now)
         turn(now: now, isTick: true, &effects)
     }
@@ -241,7 +241,7 @@ final class HostLoop {
 
     private func measureFreeSpace(now: MonotonicTime) {
         freeSpaceDueAt = now.milliseconds + RaftHostLimits.freeSpaceMilliseconds
-        _ = readers.offer { [room, counters] in counters.set(room.left) }
+        _ = readers.offer { [diskSpace, counters] in counters.set(diskSpace.reading) }
     }
 
     /// Periodic work, about once a second: free space, missing files, checkpoints and balancing.
@@ -331,7 +331,7 @@ final class HostLoop {
         case .log(let report): receive(report, now: now, &effects)
         case .applied(let range, let report):
             group(range)?.receive(
-                report, isPinning: pin == range, isShortOfRoom: hasNoRoomForSnapshots, now: now,
+                report, isPinning: pin == range, isLowOnSpace: lacksSpaceForSnapshots, now: now,
                 &effects)
         case .snapshotReceived(let snapshot):
             group(snapshot.range)?.receive(snapshot, now: now)
@@ -347,8 +347,10 @@ final class HostLoop {
     private func receive(
         _ report: LogLane.Report, now: MonotonicTime, _ effects: inout HostEffects
     ) {
-        if report.isFull, !roomWait.isWaiting { logger.error("the disk of the Raft log is full") }
-        roomWait.hear(report, now: now)
+        if report.isFull, !fullDiskWait.isWaiting {
+            logger.error("the disk of the Raft log is full")
+        }
+        fullDiskWait.record(report, now: now)
         // Up to three segments are normal. Only a longer or full log forces compaction.
         let isPinning = report.isFull || report.metrics.segmentCount > 3
         pin = isPinning ? report.pin?.range : nil
@@ -360,7 +362,7 @@ final class HostLoop {
             }
         }
         segmentCount = report.metrics.segmentCount
-        isShortOfRoom = report.isShortOfRoom
+        isLowOnSpace = report.isLowOnSpace
         counters.add(report)
         let since: UInt64? = oldestPendingWriteAt
         log.syncTime.withLock {
@@ -397,16 +399,16 @@ final class HostLoop {
     }
 
     /// Whether the log lacks the space to keep entries for followers that receive a snapshot.
-    private var hasNoRoomForSnapshots: Bool {
-        if isShortOfRoom { return true }
+    private var lacksSpaceForSnapshots: Bool {
+        if isLowOnSpace { return true }
         guard segmentCount > RaftHostLimits.segmentsKeptForSnapshots else { return false }
         let bytes = groups.reduce(0) { $0 + $1.snapshotBytes }
-        return segmentCount > room.segmentsKept(forSnapshotsOf: bytes)
+        return segmentCount > diskSpace.segmentsKept(forSnapshotsOf: bytes)
     }
 
     /// While the log's disk is full: checkpoints all groups to free segments, and retries the log.
-    private func waitForRoom(now: MonotonicTime) {
-        guard !roomWait.isInVain(now: now) else {
+    private func waitForDiskSpace(now: MonotonicTime) {
+        guard !fullDiskWait.hasTimedOut(now: now) else {
             return stop(.stopped("the disk of the Raft log is full"))
         }
         let every = max(1, RaftHostLimits.fullDiskRetryMilliseconds / tickMilliseconds)

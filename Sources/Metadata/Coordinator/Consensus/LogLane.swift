@@ -47,7 +47,7 @@ final class LogLane: Sendable {
         /// The disk is full. Requests that this report does not complete wait for ``retry()``.
         var isFull = false
         /// Space is low, so the groups should keep no entries that they could drop.
-        var isShortOfRoom = false
+        var isLowOnSpace = false
     }
 
     private struct State {
@@ -57,7 +57,7 @@ final class LogLane: Sendable {
     }
 
     private let log: RaftLog
-    private let room: HostRoom
+    private let diskSpace: HostDiskSpace
     let thread: DiskThread
     /// Until this monotonic time (ms), `status` reports that leadership was moved off this disk.
     let slowUntil = Atomic<UInt64>(0)
@@ -66,9 +66,9 @@ final class LogLane: Sendable {
     private let inbox: HostInbox
     private let state = Mutex(State())
 
-    init(_ log: RaftLog, room: HostRoom, inbox: HostInbox) {
+    init(_ log: RaftLog, diskSpace: HostDiskSpace, inbox: HostInbox) {
         self.log = log
-        self.room = room
+        self.diskSpace = diskSpace
         self.inbox = inbox
         self.thread = DiskThread(name: "raft-log", jobCountMax: 16)
     }
@@ -145,7 +145,7 @@ final class LogLane: Sendable {
         report.metrics = log.metrics
         // Measure the free space only if the log is unusually long.
         let isLong = report.metrics.segmentCount > RaftHostLimits.segmentsKeptForSnapshots
-        report.isShortOfRoom = report.isFull || isLong && room.isShort
+        report.isLowOnSpace = report.isFull || isLong && diskSpace.isTooLowToRetainEntries
         inbox.post(.log(report))
     }
 

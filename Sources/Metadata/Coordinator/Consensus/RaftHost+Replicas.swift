@@ -79,7 +79,7 @@ extension RaftHost: ReplicaControl {
         }
         defer { SnapshotFile.remove(snapshot.path) }
         let files = QuarantineFiles(directory: directory, range: range, me: me)
-        let spareBytes = room.map { $0.freeBytes - $0.reservedBytes } ?? .max
+        let spareBytes = diskSpace.map { $0.freeBytes - $0.reservedBytes } ?? .max
         try await lane.onThread {
             let bytes = lane.store.byteCount
             // Keep the old file only if it is small and there is ample free space.

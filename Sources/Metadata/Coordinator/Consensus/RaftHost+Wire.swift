@@ -88,11 +88,11 @@ extension RaftHost: RunningConsensus {
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let deadline = call.deadline
         // While disks are low on space, a command that adds data needs reusable pages in the store.
-        guard isCramped(range), addsObjects(request.command, to: range) else {
+        guard isLowOnSpace(range), addsObjects(request.command, to: range) else {
             return propose(range, [UInt8](request.command), deadline: deadline, done: done)
         }
         let isQueued = readers.offer { [self] in
-            guard hasRoomWithin(range) else {
+            guard hasReusableSpace(range) else {
                 return call.reply(
                     ProtoProposeReply.with {
                         $0.status = .overloaded

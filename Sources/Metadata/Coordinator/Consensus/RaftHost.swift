@@ -80,7 +80,9 @@ package final class RaftHost: Sendable {
             self.freeBytes = { DataDirectory.freeBytes(at: directory) }
         }
 
-        var room: HostRoom { HostRoom(freeBytes: freeBytes, segmentBytes: segmentBytes) }
+        var diskSpace: HostDiskSpace {
+            HostDiskSpace(freeBytes: freeBytes, segmentBytes: segmentBytes)
+        }
     }
 
     package let ranges: [RangeID]
@@ -100,7 +102,7 @@ package final class RaftHost: Sendable {
     /// The applied positions, saved on disk by ``recordCommitted()``.
     let mark: HighWaterMark
     /// The free bytes of each coordinator whose disk is too full for more objects.
-    let cramped = Mutex<[NodeID: UInt64]>([:])
+    let lowSpaceNodes = Mutex<[NodeID: UInt64]>([:])
     private let loop: NIOLoopBoundBox<HostLoop?>
     let log: LogLane
     let snapshotThread: DiskThread
@@ -254,11 +256,11 @@ extension RaftHost {
                 directory: directory, ranges: Set(handles.keys), inbox: inbox, thread: thread,
                 clocks: clocks),
             eventLoop: eventLoop, loop: loop,
-            log: LogLane(log, room: configuration.room, inbox: inbox),
+            log: LogLane(log, diskSpace: configuration.diskSpace, inbox: inbox),
             snapshotThread: thread,
             sender: SnapshotSender(
                 directory: directory, handles: handles, transport: transport, inbox: inbox,
-                thread: thread, room: configuration.room, clocks: clocks, logger: logger),
+                thread: thread, diskSpace: configuration.diskSpace, clocks: clocks, logger: logger),
             snapshotJobs: jobs, endOfJobs: endOfJobs, failures: failures,
             endOfFailures: endOfFailures)
         try await thread.run { try parts.receiver.clearDirectory() }
@@ -306,7 +308,8 @@ extension RaftHost {
                 slowsDownAlone: configuration.slowsDownAlone,
                 in: HostLoop.Surroundings(
                     eventLoop: parts.eventLoop, inbox: parts.inbox, log: parts.log,
-                    room: configuration.room, readers: parts.readers, transport: transport,
+                    diskSpace: configuration.diskSpace, readers: parts.readers,
+                    transport: transport,
                     clocks: parts.clocks, observer: observer, logger: logger,
                     snapshots: parts.endOfJobs, counters: parts.counters,
                     fail: { parts.endOfFailures.yield($0) }))

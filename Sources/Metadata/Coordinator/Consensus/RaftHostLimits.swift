@@ -40,7 +40,7 @@ package enum RaftHostLimits {
     static let snapshotJobsMax = 64
     package static let snapshotBytesMax = 1 << 40
     /// The log may always grow to this many segments to keep the entries that follow a snapshot in
-    /// progress. A large snapshot allows more if the disk has space (``HostRoom``).
+    /// progress. A large snapshot allows more if the disk has space (``HostDiskSpace``).
     static let segmentsKeptForSnapshots = 32
     /// Free space, in segments, that must remain for the log beside a snapshot, and beside the
     /// entries that are kept for one.

@@ -33,21 +33,22 @@ final class SnapshotSender: Sendable {
     /// For short jobs, which include writing a small snapshot.
     private let thread: DiskThread
     private let largeThread = DiskThread(name: "raft-large", jobCountMax: 16)
-    private let room: HostRoom
+    private let diskSpace: HostDiskSpace
     private let clocks: any Clocks
     private let logger: Logger
     private let count: Atomic<UInt64> = Atomic(0)
 
     init(
         directory: String, handles: [RangeID: GroupHandle], transport: any RaftTransport,
-        inbox: HostInbox, thread: DiskThread, room: HostRoom, clocks: any Clocks, logger: Logger
+        inbox: HostInbox, thread: DiskThread, diskSpace: HostDiskSpace, clocks: any Clocks,
+        logger: Logger
     ) {
         self.directory = directory
         self.handles = handles
         self.transport = transport
         self.inbox = inbox
         self.thread = thread
-        self.room = room
+        self.diskSpace = diskSpace
         self.clocks = clocks
         self.logger = logger
     }
@@ -169,7 +170,7 @@ final class SnapshotSender: Sendable {
             return
         }
         await onThread { [self] in
-            guard isWanted, room.left?.isShort != true else {
+            guard isWanted, diskSpace.reading?.isBelowReserve != true else {
                 return SnapshotFile.remove(file.path)
             }
             kept.keep(entry, of: range)
@@ -193,7 +194,7 @@ final class SnapshotSender: Sendable {
         return try await (isLarge(handle.range) ? largeThread : thread).runInterruptibly { [self] in
             let installCount: Int = handle.lane.installCount
             if !handle.lane.health.isTrusted { throw ReplacementError.inDoubt }
-            try room.check(forSnapshotOf: store.byteCount)
+            try diskSpace.check(forSnapshotOf: store.byteCount)
             do {
                 let written: CatalogueSnapshot =
                     try (store as? SQLiteStore)?.writeSnapshot(to: path, until: $0)

@@ -82,11 +82,12 @@ final class ChecksumController: Sendable {
         if !store.isNew { obstacles.withLock { $0[range] = "it is being rewritten" } }
         var failure: (any Error)?
         do {
-            try await checks.thread.runInterruptibly { [room = context.consensus.room] in
+            try await checks.thread.runInterruptibly { [diskSpace = context.consensus.diskSpace] in
                 let bytes: Int = store.byteCount
-                if let room, room.freeBytes - bytes < room.reservedBytes {
-                    throw NoRoomForSnapshot(
-                        bytes: bytes, freeBytes: room.freeBytes, logBytes: room.reservedBytes)
+                if let diskSpace, diskSpace.freeBytes - bytes < diskSpace.reservedBytes {
+                    throw NoSpaceForSnapshot(
+                        bytes: bytes, freeBytes: diskSpace.freeBytes,
+                        logBytes: diskSpace.reservedBytes)
                 }
                 try conversion.prepare(until: $0)
             }

@@ -25,7 +25,7 @@ package struct Liveness: Equatable, Sendable {
         /// Coordinators only: its replicas lag far behind the committed log.
         package var isBehind: Bool
         /// Coordinators only: its disk has too little free space for more objects.
-        package var isShortOfRoom: Bool
+        package var isBelowReserve: Bool
         /// Coordinators only: its disk is close to that limit.
         package var isLowOnSpace = false
         /// Coordinators only: its `REPAIR_DELAY` setting, or 0 if it does not report one.
@@ -44,14 +44,14 @@ package struct Liveness: Equatable, Sendable {
 
         package init(
             usedBytes: UInt64 = 0, freeBytes: UInt64 = 0, refusesWrites: Bool = false,
-            isBehind: Bool = false, isShortOfRoom: Bool = false, epoch: UInt64 = 0,
+            isBehind: Bool = false, isBelowReserve: Bool = false, epoch: UInt64 = 0,
             problems: [String] = []
         ) {
             self.usedBytes = usedBytes
             self.freeBytes = freeBytes
             self.refusesWrites = refusesWrites
             self.isBehind = isBehind
-            self.isShortOfRoom = isShortOfRoom
+            self.isBelowReserve = isBelowReserve
             self.epoch = epoch
             self.problems = problems
         }
@@ -160,7 +160,7 @@ package struct Liveness: Equatable, Sendable {
         before.state != after.state || before.isHeard != after.isHeard
             || before.report.refusesWrites != after.report.refusesWrites
             || before.report.isBehind != after.report.isBehind
-            || before.report.isShortOfRoom != after.report.isShortOfRoom
+            || before.report.isBelowReserve != after.report.isBelowReserve
             || (before.report.freeBytes == 0) != (after.report.freeBytes == 0)
     }
 

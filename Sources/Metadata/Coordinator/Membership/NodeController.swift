@@ -147,9 +147,9 @@ actor NodeController {
         report.repairDelayMilliseconds = request.repairDelayMs
         // All coordinators have the same reserve. One that cannot measure its free space reports 0.
         let reserve = UInt64(
-            clamping: (consensus as? any RunningConsensus)?.room?.reservedBytes ?? 0)
+            clamping: (consensus as? any RunningConsensus)?.diskSpace?.reservedBytes ?? 0)
         report.isLowOnSpace =
-            request.isShortOfRoom
+            request.isBelowReserve
             || request.freeBytes > 0 && request.freeBytes < reserve * Self.lowSpaceReserves
         return report
     }
@@ -440,7 +440,7 @@ extension Liveness.Report {
         self.init(
             usedBytes: request.usedBytes, freeBytes: request.freeBytes,
             refusesWrites: request.refusesWrites, isBehind: request.isBehind,
-            isShortOfRoom: request.isShortOfRoom, epoch: request.epoch,
+            isBelowReserve: request.isBelowReserve, epoch: request.epoch,
             problems: Array(request.problems.prefix(CoordinatorLimits.problemsPerNodeMax)))
         notes = Array(request.notes.prefix(CoordinatorLimits.problemsPerNodeMax))
         if request.hasFileSystemFreeBytes { fileSystemFreeBytes = request.fileSystemFreeBytes }

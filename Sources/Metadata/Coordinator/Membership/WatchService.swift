@@ -181,7 +181,7 @@ extension ProtoNodeLiveness {
             $0.freeBytes = entry.report.freeBytes
             $0.refusesWrites = entry.report.refusesWrites
             $0.isBehind = entry.report.isBehind
-            $0.isShortOfRoom = entry.report.isShortOfRoom
+            $0.isBelowReserve = entry.report.isBelowReserve
             $0.isLowOnSpace = entry.report.isLowOnSpace
             $0.replicatedPercent = entry.report.sizeMix.replicatedPercent
             $0.paddingPercent = entry.report.sizeMix.paddingPercent

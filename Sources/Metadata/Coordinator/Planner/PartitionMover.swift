@@ -248,7 +248,8 @@ struct PartitionMover: Sendable {
             memory.changedAt = MonotonicTime(milliseconds: now)
             memory.disksSeenAt = nil
         }
-        if memory.disksSeenAt.map({ now - $0 >= CoordinatorLimits.diskLookMilliseconds }) ?? true {
+        if memory.disksSeenAt.map({ now - $0 >= CoordinatorLimits.diskSampleMilliseconds }) ?? true
+        {
             memory.disksSeenAt = now
             memory.disks = Dictionary(
                 uniqueKeysWithValues: storage.compactMap { node in

@@ -117,7 +117,7 @@ package struct PartitionPlanner: Sendable {
         LayoutNode(
             id: node.id, zone: node.zone,
             machine: node.machine, capacityBytes: node.capacityBytes,
-            roomBytes: disks[node.id]?.roomBytes, usedBytes: disks[node.id]?.usedBytes,
+            usableBytes: disks[node.id]?.usableBytes, usedBytes: disks[node.id]?.usedBytes,
             isFull: full.contains(node.id))
     }
 

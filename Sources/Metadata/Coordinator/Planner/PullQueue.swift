@@ -132,7 +132,7 @@ struct PullQueue {
             }
         case .full:
             failures.heard([pull.taker])
-            giveNothing(to: pull.taker, until: now + CoordinatorLimits.fullMilliseconds)
+            giveNothing(to: pull.taker, until: now + CoordinatorLimits.fullNodeBackoffMilliseconds)
         }
     }
 

@@ -116,6 +116,6 @@ extension ClusterState {
         guard node.role == .coordinator, node.isMember, let disk = liveness[node.id] else {
             return false
         }
-        return disk.isLowOnSpace || disk.isShortOfRoom
+        return disk.isLowOnSpace || disk.isBelowReserve
     }
 }

@@ -45,7 +45,7 @@ enum DirectoryFault: Equatable, Sendable, CustomStringConvertible {
         case DataDirectoryError.readOnly, DataDirectoryError.full, DataDirectoryError.failed,
             RaftHostError.log, RaftHostError.directory, RaftHostError.catalogue(_, .failed),
             RaftHostError.catalogue(_, .full), is ChunkStoreError, is DurableFileError,
-            is FormationError, is TooLittleRoom:
+            is FormationError, is InsufficientDiskSpace:
             true
         default: ExitReason(error).kind == .failure && !(error is CancellationError)
         }

@@ -104,9 +104,9 @@ final class ConsensusMetrics: Sendable {
         ]
         all += samples(named: "raft.log.sync", of: host.syncLatency)
         all += samples(named: "raft.proposal", of: host.proposeLatency)
-        if let room = host.room {
-            all.append(Sample("catalogue.disk.free.bytes", [], room.freeBytes))
-            all.append(Sample("catalogue.disk.reserved.bytes", [], room.reservedBytes))
+        if let diskSpace = host.diskSpace {
+            all.append(Sample("catalogue.disk.free.bytes", [], diskSpace.freeBytes))
+            all.append(Sample("catalogue.disk.reserved.bytes", [], diskSpace.reservedBytes))
         }
         return all
     }

@@ -52,7 +52,7 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         case let error as NoDiskLeft:
             (kind, description) = (error.needsOperator ? .setUp : .passing, "\(error)")
         case let error as MissingVolume: (kind, description) = (.setUp, "\(error)")
-        case let error as TooLittleRoom: (kind, description) = (.setUp, "\(error)")
+        case let error as InsufficientDiskSpace: (kind, description) = (.setUp, "\(error)")
         case let error as CertificateFileError: (kind, description) = (.setUp, "\(error)")
         case let error as AuditSetupError: (kind, description) = (.setUp, "\(error)")
         case TrustError.badSecret(let what): (kind, description) = (.setUp, what)

@@ -303,7 +303,7 @@ package nonisolated struct ProtoNodeLiveness: Sendable {
   package var isBehind: Bool = false
 
   /// a coordinator with too little free space for more objects
-  package var isShortOfRoom: Bool = false
+  package var isBelowReserve: Bool = false
 
   /// a coordinator that is close to that: gateways store nothing inline
   package var isLowOnSpace: Bool = false
@@ -386,9 +386,9 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
   }
 
   /// as in NodeLiveness
-  package var isShortOfRoom: Bool {
-    get {_storage._isShortOfRoom}
-    set {_uniqueStorage()._isShortOfRoom = newValue}
+  package var isBelowReserve: Bool {
+    get {_storage._isBelowReserve}
+    set {_uniqueStorage()._isBelowReserve = newValue}
   }
 
   /// Release 0.1.0 sends none of the following.
@@ -1367,7 +1367,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeLiveness"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_heard\0\u{3}is_behind\0\u{3}is_short_of_room\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_heard\0\u{3}is_behind\0\u{3}is_below_reserve\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1382,7 +1382,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
       case 5: try { try decoder.decodeSingularBoolField(value: &self.refusesWrites) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.isHeard) }()
       case 7: try { try decoder.decodeSingularBoolField(value: &self.isBehind) }()
-      case 8: try { try decoder.decodeSingularBoolField(value: &self.isShortOfRoom) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.isBelowReserve) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.isLowOnSpace) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.replicatedPercent) }()
       case 11: try { try decoder.decodeSingularUInt32Field(value: &self.paddingPercent) }()
@@ -1413,8 +1413,8 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.isBehind != false {
       try visitor.visitSingularBoolField(value: self.isBehind, fieldNumber: 7)
     }
-    if self.isShortOfRoom != false {
-      try visitor.visitSingularBoolField(value: self.isShortOfRoom, fieldNumber: 8)
+    if self.isBelowReserve != false {
+      try visitor.visitSingularBoolField(value: self.isBelowReserve, fieldNumber: 8)
     }
     if self.isLowOnSpace != false {
       try visitor.visitSingularBoolField(value: self.isLowOnSpace, fieldNumber: 9)
@@ -1436,7 +1436,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.refusesWrites != rhs.refusesWrites {return false}
     if lhs.isHeard != rhs.isHeard {return false}
     if lhs.isBehind != rhs.isBehind {return false}
-    if lhs.isShortOfRoom != rhs.isShortOfRoom {return false}
+    if lhs.isBelowReserve != rhs.isBelowReserve {return false}
     if lhs.isLowOnSpace != rhs.isLowOnSpace {return false}
     if lhs.replicatedPercent != rhs.replicatedPercent {return false}
     if lhs.paddingPercent != rhs.paddingPercent {return false}
@@ -1447,7 +1447,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}is_back\0\u{3}is_short_of_room\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}is_back\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0")
 
   fileprivate class _StorageClass {
     var _node: ProtoNode? = nil
@@ -1460,7 +1460,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
     var _wantsDrain: Bool = false
     var _isBehind: Bool = false
     var _isBack: Bool = false
-    var _isShortOfRoom: Bool = false
+    var _isBelowReserve: Bool = false
     var _process: UInt64 = 0
     var _uptimeMs: UInt64 = 0
     var _timeMs: Int64 = 0
@@ -1493,7 +1493,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       _wantsDrain = source._wantsDrain
       _isBehind = source._isBehind
       _isBack = source._isBack
-      _isShortOfRoom = source._isShortOfRoom
+      _isBelowReserve = source._isBelowReserve
       _process = source._process
       _uptimeMs = source._uptimeMs
       _timeMs = source._timeMs
@@ -1534,7 +1534,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         case 8: try { try decoder.decodeSingularBoolField(value: &_storage._wantsDrain) }()
         case 9: try { try decoder.decodeSingularBoolField(value: &_storage._isBehind) }()
         case 10: try { try decoder.decodeSingularBoolField(value: &_storage._isBack) }()
-        case 11: try { try decoder.decodeSingularBoolField(value: &_storage._isShortOfRoom) }()
+        case 11: try { try decoder.decodeSingularBoolField(value: &_storage._isBelowReserve) }()
         case 12: try { try decoder.decodeSingularFixed64Field(value: &_storage._process) }()
         case 13: try { try decoder.decodeSingularUInt64Field(value: &_storage._uptimeMs) }()
         case 14: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
@@ -1589,8 +1589,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       if _storage._isBack != false {
         try visitor.visitSingularBoolField(value: _storage._isBack, fieldNumber: 10)
       }
-      if _storage._isShortOfRoom != false {
-        try visitor.visitSingularBoolField(value: _storage._isShortOfRoom, fieldNumber: 11)
+      if _storage._isBelowReserve != false {
+        try visitor.visitSingularBoolField(value: _storage._isBelowReserve, fieldNumber: 11)
       }
       if _storage._process != 0 {
         try visitor.visitSingularFixed64Field(value: _storage._process, fieldNumber: 12)
@@ -1647,7 +1647,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         if _storage._wantsDrain != rhs_storage._wantsDrain {return false}
         if _storage._isBehind != rhs_storage._isBehind {return false}
         if _storage._isBack != rhs_storage._isBack {return false}
-        if _storage._isShortOfRoom != rhs_storage._isShortOfRoom {return false}
+        if _storage._isBelowReserve != rhs_storage._isBelowReserve {return false}
         if _storage._process != rhs_storage._process {return false}
         if _storage._uptimeMs != rhs_storage._uptimeMs {return false}
         if _storage._timeMs != rhs_storage._timeMs {return false}

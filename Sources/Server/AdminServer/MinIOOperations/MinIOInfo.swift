@@ -56,7 +56,7 @@ struct MinIOInfo: AdminHandlers {
                 "deleteMarkersCount": $0.deleteMarkers,
             ]
         }
-        let space: ClusterReport.Space = RoomReport.space(of: context.follower.state)
+        let space: ClusterReport.Space = SpaceReport.space(of: context.follower.state)
         let usage: JSONObject = [
             "lastUpdate": ISODate.format(context.clocks.wall), "bucketsCount": buckets.count,
             "objectsCount": buckets.total(\.objects), "versionsCount": buckets.total(\.versions),

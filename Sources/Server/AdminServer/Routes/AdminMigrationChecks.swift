@@ -96,7 +96,7 @@ struct AdminMigrationChecks: AdminHandlers {
         let disks = state.nodes(of: .storage).filter(\.isMember).map {
             LayoutNode(
                 id: $0.id, zone: $0.zone, machine: $0.machine,
-                capacityBytes: RoomReport.writableBytes(free: free($0)))
+                capacityBytes: SpaceReport.writableBytes(free: free($0)))
         }
         var capacity = ClusterCapacity(disks: disks, copies: state.targetReplicationFactor)
         capacity.coordinatorFreeBytes = state.coordinatorFreeBytes
@@ -182,5 +182,5 @@ extension ClusterState {
 }
 
 extension ClusterState.Liveness {
-    fileprivate var hasSpaceReport: Bool { freeBytes > 0 || usedBytes > 0 || isShortOfRoom }
+    fileprivate var hasSpaceReport: Bool { freeBytes > 0 || usedBytes > 0 || isBelowReserve }
 }

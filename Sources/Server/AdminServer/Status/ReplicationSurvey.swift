@@ -30,7 +30,7 @@ struct ReplicationSurvey {
         let (product, overflowed) = DiskUse.partitionBytes(of: places, on: disks)
             .multipliedReportingOverflow(by: UInt64(places.count))
         let stored = overflowed ? .max : product
-        let fitting = RoomReport.usableBytes(free: space(for: factor, disks), copies: factor)
+        let fitting = SpaceReport.usableBytes(free: space(for: factor, disks), copies: factor)
         guard stored >= fitting else { return nil }
         return "too little free space for \(factor) copies: one copy of all chunks takes about "
             + "\(ByteSize.format(Int(clamping: stored))), and the storage nodes can hold \(factor) "
@@ -89,7 +89,7 @@ struct ReplicationSurvey {
         let isByMachine = state.topology.machineCount >= factor
         return Dictionary(grouping: members) {
             isByMachine && !$0.machine.isEmpty ? $0.machine : "\($0.id)"
-        }.values.map { $0.reduce(0) { $0 + (disks[$1.id]?.roomBytes ?? 0) } }
+        }.values.map { $0.reduce(0) { $0 + (disks[$1.id]?.usableBytes ?? 0) } }
     }
 
     private var erasureProblem: String? {

@@ -46,7 +46,7 @@ package enum StatusReport {
         let groups = newestGroups(survey.replies)
         let hold = HoldReport(state.hold)
         var general = (problems[nil] ?? []).map(\.text) + quorum.problems
-        general += [RoomReport.problem(of: state), missing(in: groups)].compactMap { $0 }
+        general += [SpaceReport.problem(of: state), missing(in: groups)].compactMap { $0 }
         general += WriteBlockers.problems(survey)
         // The hold's advice does not apply while requests are refused.
         let isServing = !survey.isStale && survey.unresolvedRollback == nil
@@ -72,7 +72,7 @@ package enum StatusReport {
         if !survey.isStale { ReplicationSurvey(state).describe(in: &report) }
         if !survey.isStale { CodingSurvey(state).describe(in: &report) }
         report.usage = usage(survey)
-        report.space = survey.isStale ? nil : RoomReport.space(of: state)
+        report.space = survey.isStale ? nil : SpaceReport.space(of: state)
         let catalogue = FailureTolerance(of: groups, live: quorum.responding)
         let chunks = survey.isStale ? nil : FailureTolerance(survey, census: report.census)
         report.failuresTolerated = ClusterReport.FailuresTolerated(
@@ -136,7 +136,7 @@ package enum StatusReport {
             partitions: partitions,
             version: node.version,
             problems: problems.map(\.text)
-                + [RoomReport.problem(of: node, liveness)].compactMap { $0 })
+                + [SpaceReport.problem(of: node, liveness)].compactMap { $0 })
     }
 
     private static func name(of state: ProtoNodeState?) -> String {

@@ -41,12 +41,12 @@ enum WriteBlockers {
     /// Why deleting objects does not help a cluster that is short of space, and what does.
     static func spaceRemedies(in state: ClusterState, backup: BackupStatus?) -> [String] {
         let isCoordinatorShort = state.nodes(of: .coordinator).contains {
-            $0.isMember && state.liveness[$0.id]?.isShortOfRoom == true
+            $0.isMember && state.liveness[$0.id]?.isBelowReserve == true
         }
         let isStorageShort =
-            RoomReport.problem(of: state) != nil
+            SpaceReport.problem(of: state) != nil
             || state.nodes(of: .storage).contains {
-                RoomReport.problem(of: $0, state.liveness[$0.id]) != nil
+                SpaceReport.problem(of: $0, state.liveness[$0.id]) != nil
             }
         guard isCoordinatorShort || isStorageShort else { return [] }
         var lines = [

@@ -75,11 +75,11 @@ struct Statement: Sendable {
         var piece = self
         piece.resources = []
         // Each resource counts with a comma, which the last one lacks.
-        let room = bytesMax - piece.json.utf8.count + 1
+        let availableBytes = bytesMax - piece.json.utf8.count + 1
         let sorted = resources.sorted()
         let sizes = sorted.map { JSONValue.quoted(Self.arnPrefix + $0.text).utf8.count + 1 }
         func pieces(_ range: Range<Int>) -> [String]? {
-            if sizes[range].reduce(0, +) <= room {
+            if sizes[range].reduce(0, +) <= availableBytes {
                 piece.resources = Set(sorted[range])
                 return [piece.json]
             }

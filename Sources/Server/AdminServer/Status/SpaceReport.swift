@@ -4,7 +4,7 @@ import Core
 import Placement
 
 /// Reports the storage nodes' free space, and the problems of full nodes, for `dstnode status`.
-enum RoomReport {
+enum SpaceReport {
     /// The problem of a node that is nearly full although rebalancing moves its partitions away.
     static func problem(
         of node: ClusterState.Node, _ liveness: ClusterState.Liveness?
@@ -15,13 +15,13 @@ enum RoomReport {
         }
         let disk: DiskUse = liveness.disk
         let all = disk.usedBytes + disk.freeBytes
-        let isShort =
+        let isLow =
             disk.freeBytes < all / 100 * AdminLimits.nodeFreePercentMin
             || disk.freeBytes < PlacementLimits.refusalBytes
         guard all > 0 else {
             return isFull(liveness) ? "it is full: its disk has no free space for chunks" : nil
         }
-        guard isShort else { return nil }
+        guard isLow else { return nil }
         return "it is nearly full: \(ByteSize.format(Int(disk.freeBytes))) are free of "
             + ByteSize.format(Int(all))
     }

@@ -9,13 +9,13 @@ import Messages
 /// voters is above its reserve of free space, clients may therefore add data only to ranges whose
 /// files have reusable pages. All other commands continue.
 extension RaftHost {
-    package var room: HostRoom.Left? { counters.value.room }
+    package var diskSpace: HostDiskSpace.Reading? { counters.value.diskSpace }
 
     /// Deletes the files of snapshot transfers that have not resumed in time, or all of them if
     /// space is low.
     func expireKeptSnapshots() {
         if sender.kept.isEmpty, receiver.kept.isEmpty { return }
-        let time: UInt64 = room?.isShort == true ? .max : clocks.monotonic.milliseconds
+        let time: UInt64 = diskSpace?.isBelowReserve == true ? .max : clocks.monotonic.milliseconds
         // If the thread refuses the job, the next call retries.
         _ = snapshotThread.offer { [sender, receiver] in
             sender.kept.expire(by: time)
@@ -23,22 +23,26 @@ extension RaftHost {
         }
     }
 
-    package func setCramped(_ freeBytes: [NodeID: UInt64]) { cramped.withLock { $0 = freeBytes } }
+    package func setLowSpaceNodes(_ freeBytes: [NodeID: UInt64]) {
+        lowSpaceNodes.withLock { $0 = freeBytes }
+    }
 
     /// The free bytes of coordinators below their reserve. Heartbeats take a second to report
     /// that, so a sole voter also uses its own measurement.
-    private func shortDisks(of voters: [NodeID]) -> [NodeID: UInt64] {
-        if voters.count == 1, let room, room.isShort { return [me: UInt64(room.freeBytes)] }
-        return cramped.withLock { $0 }
+    private func lowSpaceDisks(of voters: [NodeID]) -> [NodeID: UInt64] {
+        if voters.count == 1, let diskSpace, diskSpace.isBelowReserve {
+            return [me: UInt64(diskSpace.freeBytes)]
+        }
+        return lowSpaceNodes.withLock { $0 }
     }
 
     /// Whether this node leads the group, and at least half of its voters are below their reserve.
-    func isCramped(_ range: RangeID) -> Bool {
+    func isLowOnSpace(_ range: RangeID) -> Bool {
         guard let group = handles[range]?.state, group.isServing else { return false }
-        let cramped = shortDisks(of: group.voters)
-        guard !cramped.isEmpty else { return false }
-        let roomy = group.voters.count { cramped[$0] == nil }
-        return roomy * 2 <= group.voters.count
+        let lowSpace = lowSpaceDisks(of: group.voters)
+        guard !lowSpace.isEmpty else { return false }
+        let withSpace = group.voters.count { lowSpace[$0] == nil }
+        return withSpace * 2 <= group.voters.count
     }
 
     /// Whether new rows can reuse free pages in the range's file, so that it does not grow. Files
@@ -46,11 +50,13 @@ extension RaftHost {
     ///
     /// Free pages in one file are of no use to another range or to the log, so a majority of the
     /// voters must also have half of the reserve free. Blocks.
-    func hasRoomWithin(_ range: RangeID) -> Bool {
-        guard let voters = handles[range]?.state.voters, let room else { return false }
-        let cramped = shortDisks(of: voters)
-        let able = voters.count { (cramped[$0] ?? .max) >= UInt64(room.reservedBytes / 2) }
-        guard able * 2 > voters.count else { return false }
+    func hasReusableSpace(_ range: RangeID) -> Bool {
+        guard let voters = handles[range]?.state.voters, let diskSpace else { return false }
+        let lowSpace = lowSpaceDisks(of: voters)
+        let withHalfReserve = voters.count {
+            (lowSpace[$0] ?? .max) >= UInt64(diskSpace.reservedBytes / 2)
+        }
+        guard withHalfReserve * 2 > voters.count else { return false }
         // A new bucket takes almost no space, and is useful if any range accepts objects.
         return (range == .system ? ranges : [range]).contains { range in
             // A store that cannot be read counts as having no reusable space.

@@ -2,14 +2,14 @@ import Core
 
 /// Tracks how long the Raft log has made no progress because its disk is full. ``HostLoop`` stops
 /// the process when that reaches `fullDiskMilliseconds`.
-struct RoomWait: Hashable {
+struct FullDiskWait: Hashable {
     /// When the log filled up or last completed a write; `nil` while the disk is not full.
     private var since: MonotonicTime?
 
     var isWaiting: Bool { since != nil }
 
     /// Any completed write restarts the timeout, however slowly the log advances.
-    mutating func hear(_ report: LogLane.Report, now: MonotonicTime) {
+    mutating func record(_ report: LogLane.Report, now: MonotonicTime) {
         if !report.isFull {
             since = nil
         } else if since == nil || !report.acknowledgements.isEmpty {
@@ -17,7 +17,7 @@ struct RoomWait: Hashable {
         }
     }
 
-    func isInVain(now: MonotonicTime) -> Bool {
+    func hasTimedOut(now: MonotonicTime) -> Bool {
         guard let since else { return false }
         return now.milliseconds >= since.milliseconds + RaftHostLimits.fullDiskMilliseconds
     }

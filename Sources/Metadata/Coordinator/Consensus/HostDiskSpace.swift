@@ -2,7 +2,7 @@ import Core
 
 /// Decides what the free space on the coordinator's disk may be used for. Part of it is reserved
 /// for the Raft log, because the coordinator stops if the log cannot allocate another segment.
-package struct HostRoom: Sendable {
+package struct HostDiskSpace: Sendable {
     /// Returns `nil` if the free space is unknown.
     let freeBytes: @Sendable () -> Int?
     let segmentBytes: Int
@@ -11,12 +11,12 @@ package struct HostRoom: Sendable {
     private var logBytes: Int { RaftHostLimits.segmentsReserved * segmentBytes }
 
     /// One measurement of the disk's free space.
-    package struct Left: Hashable, Sendable {
+    package struct Reading: Hashable, Sendable {
         package var freeBytes: Int
         /// The space reserved for the log, and for commands that free space.
         package var reservedBytes: Int
         /// Whether the reserve is in use, so that no data should be added.
-        package var isShort: Bool { freeBytes < reservedBytes }
+        package var isBelowReserve: Bool { freeBytes < reservedBytes }
 
         /// For operators.
         var problem: String {
@@ -27,16 +27,16 @@ package struct HostRoom: Sendable {
     }
 
     /// Measures the free space; `nil` if it is unknown. Blocks.
-    var left: Left? {
+    var reading: Reading? {
         freeBytes().map {
-            Left(
+            Reading(
                 freeBytes: $0, reservedBytes: RaftHostLimits.segmentsForDeletions * segmentBytes)
         }
     }
 
     /// Whether to stop keeping log entries for followers that receive a snapshot. This triggers
     /// early, because the checkpoints that release those entries need space first. Blocks.
-    var isShort: Bool {
+    var isTooLowToRetainEntries: Bool {
         (freeBytes() ?? .max) < RaftHostLimits.segmentsKeptForSnapshots * segmentBytes
     }
 
@@ -49,14 +49,14 @@ package struct HostRoom: Sendable {
     }
 
     /// Throws if a snapshot of `bytes` would leave the log too little space. Blocks.
-    func check(forSnapshotOf bytes: Int) throws(NoRoomForSnapshot) {
+    func check(forSnapshotOf bytes: Int) throws(NoSpaceForSnapshot) {
         guard let free = freeBytes(), free - bytes < logBytes else { return }
-        throw NoRoomForSnapshot(bytes: bytes, freeBytes: free, logBytes: logBytes)
+        throw NoSpaceForSnapshot(bytes: bytes, freeBytes: free, logBytes: logBytes)
     }
 }
 
 /// A snapshot would use space that the log needs. The sender retries later.
-struct NoRoomForSnapshot: Error, Equatable, CustomStringConvertible {
+struct NoSpaceForSnapshot: Error, Equatable, CustomStringConvertible {
     let bytes: Int
     let freeBytes: Int
     let logBytes: Int

@@ -2,19 +2,19 @@ import ChunkStore
 import Core
 
 /// Checks that the disk has space for the capacity (`CAPACITY_GB`) that the node advertises.
-enum DiskRoom {
+enum DiskSpaceCheck {
     /// Refuses to start a new node that could store no chunk.
     ///
     /// A node that has chunks starts however full it is, in order to serve them. So does a member
     /// of a cluster, whose disk may be full of inline objects that only this process can delete.
     static func check(
         _ usage: ChunkStoreUsage, path: String, isAutomatic: Bool = false, isMember: Bool = false
-    ) throws(TooLittleRoom) {
+    ) throws(InsufficientDiskSpace) {
         guard !isMember, usage.chunkCount == 0, usage.freeBytes < StorageNodeLimits.freeBytesMin
         else {
             return
         }
-        throw TooLittleRoom(
+        throw InsufficientDiskSpace(
             path: path, freeBytes: usage.freeBytes,
             capacityBytes: isAutomatic ? nil : usage.capacityBytes)
     }
@@ -23,16 +23,16 @@ enum DiskRoom {
     /// assigns shares by capacity, so such a node fills up early and the others receive more than
     /// planned.
     static func problem(_ usage: ChunkStoreUsage) -> String? {
-        let room = usage.usedBytes + usage.promisedBytes + usage.freeBytes
-        guard room < usage.capacityBytes / 10 * 9 else { return nil }
+        let availableBytes = usage.usedBytes + usage.reservedBytes + usage.freeBytes
+        guard availableBytes < usage.capacityBytes / 10 * 9 else { return nil }
         return
             "CAPACITY_GB is \(ByteSize.format(usage.capacityBytes)), but the disk has space for only "
-            + "\(ByteSize.format(room)) of it: free up space, or lower CAPACITY_GB"
+            + "\(ByteSize.format(availableBytes)) of it: free up space, or lower CAPACITY_GB"
     }
 }
 
 /// A new storage node lacks the space for even a few chunks. The process refuses to start.
-package struct TooLittleRoom: Error, Equatable, CustomStringConvertible {
+package struct InsufficientDiskSpace: Error, Equatable, CustomStringConvertible {
     package let path: String
     package let freeBytes: Int
     /// `nil` if the capacity is derived from the size of the disk.
