@@ -39,7 +39,7 @@ final class PeerLink: @unchecked Sendable {
     private let lane: Lane
     private let pool: WirePool.Configuration
     private let counters: WireCounters
-    private let logGate: LogGate
+    private let logLimiter: LogRateLimiter
     private var state: State
     private var backoff: Backoff
     /// Calls that wait for the connection.
@@ -57,9 +57,9 @@ final class PeerLink: @unchecked Sendable {
 
     init(
         target: Target, lane: Lane, pool: WirePool.Configuration, counters: WireCounters,
-        logGate: LogGate, eventLoop: any EventLoop, isClosed: Bool
+        logLimiter: LogRateLimiter, eventLoop: any EventLoop, isClosed: Bool
     ) {
-        self.logGate = logGate
+        self.logLimiter = logLimiter
         self.state = isClosed ? .closed : .idle
         self.target = target
         self.lane = lane
@@ -346,7 +346,7 @@ extension PeerLink {
         }
         let client = WireConnection.Client(
             expected: expected, identity: pool.certificates.identity, lane: lane,
-            cluster: pool.cluster(), logger: pool.logger, logGate: logGate,
+            cluster: pool.cluster(), logger: pool.logger, logLimiter: logLimiter,
             incarnation: pool.incarnation.value, roundTrips: pool.roundTrips,
             onReady: { self.connectionReady($0) }, onDraining: { self.connectionDraining($0) },
             onClosed: { self.connectionClosed($0, $1) })

@@ -200,7 +200,7 @@ package enum PortListenerError: Error, Hashable, Sendable, CustomStringConvertib
 
     /// Whether a retry may succeed. A missing address can appear later, for example while the
     /// machine boots. The other errors need an operator.
-    package var mayPass: Bool {
+    package var isTransient: Bool {
         if case .notLocal = self { true } else { false }
     }
 

@@ -11,7 +11,7 @@ enum TLSFailure {
     /// - Returns: An explanation if the peer rejected this node's certificate; otherwise `nil`.
     static func refusal(_ error: any Error) -> String? {
         guard case BoringSSLError.sslError(let stack) = error,
-            stack.contains(where: { place in refusals.contains { "\(place)".contains($0) } })
+            stack.contains(where: { entry in refusals.contains { "\(entry)".contains($0) } })
         else { return nil }
         return "the peer does not accept this node's certificate; compare the clocks and "
             + "CLUSTER_SECRET of both; the peer's log says why"
@@ -22,8 +22,8 @@ enum TLSFailure {
         guard case BoringSSLError.sslError(let stack) = error, !stack.isEmpty else {
             return "\(error)"
         }
-        return stack.map { place in
-            let text = "\(place)"
+        return stack.map { entry in
+            let text = "\(entry)"
             return text.firstRange(of: " at /").map { String(text[..<$0.lowerBound]) } ?? text
         }.joined(separator: ", ")
     }

@@ -201,12 +201,12 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     /// Logs a refused handshake or a protocol violation. The log is rate-limited, because any host
     /// that can reach the port can cause these.
     func warn(_ message: Logger.Message, _ reason: String) {
-        let gate =
+        let limiter =
             switch side {
-            case .client(let client): client.logGate
-            case .server(let server): server.logGate
+            case .client(let client): client.logLimiter
+            case .server(let server): server.logLimiter
             }
-        guard let suppressed = gate.pass(now: eventLoop.now) else { return }
+        guard let suppressed = limiter.admit(now: eventLoop.now) else { return }
         var metadata: Logger.Metadata = ["reason": "\(reason)", "peer": "\(peerDescription)"]
         if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
         logger.warning(message, metadata: metadata)
@@ -265,7 +265,7 @@ extension WireConnection {
         var lane: Lane
         var cluster: ClusterID?
         var logger: Logger
-        var logGate: LogGate
+        var logLimiter: LogRateLimiter
         var incarnation: UInt64 = 0
         var roundTrips = RoundTrips()
         var onReady: @Sendable (WireConnection) -> Void

@@ -57,7 +57,7 @@ package final class WirePool: Sendable {
     }
 
     package let counters = WireCounters()
-    private let logGate = LogGate()
+    private let logLimiter = LogRateLimiter()
     let configuration: Configuration
     private let directLinks = DirectLinks()
     private let state = Mutex(State())
@@ -169,7 +169,7 @@ package final class WirePool: Sendable {
             }
             link = PeerLink(
                 target: target, lane: lane, pool: configuration, counters: counters,
-                logGate: logGate,
+                logLimiter: logLimiter,
                 eventLoop: own ?? nextLoop(besides: lane == .bulk ? links.bulk : []),
                 isClosed: state.isShutDown)
             if lane == .control { links.control = link } else { links.bulk.append(link) }
@@ -206,7 +206,7 @@ package final class WirePool: Sendable {
             guard links.count < WireLimits.loopLinksMax else { return nil }
             let link = PeerLink(
                 target: target, lane: .control, pool: configuration, counters: counters,
-                logGate: logGate, eventLoop: loop, isClosed: state.isShutDown)
+                logLimiter: logLimiter, eventLoop: loop, isClosed: state.isShutDown)
             state.links[target]?.perLoop.append(link)
             return link
         }

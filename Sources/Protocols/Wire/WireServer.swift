@@ -28,7 +28,7 @@ package final class WireServer: Sendable {
     package let counters = WireCounters()
     package let incarnation = Incarnation()
     package let directSessions = DirectSessions()
-    let logGate = LogGate()
+    let logLimiter = LogRateLimiter()
 
     /// - Parameter cluster: Returns this node's cluster, or `nil` before formation. Called for each
     ///   handshake, and for calls on a connection that was opened before this node had a cluster.

@@ -235,7 +235,7 @@ private func feedClient(_ input: [UInt8]) {
         .client(
             .init(
                 expected: nil, identity: WireWorld.node, lane: .bulk, cluster: WireWorld.cluster,
-                logger: WireWorld.quiet, logGate: LogGate(), onReady: { _ in },
+                logger: WireWorld.quiet, logLimiter: LogRateLimiter(), onReady: { _ in },
                 onDraining: { _ in }, onClosed: { _, _ in })))
     talk.hear(WireWorld.hello(.control))
     for isUnary in [true, false, false] {

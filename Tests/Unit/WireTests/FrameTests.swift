@@ -52,12 +52,12 @@ import Testing
     }
 
     @Test func `log lines caused by peers are rate limited`() {
-        let gate = LogGate(linesPerSecondMax: 2)
+        let gate = LogRateLimiter(linesPerSecondMax: 2)
         let now = NIODeadline.now()
-        #expect([gate.pass(now: now), gate.pass(now: now), gate.pass(now: now)] == [0, 0, nil])
-        #expect(gate.pass(now: now) == nil)
-        #expect(gate.pass(now: now + .seconds(1)) == 2)
-        #expect(gate.pass(now: now + .seconds(1)) == 0)
+        #expect([gate.admit(now: now), gate.admit(now: now), gate.admit(now: now)] == [0, 0, nil])
+        #expect(gate.admit(now: now) == nil)
+        #expect(gate.admit(now: now + .seconds(1)) == 2)
+        #expect(gate.admit(now: now + .seconds(1)) == 0)
     }
 
     @Test func `the bytes of the preface and the header match the specification`() {

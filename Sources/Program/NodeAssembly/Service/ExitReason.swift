@@ -42,7 +42,7 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         case DataDirectoryError.locked: (kind, description) = (.passing, "\(error)")
         case let error as DataDirectoryError: (kind, description) = (.setUp, "\(error)")
         case let error as PortListenerError:
-            (kind, description) = (error.mayPass ? .passing : .setUp, "\(error)")
+            (kind, description) = (error.isTransient ? .passing : .setUp, "\(error)")
         case let error as AllInOneDirectory.Refusal: (kind, description) = (.setUp, "\(error)")
         case is DataPathCheck.Refusal, is ConsolePort.Failure, is DiskProblem,
             is UnsupportedLibrary:

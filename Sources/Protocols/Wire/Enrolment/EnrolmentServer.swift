@@ -19,7 +19,7 @@ package final class EnrolmentServer: Sendable {
 
     private let certificates: NodeCertificates
     private let logger: Logger
-    private let logGate = LogGate()
+    private let logLimiter = LogRateLimiter()
     private let state = Mutex(State())
 
     package init(certificates: NodeCertificates, logger: Logger) {
@@ -58,7 +58,7 @@ package final class EnrolmentServer: Sendable {
     }
 
     fileprivate func failed(_ peer: SocketAddress?, _ error: any Error) {
-        guard logGate.pass() != nil else { return }
+        guard logLimiter.admit() != nil else { return }
         logger.notice(
             "a joining node disconnected: check that its join token is for this cluster",
             metadata: ["peer": "\(peer?.description ?? "unknown")", "error": "\(error)"])

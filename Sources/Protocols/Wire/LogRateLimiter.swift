@@ -2,7 +2,7 @@ import NIOCore
 import Synchronization
 
 /// Limits log lines per second, so that unauthenticated connections cannot flood the log.
-final class LogGate: Sendable {
+final class LogRateLimiter: Sendable {
     private struct State {
         var windowEnd = NIODeadline.uptimeNanoseconds(0)
         var count = 0
@@ -18,7 +18,7 @@ final class LogGate: Sendable {
 
     /// - Returns: `nil` if this line must be suppressed. Otherwise, the number of lines suppressed
     ///   since the last one that was logged.
-    func pass(now: NIODeadline = .now()) -> Int? {
+    func admit(now: NIODeadline = .now()) -> Int? {
         state.withLock { state in
             if now >= state.windowEnd {
                 state.windowEnd = now + .seconds(1)
