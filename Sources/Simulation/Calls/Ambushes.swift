@@ -39,7 +39,7 @@ package struct Ambush: Sendable {
         isForCaller = !settings.followAnswers && .random(using: &random)
     }
 
-    func disaster(in call: SeenCall) -> Disaster.Kind {
+    func fault(in call: SeenCall) -> InjectedFault.Kind {
         let node = isForCaller ? call.caller : call.callee
         return switch blow {
         case .reset: .reset(call.caller, call.callee)
@@ -62,7 +62,7 @@ package struct Ambush: Sendable {
 /// about as many faults as common ones, and a new method or command is covered automatically.
 final class Ambushes {
     /// Injects a fault. The string describes the call that triggered it.
-    typealias Strike = @Sendable (Disaster.Kind, String) -> Void
+    typealias Strike = @Sendable (InjectedFault.Kind, String) -> Void
 
     private struct Sighting: Hashable {
         var method: Method
@@ -98,7 +98,7 @@ final class Ambushes {
             Int.random(in: 0...count, using: &time.random) == 0
         else { return }
         let (ambush, strike) = waiting.remove(at: place)
-        let kind = ambush.disaster(in: call)
+        let kind = ambush.fault(in: call)
         let text =
             "\(call.method)\(sighting.subject) from \(call.caller) to \(call.callee) is \(moment)"
         time.after(ambush.delay) { strike(kind, text) }

@@ -98,8 +98,8 @@ final class SoleClient: @unchecked Sendable {
         // The gateway learned of the new bucket only after it had consumed the body.
         case ObjectStoreError.slowDown(.bucketRecreated): break
         case _ where isLastReading: failedLast("\(what): \(error)")
-        case ObjectStoreError.slowDown where !settings.demandsAnswers: break
-        case ObjectStoreError.uncertain where !settings.demandsAnswers: break
+        case ObjectStoreError.slowDown where !settings.requiresSuccess: break
+        case ObjectStoreError.uncertain where !settings.requiresSuccess: break
         default: complain("\(what): \(error)")
         }
     }

@@ -75,7 +75,7 @@ extension WorldClients {
     /// Sometimes cancels the write at a random point, as a gateway does when its client
     /// disconnects.
     private func hangUpAtTimes<Value>(_ write: Task<Value, any Error>) {
-        guard !settings.demandsAnswers, !isLastWriting,
+        guard !settings.requiresSuccess, !isLastWriting,
             Int.random(in: 0..<16, using: &time.random) == 0
         else { return }
         time.after(time.moment(upTo: SimulatedTime.milliseconds(20))) { write.cancel() }
@@ -86,7 +86,7 @@ extension WorldClients {
         _ ticket: ClientHistory.Ticket, _ key: String, _ condition: ClientOperation.Condition,
         _ error: any Error
     ) {
-        if settings.demandsAnswers, !Self.isOfConditions(error) {
+        if settings.requiresSuccess, !Self.isOfConditions(error) {
             problems.append("\(key): a write failed though nothing is wrong: \(error)")
         }
         switch error {

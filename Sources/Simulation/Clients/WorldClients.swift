@@ -47,7 +47,7 @@ final class WorldClients: @unchecked Sendable {
 
     /// - Returns: Whether the buckets exist.
     func makeBuckets() async -> Bool {
-        if settings.duels, await !makeBucket(Self.sourceBucket) { return false }
+        if settings.racesConditionalWrites, await !makeBucket(Self.sourceBucket) { return false }
         return await makeBucket(Self.bucket)
     }
 
@@ -90,7 +90,7 @@ final class WorldClients: @unchecked Sendable {
     /// Performs one random operation.
     private func operation(_ client: String, _ gateway: ObjectService) async {
         let key = keys.randomElement(using: &time.random) ?? "key"
-        if settings.duels { return await duel(for: key, by: client, gateway) }
+        if settings.racesConditionalWrites { return await duel(for: key, by: client, gateway) }
         switch Int.random(in: 0..<100, using: &time.random) {
         case 0..<35: await put(key, by: client, gateway)
         case 35..<42: await compareAndSet(key, by: client, gateway)

@@ -55,9 +55,9 @@ extension ErasureWorkload {
     private func holders(of chunk: ChunkID?) throws -> [SimulatedNode] {
         var nodes: [SimulatedNode] = []
         try expect("the nodes of a chunk are running") {
-            let named = chunk.flatMap { state?.place(of: $0).nodes } ?? []
+            let mapped = chunk.flatMap { state?.place(of: $0).nodes } ?? []
             nodes = world.nodes.filter {
-                $0.process.map { named.contains($0.identity.node) } ?? false
+                $0.process.map { mapped.contains($0.identity.node) } ?? false
             }
             return nodes.count == chunk?.profile?.width
         }
@@ -76,17 +76,17 @@ extension ErasureWorkload {
         try expect("\(returning.name) is back", every: 50) {
             OperatorDoor(nodes: world.nodes).avoidance == nil
         }
-        try drainAndTakeBack(draining)
+        try drainAndCancel(draining)
     }
 
     /// - Parameter isReplaced: A node with an empty disk and a new identity comes back instead.
-    private func drainAndTakeBack(_ node: SimulatedNode, isReplaced: Bool = false) throws {
+    private func drainAndCancel(_ node: SimulatedNode, isReplaced: Bool = false) throws {
         let needed = world.scenario.settings.storageCountMin
         note("\(node.name) is drained" + (isReplaced ? ", and replaced" : ""))
         try run("\(node.name) is drained") { [administrator] in
             let isDrained = await administrator.drain(
                 node, copies: needed, atMost: Self.stepMilliseconds)
-            if !isReplaced { await administrator.takeBack(node) }
+            if !isReplaced { await administrator.cancelDrain(node) }
             return isDrained
         }
         if isReplaced {
@@ -132,7 +132,7 @@ extension ErasureWorkload {
             try removeFragments(of: chunk, count: (chunk.profile?.parityCount ?? 0) + 1)
         }
         // Moves must not wait for a chunk that cannot be reconstructed.
-        try drainAndTakeBack(holders(of: world.watch.fragments.orphans.min())[0])
+        try drainAndCancel(holders(of: world.watch.fragments.orphans.min())[0])
     }
 
     // MARK: Restore
@@ -155,13 +155,13 @@ extension ErasureWorkload {
             }
             // Draining the spare node last can leave two nodes with each other's slots.
             for node in nodes.prefix(2) + spare.prefix(.random(in: 0...1, using: &time.random)) {
-                try drainAndTakeBack(node)
+                try drainAndCancel(node)
             }
             time.perform { countMisplaced(by: backup) }
             return world.watch.fragments.counts[.misplaced] != nil
         }
         if world.seed.isMultiple(of: 2) {
-            try drainAndTakeBack(holders(of: sampler.chunks.first)[0], isReplaced: true)
+            try drainAndCancel(holders(of: sampler.chunks.first)[0], isReplaced: true)
         }
     }
 
@@ -177,7 +177,7 @@ extension ErasureWorkload {
 
     /// A drain must lose no slot, wherever the restore has left them.
     func drainAfterRestore() throws {
-        try drainAndTakeBack(holders(of: sampler.chunks.first)[0])
+        try drainAndCancel(holders(of: sampler.chunks.first)[0])
         try expectFullRedundancy()
     }
 }

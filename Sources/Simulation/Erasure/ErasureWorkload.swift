@@ -103,9 +103,9 @@ final class ErasureWorkload: @unchecked Sendable {
             throw Broken(
                 text: "liveness: too few of \(archive.writeCount) writes were erasure-coded")
         }
-        let refusedOneIn = world.network.weather.refusedOneIn
-        world.network.weather.refusedOneIn = 0
-        defer { world.network.weather.refusedOneIn = refusedOneIn }
+        let refusedOneIn = world.network.faults.refusedOneIn
+        world.network.faults.refusedOneIn = 0
+        defer { world.network.faults.refusedOneIn = refusedOneIn }
         try run("a write to the archive has ended") { [archive] in
             await archive.writeOne()
             return true

@@ -5,7 +5,7 @@ import Core
 /// performs the core's actions.
 extension FormationWorld {
     /// A peer that has not responded for this long counts as unreachable.
-    private static let silenceMilliseconds: UInt64 = 2_250
+    private static let peerTimeoutMilliseconds: UInt64 = 2_250
 
     mutating func restart(_ slot: Int) {
         guard founders[slot].core == nil else { return }
@@ -20,17 +20,19 @@ extension FormationWorld {
         queue.add(.round(slot, life: life), at: time + .random(in: 250...350, using: &random))
         for other in founders.indices where other != slot {
             send(.probe(from: slot, life: life), from: slot, to: other)
-            if let last = founders[slot].heard[other], time - last.time > Self.silenceMilliseconds {
-                founders[slot].heard[other] = nil
+            if let last = founders[slot].lastContact[other],
+                time - last.time > Self.peerTimeoutMilliseconds
+            {
+                founders[slot].lastContact[other] = nil
                 founders[slot].core?.lost(last.node)
             }
         }
         if let actions = founders[slot].core?.tick(now: time) { perform(actions, slot) }
     }
 
-    mutating func read(_ letter: Letter, _ slot: Int) {
+    mutating func receive(_ message: Message, _ slot: Int) {
         guard founders[slot].core != nil else { return }
-        switch letter {
+        switch message {
         case .probe(let from, let life):
             guard let core = founders[slot].core else { return }
             let peer = FormationPeer(
@@ -40,10 +42,10 @@ extension FormationWorld {
         case .probed(let peer, let other, let life):
             guard founders[slot].life == life else { return }
             let node = peer.member.node
-            if let last = founders[slot].heard[other], last.node != node {
+            if let last = founders[slot].lastContact[other], last.node != node {
                 founders[slot].core?.lost(last.node)
             }
-            founders[slot].heard[other] = (time, node)
+            founders[slot].lastContact[other] = (time, node)
             perform(founders[slot].core?.seen(peer, now: time) ?? [], slot)
         case .propose(let proposal, let from, let life):
             guard let (isAccepted, actions) = founders[slot].core?.proposed(proposal),
@@ -70,7 +72,9 @@ extension FormationWorld {
     @discardableResult
     private mutating func perform(_ actions: [FormationCore.Action], _ slot: Int) -> Bool {
         for action in actions {
-            if weather.fatalOneIn > 0, Int.random(in: 0..<weather.fatalOneIn, using: &random) == 0 {
+            if faultRates.crashOneIn > 0,
+                Int.random(in: 0..<faultRates.crashOneIn, using: &random) == 0
+            {
                 crash(slot)
                 return false
             }
@@ -102,16 +106,17 @@ extension FormationWorld {
 
     private func number(of member: FormationProposal.Member) -> Int { Int(member.node.low) - 1 }
 
-    private mutating func send(_ letter: Letter, from: Int, to: Int) {
+    private mutating func send(_ message: Message, from: Int, to: Int) {
         counts.messages += 1
         if cutLinks.contains(from * 64 + to)
-            || Int.random(in: 0..<100, using: &random) < weather.lossPercent
+            || Int.random(in: 0..<100, using: &random) < faultRates.lossPercent
         {
             return
         }
         let isLate =
-            weather.straggler > 0 && Int.random(in: 0..<weather.straggler, using: &random) == 0
-        let latest = isLate ? Self.lateMax : weather.delayMax
-        queue.add(.arrive(to, letter), at: time + .random(in: 1...latest, using: &random))
+            faultRates.lateOneIn > 0
+            && Int.random(in: 0..<faultRates.lateOneIn, using: &random) == 0
+        let latest = isLate ? Self.lateMax : faultRates.delayMax
+        queue.add(.arrive(to, message), at: time + .random(in: 1...latest, using: &random))
     }
 }

@@ -8,13 +8,13 @@ package struct FormationWorld: CoreWorld {
     enum Event {
         /// The node probes its peers and ticks its core.
         case round(Int, life: Int)
-        case arrive(Int, Letter)
+        case arrive(Int, Message)
         case restart(Int)
         case fault
     }
 
     /// A message between nodes. The requester is identified by its index and `life`.
-    enum Letter {
+    enum Message {
         case probe(from: Int, life: Int)
         case probed(FormationPeer, by: Int, life: Int)
         case propose(FormationProposal, from: Int, life: Int)
@@ -24,19 +24,19 @@ package struct FormationWorld: CoreWorld {
     }
 
     /// The fault rates, drawn from the seed.
-    struct Weather {
+    struct FaultRates {
         var lossPercent = 0
         var delayMax: UInt64 = 5
         /// One message in this many is late by up to ``lateMax``.
-        var straggler = 0
+        var lateOneIn = 0
         /// The process crashes before one in this many of the core's actions.
-        var fatalOneIn = 0
+        var crashOneIn = 0
         var faultPause: UInt64 = 1_000
         var downMax: UInt64 = 1_000
     }
 
     /// The length of the fault phase, and the time after it in which all must join one cluster.
-    static let troubleMilliseconds: UInt64 = 30_000
+    static let faultPhaseMilliseconds: UInt64 = 30_000
     static let healingMilliseconds: UInt64 = 60_000
     static let lateMax: UInt64 = 8_000
 
@@ -46,7 +46,7 @@ package struct FormationWorld: CoreWorld {
     var queue = EventQueue<Event>()
     var founders: [Founder] = []
     package var counts = FormationCounts()
-    var weather: Weather
+    var faultRates: FaultRates
     var isHealing = false
     /// Directed links that are cut: from * 64 + to.
     var cutLinks: Set<Int> = []
@@ -56,7 +56,7 @@ package struct FormationWorld: CoreWorld {
     package init(seed: UInt64) {
         self.seed = seed
         random = SeededRandom(seed: seed)
-        weather = Self.weather(using: &random)
+        faultRates = Self.faultRates(using: &random)
         let expected = [3, 3, 3, 5].randomElement(using: &random) ?? 3
         // Two sets of founders must have a member in common.
         let count = Int.random(in: expected..<2 * expected, using: &random)
@@ -65,10 +65,10 @@ package struct FormationWorld: CoreWorld {
             policies.append(Self.policy(expected, mayForm: false))
         }
         policies.shuffle(using: &random)
-        let patience = [500, 4_000, 12_000].randomElement(using: &random) ?? 500
+        let startDelayMax = [500, 4_000, 12_000].randomElement(using: &random) ?? 500
         for (slot, policy) in policies.enumerated() {
             founders.append(Founder(number: slot + 1, policy: policy))
-            queue.add(.restart(slot), at: .random(in: 1...UInt64(patience), using: &random))
+            queue.add(.restart(slot), at: .random(in: 1...UInt64(startDelayMax), using: &random))
         }
         queue.add(.fault, at: .random(in: 1...2_000, using: &random))
     }
@@ -82,11 +82,11 @@ package struct FormationWorld: CoreWorld {
     }
 
     package mutating func run() throws(CoreViolation) {
-        while time < Self.troubleMilliseconds, !isFormed { try advance() }
+        while time < Self.faultPhaseMilliseconds, !isFormed { try advance() }
         heal()
         while !isFormed {
-            guard time < Self.troubleMilliseconds + Self.healingMilliseconds else {
-                throw violation("no cluster has all of them: \(picture)")
+            guard time < Self.faultPhaseMilliseconds + Self.healingMilliseconds else {
+                throw violation("no cluster has all of them: \(stateSummary)")
             }
             try advance()
         }
@@ -102,16 +102,16 @@ package struct FormationWorld: CoreWorld {
         case .fault: fault()
         case .restart(let slot): restart(slot)
         case .round(let slot, let life):
-            guard founders[slot].life == life, !waits(slot, event) else { return }
+            guard founders[slot].life == life, !deferIfPaused(slot, event) else { return }
             round(slot)
-        case .arrive(let slot, let letter):
-            if !waits(slot, event) { read(letter, slot) }
+        case .arrive(let slot, let message):
+            if !deferIfPaused(slot, event) { receive(message, slot) }
         }
-        guard clusters.count < 2 else { throw violation("two clusters: \(picture)") }
+        guard clusters.count < 2 else { throw violation("two clusters: \(stateSummary)") }
     }
 
     /// Defers an event until its paused process resumes, and returns whether it did.
-    private mutating func waits(_ slot: Int, _ event: Event) -> Bool {
+    private mutating func deferIfPaused(_ slot: Int, _ event: Event) -> Bool {
         guard founders[slot].pausedUntil > time else { return false }
         queue.add(event, at: founders[slot].pausedUntil)
         return true
@@ -121,7 +121,7 @@ package struct FormationWorld: CoreWorld {
         CoreViolation(seed: seed, milliseconds: time, text: text)
     }
 
-    private var picture: String {
+    private var stateSummary: String {
         founders.map { founder in
             let phase =
                 switch founder.core?.record.phase {

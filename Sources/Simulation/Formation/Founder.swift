@@ -14,7 +14,7 @@ struct Founder {
     /// The process is paused until then, and arriving messages wait.
     var pausedUntil: UInt64 = 0
     /// By index: when each peer last responded, and with which node id.
-    var heard: [Int: (time: UInt64, node: NodeID)] = [:]
+    var lastContact: [Int: (time: UInt64, node: NodeID)] = [:]
 
     init(number: Int, policy: FormationCore.Policy) {
         me = FormationProposal.Member(
@@ -36,7 +36,7 @@ struct Founder {
 
     mutating func start(at time: UInt64, seed: UInt64) {
         life += 1
-        heard = [:]
+        lastContact = [:]
         core = FormationCore(me: me, record: record, policy: policy, seed: seed, now: time)
     }
 }

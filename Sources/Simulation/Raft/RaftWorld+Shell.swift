@@ -13,7 +13,7 @@ extension RaftWorld {
             try checker.appended(ready.entries, by: node)
             for message in ready.messagesNow { send(message) }
             if ready.write != nil { begin(.log(ready), slot) }
-            for read in ready.readStates { try answer(read, slot) }
+            for read in ready.readStates { try checkRead(read, slot) }
             members[slot].toApply.append(contentsOf: ready.committed)
             if let mark = ready.snapshotToInstall, let arrived = members[slot].arrived {
                 precondition(arrived.mark == mark, "it arrived just before")
@@ -45,7 +45,7 @@ extension RaftWorld {
             members[slot].wasLeaderIn = node.term
             counts.elections += 1
             try checker.becameLeader(node)
-            planAssassination(slot)
+            planNewLeaderCrash(slot)
         }
     }
 
@@ -54,11 +54,11 @@ extension RaftWorld {
     private mutating func send(_ message: RaftMessage) {
         guard let from = slot(of: message.from), let to = slot(of: message.to) else { return }
         counts.messages += 1
-        if isCut(from, to) || Int.random(in: 0..<100, using: &random) < weather.lossPercent {
+        if isCut(from, to) || Int.random(in: 0..<100, using: &random) < faultRates.lossPercent {
             return
         }
         queue.add(.arrive(to, .message(message)), at: time + networkDelay())
-        if Int.random(in: 0..<100, using: &random) < weather.doublePercent {
+        if Int.random(in: 0..<100, using: &random) < faultRates.duplicatePercent {
             queue.add(.arrive(to, .message(message)), at: time + networkDelay() * 3)
         }
     }
@@ -66,10 +66,10 @@ extension RaftWorld {
     func isCut(_ from: Int, _ to: Int) -> Bool { cutLinks.contains(from * 64 + to) }
 
     private mutating func networkDelay() -> UInt64 {
-        if weather.straggler > 0, Int.random(in: 0..<weather.straggler, using: &random) == 0 {
+        if faultRates.lateOneIn > 0, Int.random(in: 0..<faultRates.lateOneIn, using: &random) == 0 {
             return .random(in: 1...1000, using: &random)
         }
-        return .random(in: 1...weather.delayMax, using: &random)
+        return .random(in: 1...faultRates.delayMax, using: &random)
     }
 
     mutating func arrive(
@@ -122,7 +122,9 @@ extension RaftWorld {
 
     // MARK: Disk
 
-    private mutating func diskDelay() -> UInt64 { .random(in: 1...weather.diskMax, using: &random) }
+    private mutating func diskDelay() -> UInt64 {
+        .random(in: 1...faultRates.diskMax, using: &random)
+    }
 
     private mutating func begin(_ write: MemberDisk.Write, _ slot: Int) {
         members[slot].disk.begin(write)
@@ -177,12 +179,12 @@ extension RaftWorld {
     private mutating func startApplying(_ slot: Int) throws(RaftChecker.Failure) {
         guard !members[slot].toApply.isEmpty, !members[slot].isApplying else { return }
         members[slot].isApplying = true
-        if weather.applyMax == 0 {
+        if faultRates.applyMax == 0 {
             try apply(slot)
         } else {
             queue.add(
                 .apply(slot, generation: members[slot].generation),
-                at: time + .random(in: 1...weather.applyMax, using: &random))
+                at: time + .random(in: 1...faultRates.applyMax, using: &random))
         }
     }
 
@@ -205,7 +207,7 @@ extension RaftWorld {
             let to = self.slot(of: node)
         else { return }
         let isLost =
-            isCut(slot, to) || Int.random(in: 0..<100, using: &random) < weather.lossPercent
+            isCut(slot, to) || Int.random(in: 0..<100, using: &random) < faultRates.lossPercent
         let arrival = time + networkDelay() * 4
         if !isLost {
             let message = RaftMessage(

@@ -14,13 +14,13 @@ package struct RaftWorld: CoreWorld {
         case snapshotSent(Int, generation: Int, to: NodeID, SnapshotMark, isDelivered: Bool)
         case restart(Int)
         case crash(Int, generation: Int)
-        case usurp(Int, heir: Int)
+        case attackLease(Int, heir: Int)
         case client
         case fault
     }
 
     /// The length of the fault phase, and the time after it in which the group must recover.
-    static let troubleMilliseconds: UInt64 = 4_000
+    static let faultPhaseMilliseconds: UInt64 = 4_000
     static let healingMilliseconds: UInt64 = 12_000
 
     let seed: UInt64
@@ -31,7 +31,7 @@ package struct RaftWorld: CoreWorld {
     var checker: RaftChecker
     package var counts = RaftCounts()
     var configuration: RaftConfiguration
-    var weather: Weather
+    var faultRates: FaultRates
     var isHealing = false
     /// Clients only read until then.
     var quietUntil: UInt64 = 0
@@ -44,12 +44,12 @@ package struct RaftWorld: CoreWorld {
     var cutLinks: Set<Int> = []
 
     /// The fault rates, drawn from the seed.
-    struct Weather {
+    struct FaultRates {
         var lossPercent = 0
-        var doublePercent = 0
+        var duplicatePercent = 0
         var delayMax: UInt64 = 5
         /// One message in this many is late by up to a second.
-        var straggler = 0
+        var lateOneIn = 0
         var diskMax: UInt64 = 2
         var applyMax: UInt64 = 0
         var faultPause: UInt64 = 300
@@ -57,7 +57,7 @@ package struct RaftWorld: CoreWorld {
         /// The percentage of faults that are aimed at the leader.
         var leaderPercent = 50
         /// The percentage of leaders that crash soon after their election.
-        var assassinPercent = 0
+        var newLeaderCrashPercent = 0
         var changesMembership = false
     }
 
@@ -69,7 +69,7 @@ package struct RaftWorld: CoreWorld {
         let first = Membership(voters: ids)
         checker = RaftChecker(first: first)
         configuration = Self.configuration(using: &random)
-        weather = Self.weather(using: &random)
+        faultRates = Self.faultRates(using: &random)
         for _ in ids { addMember(first: first) }
         queue.add(.client, at: 20)
         queue.add(.fault, at: 300)
@@ -77,11 +77,11 @@ package struct RaftWorld: CoreWorld {
 
     package mutating func run() throws(CoreViolation) {
         do throws(RaftChecker.Failure) {
-            while time < Self.troubleMilliseconds { try advance() }
+            while time < Self.faultPhaseMilliseconds { try advance() }
             heal()
-            while try !isWell() {
-                if time > Self.troubleMilliseconds + Self.healingMilliseconds {
-                    throw RaftChecker.Failure(text: "liveness: not well again, \(picture)")
+            while try !isHealthy() {
+                if time > Self.faultPhaseMilliseconds + Self.healingMilliseconds {
+                    throw RaftChecker.Failure(text: "liveness: not well again, \(stateSummary)")
                 }
                 try advance()
             }
@@ -100,7 +100,7 @@ package struct RaftWorld: CoreWorld {
         case .restart(let slot): restart(slot)
         case .crash(let slot, let generation):
             if members[slot].generation == generation, !isHealing { crash(slot) }
-        case .usurp(let slot, let heir): if !isHealing { usurp(slot, heir: heir) }
+        case .attackLease(let slot, let heir): if !isHealing { attackLease(slot, heir: heir) }
         case .arrive(let slot, let arrival): try arrive(slot, arrival)
         case .tick(let slot, let generation):
             guard members[slot].generation == generation else { return }
@@ -166,7 +166,7 @@ package struct RaftWorld: CoreWorld {
     private mutating func heal() {
         isHealing = true
         cutLinks = []
-        weather = Weather()
+        faultRates = FaultRates()
         for slot in members.indices {
             restart(slot)
             if members[slot].pausedUntil > time {
@@ -178,7 +178,7 @@ package struct RaftWorld: CoreWorld {
 
     /// Whether there is a leader whose last command all members have applied, and which serves both
     /// lease and ReadIndex reads.
-    private mutating func isWell() throws(RaftChecker.Failure) -> Bool {
+    private mutating func isHealthy() throws(RaftChecker.Failure) -> Bool {
         guard let proposal = lastProposal, lastReads.isEmpty,
             let leader = members.first(where: {
                 $0.node?.isLeaderEstablished == true && $0.node?.term == proposal.term
@@ -195,7 +195,7 @@ package struct RaftWorld: CoreWorld {
         return true
     }
 
-    private var picture: String {
+    private var stateSummary: String {
         members.map { member in
             guard let node = member.node else { return "\(member.id.low): down" }
 

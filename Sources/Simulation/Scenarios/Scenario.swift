@@ -8,11 +8,11 @@ package struct Scenario: Sendable {
     /// What it is for, in a line.
     package var purpose: String
     /// The kinds of faults, with their relative frequencies.
-    package var disasters: [(sort: Disaster.Sort, weight: Int)]
+    package var faults: [(sort: InjectedFault.Category, weight: Int)]
     /// Each run draws from this range its maximum milliseconds between two faults.
-    package var pauses: ClosedRange<UInt64> = 1_000...10_000
+    package var faultIntervals: ClosedRange<UInt64> = 1_000...10_000
     /// Each run draws from this range its maximum milliseconds that a node is down.
-    package var downs: ClosedRange<UInt64> = 1_000...20_000
+    package var downtimes: ClosedRange<UInt64> = 1_000...20_000
     package var coordinatorsDownMax = 1
     package var storageDownMax = 1
     /// Half of the runs delay one network write in n, with n drawn from this range; `nil`: none do.
@@ -23,11 +23,11 @@ package struct Scenario: Sendable {
     /// Unless ``lateOneIn`` is `nil`, one run in this many has disk threads that lag behind others.
     package var lagOneIn = 3
     /// Whether no node may be marked lost, because none is cut off or down for long.
-    package var keepsNodes = false
+    package var forbidsLostNodes = false
     /// Whether every read must succeed, because the faults always leave enough copies.
-    package var demandsReads = false
+    package var requiresReads = false
     /// Whether faults begin when the nodes start, so that they hit cluster formation.
-    package var troublesFormation = false
+    package var faultsFormation = false
     /// Whether an outage fills a disk only once partitions move to it, instead of at the start.
     package var fillsLate = false
     /// The length of the fault phase.
@@ -45,15 +45,15 @@ package struct Scenario: Sendable {
     /// Changes the scenario at random for each seed.
     var variation: (@Sendable (inout Scenario, inout SeededRandom) -> Void)?
 
-    var hasAmbushes: Bool { disasters.contains { $0.sort == .ambush } }
+    var hasAmbushes: Bool { faults.contains { $0.sort == .ambush } }
 
     /// Whether connections may be reset and servers may refuse calls at random, which callers must
     /// tolerate. Each happens in half of the runs.
-    var isFrail: Bool { !demandsReads && !clients.demandsAnswers }
+    var hasRandomRPCFailures: Bool { !requiresReads && !clients.requiresSuccess }
 
     /// Whether copies may be missing undetected, because a disk is lost or corrupted.
     var losesCopies: Bool {
-        disasters.contains { sort, _ in
+        faults.contains { sort, _ in
             switch sort {
             case .rot, .rotOther, .loseSegment, .wipe, .replaceNext, .lose: true
             default: false
@@ -69,7 +69,7 @@ package struct Scenario: Sendable {
         package var pauseMax = 400
         package var sizes = [40, 3_000, 20_000, 200_000]
         /// Whether most operations read first and then write conditionally, so that they race.
-        package var duels = false
+        package var racesConditionalWrites = false
         /// Whether their bucket is versioned, and a ``VersionWorkload`` runs beside them.
         package var usesVersions = false
         package var versionSizes = [40, 40, 3_000, 20_000]
@@ -88,7 +88,7 @@ package struct Scenario: Sendable {
         /// few seconds.
         package var changesKeys = true
         /// Whether every request must succeed, because no fault could explain a failure.
-        package var demandsAnswers = false
+        package var requiresSuccess = false
         /// A write must get a response within this time, whatever is stalled.
         package var putMillisecondsMax: UInt64 = 120_000
         /// The sizes of the ``SoleClient``'s objects. Blocks end at multiples of 65,536.
@@ -112,12 +112,12 @@ package struct Scenario: Sendable {
     }
 
     package init(
-        _ name: String, _ purpose: String, _ disasters: [(sort: Disaster.Sort, weight: Int)],
+        _ name: String, _ purpose: String, _ faults: [(sort: InjectedFault.Category, weight: Int)],
         _ change: (inout Scenario) -> Void = { _ in }
     ) {
         self.name = name
         self.purpose = purpose
-        self.disasters = disasters
+        self.faults = faults
         change(&self)
     }
 
@@ -133,7 +133,7 @@ package struct Scenario: Sendable {
 
     /// The faults of `seed`, in order. They come from a separate random generator, so that omitting
     /// one changes none of the others.
-    package func plan(seed: UInt64, milliseconds: UInt64) -> [Disaster] {
+    package func plan(seed: UInt64, milliseconds: UInt64) -> [InjectedFault] {
         var random = SeededRandom(seed: seed ^ 0x6469_7361_7374_6572)
         var plan = ScenarioPlan(self, using: &random)
         return plan.draw(until: milliseconds, using: &random)

@@ -11,7 +11,7 @@ extension Scenario {
             $0.ambushes.methods = [.propose, .query, .chunkWrite, .chunkRead, .chunkDelete, .sweep]
         },
         ambush("ambush-streams", "connections that break in the middle of a chunk", []) {
-            $0.pauses = 150...500
+            $0.faultIntervals = 150...500
             $0.seconds = 30
             $0.lateOneIn = nil
             $0.clients.sizes = [200_000, 600_000]
@@ -51,7 +51,7 @@ extension Scenario {
         ambush(
             "ambush-snapshots", "snapshots that break off, or come late", [(.isolateCoordinator, 3)]
         ) {
-            $0.pauses = 500...1_500
+            $0.faultIntervals = 500...1_500
             $0.clients.sizes = [3_000]
             $0.clients.soleSizes = [3_000]
             $0.settings.keptEntries = 10
@@ -62,8 +62,8 @@ extension Scenario {
             "ambush-installs", "coordinators that end while they take a snapshot in",
             [(.isolateCoordinator, 3)]
         ) {
-            $0.pauses = 500...1_500
-            $0.downs = 500...3_000
+            $0.faultIntervals = 500...1_500
+            $0.downtimes = 500...3_000
             $0.busyDisks = nil
             $0.clients.sizes = [3_000]
             $0.clients.hasSole = false
@@ -72,20 +72,20 @@ extension Scenario {
                 blows: [.kill, .powerCut], methods: [.raftSnapshot], followAnswers: true)
         },
         ambush("ambush-founders", "faults in the middle of forming a cluster", []) {
-            $0.troublesFormation = true
-            $0.downs = 300...4_000
+            $0.faultsFormation = true
+            $0.downtimes = 300...4_000
             $0.coordinatorsDownMax = 2
             $0.seconds = 30
         },
     ]
 
     private static func ambush(
-        _ name: String, _ purpose: String, _ others: [(sort: Disaster.Sort, weight: Int)],
+        _ name: String, _ purpose: String, _ others: [(sort: InjectedFault.Category, weight: Int)],
         _ change: (inout Scenario) -> Void
     ) -> Scenario {
-        Scenario(name, purpose, [(.ambush, 12), (.mend, 3)] + others) {
-            $0.pauses = 500...3_000
-            $0.downs = 500...12_000
+        Scenario(name, purpose, [(.ambush, 12), (.heal, 3)] + others) {
+            $0.faultIntervals = 500...3_000
+            $0.downtimes = 500...12_000
             change(&$0)
         }
     }

@@ -2,12 +2,12 @@ extension Scenario {
     static let delivery = Scenario(
         "delivery", "events and replicas reach failing targets, with crashes and new leaders",
         [
-            (.depose, 3), (.mute, 4), (.kill, 6), (.killCoordinator, 2), (.everything, 1),
-            (.cut, 1), (.mend, 2), (.slowCoordinator, 1),
+            (.depose, 3), (.mute, 4), (.kill, 6), (.killCoordinator, 2), (.crashAll, 1),
+            (.cut, 1), (.heal, 2), (.slowCoordinator, 1),
         ]
     ) {
-        $0.pauses = 2_000...8_000
-        $0.downs = 1_500...14_000
+        $0.faultIntervals = 2_000...8_000
+        $0.downtimes = 1_500...14_000
         $0.settings.deliversChanges = true
         $0.settings.storageCount = 3
         $0.settings.gatewayCount = 3

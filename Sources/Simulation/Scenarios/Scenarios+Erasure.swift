@@ -8,10 +8,10 @@ extension Scenario {
             .oldSlots,
             [
                 (.drain, 4), (.depart, 1), (.killStorage, 3), (.powerCut, 1), (.ambush, 4),
-                (.mute, 1), (.mend, 3),
+                (.mute, 1), (.heal, 3),
             ]
         ) {
-            $0.downs = 2_000...50_000
+            $0.downtimes = 2_000...50_000
             $0.storageDownMax = 2
             $0.ambushes.methods = [
                 .partitionPull, .chunkPull, .chunkProbe, .chunkRead, .chunkWrite,
@@ -20,20 +20,20 @@ extension Scenario {
         erasure(
             "erasure-loss",
             "as many disks are lost as the profile allows, then one again and again",
-            .diskLoss, [(.wipe, 3), (.kill, 2), (.everything, 1), (.cut, 1), (.mend, 2)],
+            .diskLoss, [(.wipe, 3), (.kill, 2), (.crashAll, 1), (.cut, 1), (.heal, 2)],
             spareNodes: 0...1
-        ) { $0.pauses = 3_000...12_000 },
+        ) { $0.faultIntervals = 3_000...12_000 },
         erasure(
             "erasure-rot",
             "one node's fragments are corrupted or vanish, and every read must succeed",
             .silentLoss, [(.rot, 3), (.loseSegment, 1)], spareNodes: 0...1
         ) {
-            $0.demandsReads = true
+            $0.requiresReads = true
             $0.settings.care = .often
         },
         erasure(
             "erasure-sweep", "the sweep deletes the fragments of lost commits, and no others",
-            .orphans, [(.kill, 3), (.everything, 1), (.drain, 2), (.cutPair, 3), (.mend, 2)]
+            .orphans, [(.kill, 3), (.crashAll, 1), (.drain, 2), (.cutPair, 3), (.heal, 2)]
         ) { $0.settings.sweepAgeMilliseconds = 5_000 },
         conversion("erasure-convert", "conversion in both directions, under crashes and overwrites")
         {
@@ -64,12 +64,13 @@ extension Scenario {
     /// The seed chooses the profile, and how many more storage nodes there are than fragments.
     private static func erasure(
         _ name: String, _ purpose: String, _ script: ErasureScript,
-        _ disasters: [(sort: Disaster.Sort, weight: Int)], spareNodes: ClosedRange<Int> = 1...1,
+        _ faults: [(sort: InjectedFault.Category, weight: Int)],
+        spareNodes: ClosedRange<Int> = 1...1,
         _ change: (inout Scenario) -> Void
     ) -> Scenario {
-        Scenario(name, purpose, disasters) {
+        Scenario(name, purpose, faults) {
             $0.erasure = script
-            $0.pauses = 1_000...6_000
+            $0.faultIntervals = 1_000...6_000
             $0.lateOneIn = nil
             $0.clients.count = 3
             $0.clients.keys = 12
@@ -95,12 +96,12 @@ extension Scenario {
     private static func conversion(
         _ name: String, _ purpose: String, _ change: (inout Scenario) -> Void
     ) -> Scenario {
-        let disasters: [(sort: Disaster.Sort, weight: Int)] = [
-            (.kill, 3), (.powerCut, 2), (.everything, 1), (.depose, 2), (.mute, 1), (.drain, 1),
+        let faults: [(sort: InjectedFault.Category, weight: Int)] = [
+            (.kill, 3), (.powerCut, 2), (.crashAll, 1), (.depose, 2), (.mute, 1), (.drain, 1),
             (.slowNode, 2), (.ambush, 4),
         ]
-        return erasure(name, purpose, .conversion, disasters) {
-            $0.downs = 500...6_000
+        return erasure(name, purpose, .conversion, faults) {
+            $0.downtimes = 500...6_000
             $0.clients.keys = 3
             $0.ambushes = .init(
                 blows: [.reset, .kill, .powerCut], methods: [.propose, .chunkWrite])

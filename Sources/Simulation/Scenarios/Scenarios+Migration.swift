@@ -10,12 +10,12 @@ extension Scenario {
         Scenario(
             name, summary,
             [
-                (.depose, 4), (.mute, 3), (.kill, 4), (.killCoordinator, 2), (.everything, 1),
-                (.cut, 1), (.mend, 2), (.slowCoordinator, 1),
+                (.depose, 4), (.mute, 3), (.kill, 4), (.killCoordinator, 2), (.crashAll, 1),
+                (.cut, 1), (.heal, 2), (.slowCoordinator, 1),
             ]
         ) {
-            $0.pauses = 2_000...8_000
-            $0.downs = 1_500...12_000
+            $0.faultIntervals = 2_000...8_000
+            $0.downtimes = 1_500...12_000
             $0.clients.migrates = true
             $0.clients.reclaims = reclaims
             $0.clients.count = 1

@@ -11,29 +11,30 @@ extension Scenario {
         Scenario("swarm-loss", "the same, while one storage node's disk rots or is lost", []) {
             $0.variation = { scenario, random in
                 scenario.drawSwarm(copies: [3, 3, 5], using: &random)
-                scenario.disasters.append((.random(using: &random) ? .rot : .wipe, 2))
+                scenario.faults.append((.random(using: &random) ? .rot : .wipe, 2))
             }
         },
     ]
 
     /// The faults that check nothing while they last, and so can be combined with any other.
-    private static let sociable: [Disaster.Sort] = [
-        .kill, .killStorage, .killCoordinator, .stopCoordinator, .powerCut, .everything, .freeze,
+    private static let combinableFaults: [InjectedFault.Category] = [
+        .kill, .killStorage, .killCoordinator, .stopCoordinator, .powerCut, .crashAll, .freeze,
         .cut, .cutLink, .cutPair, .zone, .isolate, .isolateCoordinator, .depose, .mute,
         .muteStorage, .slowNode, .slowCoordinator, .clockJump, .slowDisk, .fullDisk, .failingDisk,
         .stuckDisk, .fullLog, .failingLog, .drain, .depart, .ambush,
     ]
 
     private mutating func drawSwarm(copies: [Int], using random: inout SeededRandom) {
-        let sorts = Self.sociable.shuffled(using: &random)
+        let categories = Self.combinableFaults.shuffled(using: &random)
         func any<Value>(of values: [Value]) -> Value {
             values[.random(in: values.indices, using: &random)]
         }
         // Drains are added often, since most data loss happens during moves.
-        let drawn = sorts.prefix(any(of: [2, 3, 4, 6])) + any(of: [[.mend], [.mend, .drain]])
-        disasters = drawn.map { ($0, any(of: [1, 2, 6])) }
-        pauses = 500...6_000
-        downs = 500...any(of: [4_000, 20_000, 80_000])
+        let drawn =
+            categories.prefix(any(of: [2, 3, 4, 6])) + any(of: [[.heal], [.heal, .drain]])
+        faults = drawn.map { ($0, any(of: [1, 2, 6])) }
+        faultIntervals = 500...6_000
+        downtimes = 500...any(of: [4_000, 20_000, 80_000])
 
         settings.coordinatorCount = any(of: [1, 3, 3, 3, 5])
         settings.founderCount = min(3, settings.coordinatorCount)

@@ -4,8 +4,8 @@ extension Scenario {
         versions(
             "versions", "versions, locks and lifecycle, with crashes, new leaders and retries",
             [
-                (.depose, 6), (.mute, 3), (.kill, 2), (.killCoordinator, 2), (.everything, 1),
-                (.cut, 1), (.mend, 2), (.slowCoordinator, 1), (.freeze, 1),
+                (.depose, 6), (.mute, 3), (.kill, 2), (.killCoordinator, 2), (.crashAll, 1),
+                (.cut, 1), (.heal, 2), (.slowCoordinator, 1), (.freeze, 1),
             ]),
         versions(
             "retention", "versions, locks and lifecycle, while one node's clock is wrong",
@@ -13,11 +13,11 @@ extension Scenario {
     ]
 
     private static func versions(
-        _ name: String, _ purpose: String, _ disasters: [(sort: Disaster.Sort, weight: Int)]
+        _ name: String, _ purpose: String, _ faults: [(sort: InjectedFault.Category, weight: Int)]
     ) -> Scenario {
-        Scenario(name, purpose, disasters) {
-            $0.pauses = 2_000...8_000
-            $0.downs = 1_500...12_000
+        Scenario(name, purpose, faults) {
+            $0.faultIntervals = 2_000...8_000
+            $0.downtimes = 1_500...12_000
             $0.clients.usesVersions = true
             $0.clients.count = 3
             $0.clients.pauseMax = 1_000

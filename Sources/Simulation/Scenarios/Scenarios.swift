@@ -11,16 +11,16 @@ extension Scenario {
         Scenario(
             "mixed", "everything that may happen to a cluster that loses no disk",
             [
-                (.kill, 4), (.powerCut, 4), (.everything, 1), (.cut, 2), (.mend, 1),
+                (.kill, 4), (.powerCut, 4), (.crashAll, 1), (.cut, 2), (.heal, 1),
                 (.clockJump, 1), (.slowDisk, 1), (.slowNode, 1), (.fullDisk, 1),
                 (.failingDisk, 1), (.freeze, 2),
             ]),
         Scenario(
             "power", "the power goes everywhere at once, again and again",
-            [(.everything, 4), (.powerCut, 4), (.slowDisk, 2)]
+            [(.crashAll, 4), (.powerCut, 4), (.slowDisk, 2)]
         ) {
-            $0.pauses = 2_000...10_000
-            $0.downs = 200...3_000
+            $0.faultIntervals = 2_000...10_000
+            $0.downtimes = 200...3_000
             $0.coordinatorsDownMax = 3
             $0.storageDownMax = 5
             $0.clients.count = 10
@@ -28,10 +28,10 @@ extension Scenario {
         },
         Scenario(
             "ahead", "one clock is far ahead for a while: the others know what time it is",
-            [(.ahead, 4), (.kill, 1)]
+            [(.clockAhead, 4), (.kill, 1)]
         ) {
-            $0.pauses = 5_000...20_000
-            $0.downs = 10_000...80_000
+            $0.faultIntervals = 5_000...20_000
+            $0.downtimes = 10_000...80_000
             $0.lateOneIn = nil
             $0.seconds = 180
             $0.clients.count = 2
@@ -39,7 +39,7 @@ extension Scenario {
         },
         Scenario(
             "rot", "one node's chunks rot while others come and go",
-            [(.rot, 4), (.kill, 2), (.powerCut, 2), (.mend, 1)]
+            [(.rot, 4), (.kill, 2), (.powerCut, 2), (.heal, 1)]
         ) {
             $0.clients.keys = 12
             // Read in several steps.
@@ -49,9 +49,9 @@ extension Scenario {
         Scenario(
             "blemish", "one node's chunks rot, and no reader may notice", [(.rot, 1)]
         ) {
-            $0.pauses = 1_000...5_000
+            $0.faultIntervals = 1_000...5_000
             $0.lateOneIn = nil
-            $0.demandsReads = true
+            $0.requiresReads = true
             $0.clients.keys = 12
             $0.clients.sizes = [40, 200_000, 600_000]
             $0.clients.soleSizes = [40, 70_000, 600_000, 900_000]
@@ -60,20 +60,20 @@ extension Scenario {
             "last-copy", "two copies of three rot: the third serves all, and makes them good",
             [(.rot, 1), (.rotOther, 1)]
         ) {
-            $0.pauses = 500...3_000
+            $0.faultIntervals = 500...3_000
             $0.seconds = 30
             $0.lateOneIn = nil
-            $0.demandsReads = true
+            $0.requiresReads = true
             $0.clients.keys = 12
             $0.clients.sizes = [20_000, 200_000, 600_000]
             $0.settings.storageCount = 3
         },
         Scenario(
             "neglect", "copies go bad and missing that nobody reads, and are made again",
-            [(.rot, 2), (.loseSegment, 3), (.killStorage, 2), (.mend, 1)]
+            [(.rot, 2), (.loseSegment, 3), (.killStorage, 2), (.heal, 1)]
         ) {
-            $0.pauses = 2_000...10_000
-            $0.downs = 500...8_000
+            $0.faultIntervals = 2_000...10_000
+            $0.downtimes = 500...8_000
             $0.lateOneIn = nil
             $0.clients.keys = 60
             $0.settings.care = .often
@@ -83,8 +83,8 @@ extension Scenario {
             [(.stuckDisk, 4), (.killStorage, 1)]
         ) {
             $0.lateOneIn = nil
-            $0.pauses = 2_000...15_000
-            $0.downs = 3_000...20_000
+            $0.faultIntervals = 2_000...15_000
+            $0.downtimes = 3_000...20_000
             $0.storageDownMax = 2
             $0.seconds = 300
             $0.clients.pauseMax = 1_500
@@ -93,17 +93,17 @@ extension Scenario {
             "dead", "disks that fail for so long that their copies are made elsewhere",
             [(.failingDisk, 4), (.killStorage, 1)]
         ) {
-            $0.pauses = 5_000...30_000
-            $0.downs = 10_000...120_000
+            $0.faultIntervals = 5_000...30_000
+            $0.downtimes = 10_000...120_000
             $0.seconds = 240
             $0.clients.pauseMax = 1_500
         },
         Scenario(
             "pairs", "nodes that don't see each other, though all others see both",
-            [(.cutPair, 8), (.mend, 2), (.drain, 2), (.killStorage, 2), (.killCoordinator, 1)]
+            [(.cutPair, 8), (.heal, 2), (.drain, 2), (.killStorage, 2), (.killCoordinator, 1)]
         ) {
-            $0.pauses = 500...4_000
-            $0.downs = 1_000...15_000
+            $0.faultIntervals = 500...4_000
+            $0.downtimes = 1_000...15_000
             $0.seconds = 120
             $0.clients.keys = 40
             $0.settings.sweepAgeMilliseconds = 5_000
@@ -127,19 +127,19 @@ extension Scenario {
             "full", "disks that fill up and empty in waves, and fail",
             [(.fullDisk, 6), (.kill, 2), (.powerCut, 2), (.failingDisk, 3)]
         ) {
-            $0.pauses = 500...4_000
+            $0.faultIntervals = 500...4_000
             $0.clients.sizes += [600_000]
         },
         Scenario(
             "slow", "nodes and disks that are slow, not gone",
             [(.slowNode, 4), (.slowDisk, 4), (.kill, 1)]
-        ) { $0.pauses = 1_000...5_000 },
+        ) { $0.faultIntervals = 1_000...5_000 },
         Scenario(
             "frozen", "processes that stand still, and go on as if no time had passed",
             [(.freeze, 12), (.drain, 2), (.killStorage, 1), (.killCoordinator, 1)]
         ) {
-            $0.pauses = 300...4_000
-            $0.downs = 500...40_000
+            $0.faultIntervals = 300...4_000
+            $0.downtimes = 500...40_000
             $0.seconds = 90
             $0.clients.keys = 12
             $0.settings.sweepAgeMilliseconds = 10_000
@@ -148,8 +148,8 @@ extension Scenario {
             "unanswered", "coordinators hear gateways, but gateways hear no answer",
             [(.mute, 6), (.kill, 1)]
         ) {
-            $0.pauses = 500...8_000
-            $0.downs = 2_000...50_000
+            $0.faultIntervals = 500...8_000
+            $0.downtimes = 2_000...50_000
             $0.lateOneIn = nil
             $0.seconds = 120
             $0.clients.keys = 3
@@ -158,8 +158,8 @@ extension Scenario {
             "buckets", "buckets that go and come again, and gateways that hear of it late",
             [(.slowCoordinator, 4), (.killCoordinator, 1), (.kill, 2)]
         ) {
-            $0.pauses = 2_000...8_000
-            $0.downs = 2_000...10_000
+            $0.faultIntervals = 2_000...8_000
+            $0.downtimes = 2_000...10_000
             $0.clients.count = 2
             $0.clients.bucketPercent = 60
             $0.clients.soleSizes = [40]
@@ -168,8 +168,8 @@ extension Scenario {
             "estranged", "gateways that hear nothing for minutes, and know much that is gone",
             [(.mute, 2), (.muteStorage, 1)]
         ) {
-            $0.pauses = 20_000...60_000
-            $0.downs = 60_000...120_000
+            $0.faultIntervals = 20_000...60_000
+            $0.downtimes = 60_000...120_000
             $0.lateOneIn = nil
             $0.seconds = 300
             $0.clients.count = 2
@@ -179,8 +179,8 @@ extension Scenario {
             "garbage", "what is deleted goes without the sweep, and does not come back",
             [(.kill, 3), (.powerCut, 6), (.slowDisk, 1), (.slowNode, 4)]
         ) {
-            $0.pauses = 500...4_000
-            $0.downs = 200...5_000
+            $0.faultIntervals = 500...4_000
+            $0.downtimes = 200...5_000
             $0.lateOneIn = nil
             $0.clients.uploadPercent = 20
             $0.clients.partSizes = [40, 70_000]
@@ -195,8 +195,8 @@ extension Scenario {
             "rewrite", "mostly empty segments are rewritten while chunks are read and deleted",
             [(.killStorage, 3), (.powerCut, 6), (.slowDisk, 2)]
         ) {
-            $0.pauses = 3_000...12_000
-            $0.downs = 200...5_000
+            $0.faultIntervals = 3_000...12_000
+            $0.downtimes = 200...5_000
             $0.lateOneIn = nil
             $0.clients.soleSizes = [3_000, 70_000, 200_000]
             $0.settings.garbageGraceMilliseconds = 1_000
@@ -204,21 +204,21 @@ extension Scenario {
         },
         Scenario(
             "reading", "one storage node at a time is away, and every read must be answered",
-            [(.killStorage, 6), (.isolate, 3), (.mend, 6)]
+            [(.killStorage, 6), (.isolate, 3), (.heal, 6)]
         ) {
-            $0.pauses = 500...6_000
-            $0.downs = 500...8_000
+            $0.faultIntervals = 500...6_000
+            $0.downtimes = 500...8_000
             $0.lateOneIn = nil
             $0.busyDisks = nil
-            $0.demandsReads = true
+            $0.requiresReads = true
             $0.clients.keys = 12
         },
         Scenario(
             "calm", "nothing goes wrong: what is wrong here is wrong everywhere", []
         ) {
             $0.lateOneIn = nil
-            $0.demandsReads = true
-            $0.clients.demandsAnswers = true
+            $0.requiresReads = true
+            $0.clients.requiresSuccess = true
             $0.clients.putMillisecondsMax = 3_000
         },
         Scenario(
@@ -232,7 +232,7 @@ extension Scenario {
             $0.clients.soleSizes = [0, 40, 3_000, 20_000]
             $0.clients.uploadPercent = 15
             $0.clients.isThorough = true
-            $0.clients.demandsAnswers = true
+            $0.clients.requiresSuccess = true
             $0.settings.garbageGraceMilliseconds = 500
         },
         Scenario(
@@ -240,8 +240,8 @@ extension Scenario {
             [(.slowNode, 2), (.depose, 1), (.kill, 1)]
         ) {
             $0.seconds = 20
-            $0.downs = 500...3_000
-            $0.clients.duels = true
+            $0.downtimes = 500...3_000
+            $0.clients.racesConditionalWrites = true
             $0.clients.hasSole = false
             $0.clients.keys = 2
             $0.clients.pauseMax = 80
@@ -253,12 +253,12 @@ extension Scenario {
             $0.lateOneIn = nil
             $0.busyDisks = 10...100
             $0.seconds = 300
-            $0.demandsReads = true
+            $0.requiresReads = true
             $0.clients.count = 1
             $0.clients.hasSole = false
             $0.clients.changesKeys = false
             $0.clients.pauseMax = 20_000
-            $0.clients.demandsAnswers = true
+            $0.clients.requiresSuccess = true
             $0.clients.putMillisecondsMax = 3_000
             // With two voters, each commit must wait for the slower one.
             $0.settings.coordinatorCount = 2
@@ -266,10 +266,10 @@ extension Scenario {
         },
         Scenario(
             "objects", "large objects, parts and ranges of them, and writers that are slow",
-            [(.kill, 3), (.powerCut, 1), (.failingDisk, 4), (.cut, 1), (.mend, 3)]
+            [(.kill, 3), (.powerCut, 1), (.failingDisk, 4), (.cut, 1), (.heal, 3)]
         ) {
-            $0.pauses = 4_000...20_000
-            $0.downs = 1_000...5_000
+            $0.faultIntervals = 4_000...20_000
+            $0.downtimes = 1_000...5_000
             $0.lateOneIn = nil
             $0.seconds = 240
             $0.clients.count = 2
@@ -287,7 +287,7 @@ extension Scenario {
             [(.kill, 1)]
         ) {
             $0.lateOneIn = nil
-            $0.pauses = 60_000...300_000
+            $0.faultIntervals = 60_000...300_000
             $0.clients.count = 2
             $0.clients.hasSole = false
             $0.clients.pauseMax = 30_000

@@ -4,7 +4,7 @@ import Core
 package struct WorldTrial: Sendable {
     package let seed: UInt64
     package var scenario: Scenario
-    package private(set) var plan: [Disaster]
+    package private(set) var plan: [InjectedFault]
     /// Whether no fault was omitted.
     package private(set) var isWhole = true
     /// The length of the fault phase.

@@ -96,7 +96,7 @@ final class WirePeer: @unchecked Sendable {
     func crash(losesPower: Bool) {
         guard let life else { return }
         self.life = nil
-        network.silence(Self.address(identity.node), name, resets: !losesPower)
+        network.disconnect(Self.address(identity.node), name, resets: !losesPower)
         // Nothing that the dead process still sends reaches a peer.
         Task { await life.pool.shutdown() }
     }
@@ -107,7 +107,7 @@ final class WirePeer: @unchecked Sendable {
         self.life = nil
         await life.server.shutdown(deadline: life.pool.now + Self.drainTime)
         await life.pool.shutdown()
-        network.silence(Self.address(identity.node), name, resets: true)
+        network.disconnect(Self.address(identity.node), name, resets: true)
     }
 
     // MARK: One-way messages

@@ -12,12 +12,12 @@ import Wire
 ///
 /// `@unchecked Sendable`: confined to the thread that created it.
 package final class WireWorld: CoreWorld, @unchecked Sendable {
-    private enum Patience {
-        static let trouble: UInt64 = 20_000
+    private enum Timeout {
+        static let faultPhase: UInt64 = 20_000
         /// For calls to end and release their resources.
         static let idle: UInt64 = 60_000
         /// Until nodes have detected a dead connection.
-        static let broken: UInt64 = 12_000
+        static let deadConnection: UInt64 = 12_000
     }
 
     private static let peerCount: UInt64 = 3
@@ -46,11 +46,11 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
             WirePeer($0, time, network, ledger, settings)
         }
         guard !ledger.isCalm else { return }
-        network.weather.delayMax =
+        network.faults.delayMax =
             [500_000, 20_000_000].randomElement(using: &time.random) ?? 0
-        network.weather.lateOneIn = [0, 5, 50].randomElement(using: &time.random) ?? 0
-        network.weather.refusedOneIn = [0, 0, 10].randomElement(using: &time.random) ?? 0
-        network.weather.frailOneIn = [0, 2, 10].randomElement(using: &time.random) ?? 0
+        network.faults.lateOneIn = [0, 5, 50].randomElement(using: &time.random) ?? 0
+        network.faults.refusedOneIn = [0, 0, 10].randomElement(using: &time.random) ?? 0
+        network.faults.resetOneIn = [0, 2, 10].randomElement(using: &time.random) ?? 0
     }
 
     /// Small limits, so that they are reached constantly.
@@ -70,16 +70,16 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         defer { end() }
         time.perform {
             for peer in peers { start(peer) }
-            if !ledger.isCalm { strike() }
+            if !ledger.isCalm { injectFault() }
         }
-        run(atMost: Patience.trouble) { false }
+        run(atMost: Timeout.faultPhase) { false }
         isOver = true
-        time.perform { mend() }
-        try expect("calls neither end nor fail", within: Patience.idle) { runningCount == 0 }
-        try expect("nobody calls, and something is held", within: Patience.idle) { isIdle }
-        run(atMost: Patience.broken) { false }
-        time.perform { for peer in peers { prove(peer) } }
-        try expect("calls neither end nor fail", within: Patience.idle) { runningCount == 0 }
+        time.perform { heal() }
+        try expect("calls neither end nor fail", within: Timeout.idle) { runningCount == 0 }
+        try expect("nobody calls, and something is held", within: Timeout.idle) { isIdle }
+        run(atMost: Timeout.deadConnection) { false }
+        time.perform { for peer in peers { checkWindows(peer) } }
+        try expect("calls neither end nor fail", within: Timeout.idle) { runningCount == 0 }
     }
 
     private func run(atMost milliseconds: UInt64, _ isDone: () -> Bool) {
@@ -153,7 +153,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         if Int.random(in: 0..<4, using: &time.random) == 0 {
             plan.leavesAfter = .random(in: 0...plan.patience, using: &time.random)
         }
-        if ledger.isCalm, plan.ending == .whole { plan.patience = Patience.idle / 2 }
+        if ledger.isCalm, plan.ending == .whole { plan.patience = Timeout.idle / 2 }
         return plan
     }
 
@@ -166,7 +166,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
 
     /// Checks that no flow-control credit has leaked: each connection passes more than its window,
     /// in both directions.
-    private func prove(_ peer: WirePeer) {
+    private func checkWindows(_ peer: WirePeer) {
         guard let life = peer.life else { return }
         for other in peers where other !== peer {
             for hasCallbacks in [true, false] {
@@ -174,7 +174,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
                 plan.upBytes = 2 * settings.connectionWindowBytes
                 plan.downBytes = plan.upBytes
                 plan.pieceBytes = 16 << 10
-                plan.patience = Patience.idle / 2
+                plan.patience = Timeout.idle / 2
                 (plan.callerHasCallbacks, plan.serverHasCallbacks) = (hasCallbacks, hasCallbacks)
                 runningCount += 1
                 let errand = ledger.add(plan)
@@ -189,9 +189,9 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
 
     // MARK: Faults
 
-    private func strike() {
+    private func injectFault() {
         guard !isOver else { return }
-        time.after(time.moment(upTo: SimulatedTime.milliseconds(4_000))) { self.strike() }
+        time.after(time.moment(upTo: SimulatedTime.milliseconds(4_000))) { self.injectFault() }
         guard let peer = peers.randomElement(using: &time.random) else { return }
         let pause = time.moment(upTo: SimulatedTime.milliseconds(3_000))
         switch Int.random(in: 0..<6, using: &time.random) {
@@ -199,13 +199,13 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
             guard peer.life != nil else { return }
             ledger.counts.restarts += 1
             peer.crash(losesPower: .random(using: &time.random))
-            time.after(pause) { self.comeBack(peer) }
+            time.after(pause) { self.restart(peer) }
         case 1:
             guard peer.life != nil else { return }
             ledger.counts.restarts += 1
             Task {
                 await peer.stop()
-                time.after(pause) { self.comeBack(peer) }
+                time.after(pause) { self.restart(peer) }
             }
         case 2, 3:
             ledger.counts.cuts += 1
@@ -217,14 +217,14 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
                     network.cut(from: other.name, to: peer.name)
                 }
             }
-        default: network.mend()
+        default: network.heal()
         }
     }
 
-    private func comeBack(_ peer: WirePeer) { if peer.life == nil { start(peer) } }
+    private func restart(_ peer: WirePeer) { if peer.life == nil { start(peer) } }
 
-    private func mend() {
-        network.weather = SimulatedNetwork.Weather()
-        network.mend()
+    private func heal() {
+        network.faults = SimulatedNetwork.Faults()
+        network.heal()
     }
 }

@@ -67,7 +67,7 @@ extension ClusterWorld {
             throw Broken(text: "\(node.name) keeps \(node.logSegmentCount) segments of its log")
         }
         try expectVoters()
-        if scenario.disasters.isEmpty { try expectRoom() }
+        if scenario.faults.isEmpty { try expectRoom() }
     }
 
     /// Checks that the space of deleted chunks is freed. This holds only without faults, since a

@@ -28,16 +28,18 @@ extension ClusterWorld {
 
     /// - Parameter plan: The faults to inject.
     /// - Throws: ``WorldViolation``.
-    package func live(_ plan: [Disaster], troubleFor milliseconds: UInt64) throws -> WorldReport {
+    package func live(_ plan: [InjectedFault], troubleFor milliseconds: UInt64) throws
+        -> WorldReport
+    {
         if let procedure = scenario.recovery {
-            // Without ``WorldTrouble``, whose background faults a drill would never heal.
+            // Without ``FaultInjector``, whose background faults a drill would never heal.
             let drill = RecoveryDrill(self)
             return try explaining({ try drill.run(procedure) }, by: { drill.diary })
         }
-        let trouble = WorldTrouble(
+        let trouble = FaultInjector(
             time, network, nodes, scenario, watch,
             inspect: { [unowned self] in inspect(isDeep: $0) })
-        return try explaining({ try live(plan, trouble, milliseconds) }, by: { trouble.diary })
+        return try explaining({ try live(plan, trouble, milliseconds) }, by: { trouble.eventLog })
     }
 
     private func explaining(
@@ -56,14 +58,14 @@ extension ClusterWorld {
     /// A failed check. It is rethrown as a ``WorldViolation``, with the seed and the event log.
 
     private func live(
-        _ plan: [Disaster], _ trouble: WorldTrouble, _ milliseconds: UInt64
+        _ plan: [InjectedFault], _ trouble: FaultInjector, _ milliseconds: UInt64
     ) throws -> WorldReport {
         let late = try startInTurn()
-        let isTroubled = scenario.troublesFormation
+        let isTroubled = scenario.faultsFormation
         if isTroubled { try suffer(plan, trouble, milliseconds) }
         let ready = try becomeReady(atMost: late + Patience.ready)
         let clients = WorldClients(
-            time, scenario.clients, demandsReads: scenario.demandsReads
+            time, scenario.clients, demandsReads: scenario.requiresReads
         ) { [self] in
             nodes.compactMap { $0.process?.objects }
         }
@@ -116,7 +118,7 @@ extension ClusterWorld {
             operationCount: clients.history.operations.count + sole.stepCount,
             operations: "\(clients.history), alone: \(sole.stepCount)"
                 + (versions.map { "; \($0.summary)" } ?? "") + fragments,
-            disasterCount: trouble.strikeCount, simulatedSeconds: time.now / 1_000_000_000,
+            disasterCount: trouble.injectedCount, simulatedSeconds: time.now / 1_000_000_000,
             stepCount: time.stepCount, fingerprint: time.random.fingerprint)
     }
 
@@ -140,7 +142,7 @@ extension ClusterWorld {
     }
 
     private func suffer(
-        _ plan: [Disaster], _ trouble: WorldTrouble, _ milliseconds: UInt64
+        _ plan: [InjectedFault], _ trouble: FaultInjector, _ milliseconds: UInt64
     ) throws {
         time.perform { trouble.begin(plan) }
         let end = time.now + SimulatedTime.milliseconds(milliseconds)
@@ -151,7 +153,7 @@ extension ClusterWorld {
             if watch.violation != nil { break }
         }
         try checkLimits()
-        time.perform { trouble.end() }
+        time.perform { trouble.healAll() }
         if let failure = trouble.failure { throw Broken(text: failure) }
         // With scrub and replica comparison on, nodes must find bad and missing copies themselves.
         if scenario.settings.care != nil { watch.rotten = [] }
@@ -160,7 +162,7 @@ extension ClusterWorld {
     private func lookAtCopies() {
         if scenario.losesCopies, scenario.settings.sweeps { return }
         let inspection = inspect()
-        if scenario.keepsNodes, let node = inspection.givenUp.min() {
+        if scenario.forbidsLostNodes, let node = inspection.givenUp.min() {
             watch.failed("\(node) runs, and was given up")
         }
         if !scenario.losesCopies {
@@ -177,7 +179,8 @@ extension ClusterWorld {
         if time.isOverfull { throw Broken(text: "work piles up without a limit") }
     }
 
-    private func expectWrites(of clients: WorldClients, after plan: [Disaster]) throws(Broken) {
+    private func expectWrites(of clients: WorldClients, after plan: [InjectedFault]) throws(Broken)
+    {
         waitForFence(after: plan)
         guard answer({ await clients.writeAll() }) == true else {
             throw Broken(text: "liveness: not everything can be written though all was mended")
@@ -187,7 +190,7 @@ extension ClusterWorld {
     /// If a leader's clock and a storage node's were both ahead by more than `SWEEP_AGE`, the sweep
     /// fence refuses new chunks until time has caught up (decision 7). Waits for the ranges' fence
     /// to pass, but no longer than the injected clock jumps explain.
-    private func waitForFence(after plan: [Disaster]) {
+    private func waitForFence(after plan: [InjectedFault]) {
         let lead = min(largestJump(of: .coordinator, plan), largestJump(of: .storage, plan))
         let explained = lead - scenario.settings.effectiveSweepAge
         guard explained > 0 else { return }
@@ -197,7 +200,7 @@ extension ClusterWorld {
     }
 
     /// The largest forward jump of a wall clock among the nodes of `role`, in milliseconds.
-    private func largestJump(of role: NodeRole, _ plan: [Disaster]) -> Int64 {
+    private func largestJump(of role: NodeRole, _ plan: [InjectedFault]) -> Int64 {
         let names = nodes.filter { $0.role == role }.map(\.name)
         var largest: Int64 = 0
         for case .clockJump(let name, let offset) in plan.map(\.kind) where names.contains(name) {

@@ -108,7 +108,7 @@ package final class ClusterWorld: @unchecked Sendable {
         // A reader that waits for memory has already looked up its chunks, so the garbage grace
         // period must outlast that wait.
         let grace = scenario.settings.garbageGraceMilliseconds
-        if time.isTight("gatewayMemoryBytes"), !scenario.demandsReads, scenario.erasure == nil,
+        if time.isTight("gatewayMemoryBytes"), !scenario.requiresReads, scenario.erasure == nil,
             grace > Int64(ObjectStoreLimits.memoryWait)
         {
             scenario.settings.gatewayMemoryBytes = scenario.clients.leanMemoryBytes

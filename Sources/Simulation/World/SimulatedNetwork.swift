@@ -10,14 +10,14 @@ import Wire
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SimulatedNetwork: @unchecked Sendable {
     /// The background faults of all links. Times are in nanoseconds.
-    struct Weather {
+    struct Faults {
         var delayMax: UInt64 = 500_000
         /// One write in this many is late by up to ``latenessMax``, as after packet loss; 0: none.
         var lateOneIn = 0
         var latenessMax: UInt64 = 1_000_000_000
-        /// One new connection in this many is reset within one of the ``frailAges``, as by a
+        /// One new connection in this many is reset within one of the ``resetAges``, as by a
         /// firewall that drops its state; 0: none.
-        var frailOneIn = 0
+        var resetOneIn = 0
         /// One call in this many is refused by its server as overloaded; 0: none.
         var refusedOneIn = 0
         /// Whether one write may arrive in two parts, so that a connection can break between them.
@@ -27,7 +27,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     }
 
     private static let packetBytes = 1_460
-    private static let frailAges: [UInt64] = [2_000_000, 200_000_000, 20_000_000_000]
+    private static let resetAges: [UInt64] = [2_000_000, 200_000_000, 20_000_000_000]
 
     /// One direction between two nodes, by their names.
     struct Link: Hashable {
@@ -44,7 +44,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     }
 
     private let time: SimulatedTime
-    var weather = Weather()
+    var faults = Faults()
     /// Applies to connections opened after it is set.
     var callListeners: CallListeners?
     private var listeners: [String: Listener] = [:]
@@ -65,7 +65,7 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     /// Removes the process at `address`. With `resets` its connections break at once, as when a
     /// kernel resets them. Otherwise its peers must time out, as when the machine is gone too.
-    func silence(_ address: String, _ name: String, resets: Bool) {
+    func disconnect(_ address: String, _ name: String, resets: Bool) {
         listeners[address] = nil
         for id in connections.keys.sorted() {
             guard let connection = connections[id], connection.joins(name) else { continue }
@@ -79,12 +79,12 @@ final class SimulatedNetwork: @unchecked Sendable {
     func cut(from: String, to: String) { cuts.insert(Link(from: from, to: to)) }
 
     /// Heals all links, which then deliver what they held back.
-    func mend() {
+    func heal() {
         cuts = []
         for id in connections.keys.sorted() { connections[id]?.resume() }
     }
 
-    func mend(from: String, to: String) {
+    func heal(from: String, to: String) {
         cuts.remove(Link(from: from, to: to))
         for id in connections.keys.sorted() { connections[id]?.resume() }
     }
@@ -104,31 +104,31 @@ final class SimulatedNetwork: @unchecked Sendable {
     }
 
     func delay(from name: String) -> UInt64 {
-        guard let slowness = weather.slow[name] else { return delay() }
+        guard let slowness = faults.slow[name] else { return delay() }
         return delay() + .random(in: 0...slowness, using: &time.random)
     }
 
     private func delay() -> UInt64 {
-        if weather.lateOneIn > 0,
-            Int.random(in: 0..<weather.lateOneIn, using: &time.random) == 0
+        if faults.lateOneIn > 0,
+            Int.random(in: 0..<faults.lateOneIn, using: &time.random) == 0
         {
-            return .random(in: 1...weather.latenessMax, using: &time.random)
+            return .random(in: 1...faults.latenessMax, using: &time.random)
         }
-        return .random(in: 50_000...max(50_001, weather.delayMax), using: &time.random)
+        return .random(in: 50_000...max(50_001, faults.delayMax), using: &time.random)
     }
 
     /// The offset at which a write of `count` bytes is split; `nil` if it is not. Larger writes are
     /// split more often.
     func split(ofBytes count: Int) -> Int? {
-        guard weather.splitsPieces,
+        guard faults.splitsPieces,
             count > Int.random(in: 1...Self.packetBytes, using: &time.random)
         else { return nil }
         return .random(in: 1..<count, using: &time.random)
     }
 
     func refusesCall() -> Bool {
-        weather.refusedOneIn > 0
-            && Int.random(in: 0..<weather.refusedOneIn, using: &time.random) == 0
+        faults.refusedOneIn > 0
+            && Int.random(in: 0..<faults.refusedOneIn, using: &time.random) == 0
     }
 
     // MARK: Connecting
@@ -171,9 +171,9 @@ final class SimulatedNetwork: @unchecked Sendable {
             server: (listener.name, SimulatedChannel(listener.loop)))
         connections[id] = connection
         connection.onEnd = { [weak self] in self?.connections[id] = nil }
-        let frailty = weather.frailOneIn
-        if frailty > 0, Int.random(in: 0..<frailty, using: &time.random) == 0 {
-            let age = Self.frailAges.randomElement(using: &time.random) ?? 0
+        let resetOneIn = faults.resetOneIn
+        if resetOneIn > 0, Int.random(in: 0..<resetOneIn, using: &time.random) == 0 {
+            let age = Self.resetAges.randomElement(using: &time.random) ?? 0
             time.after(.random(in: 0...age, using: &time.random)) { [weak self] in self?.reset(id) }
         }
         let (near, far) = (connection.client.channel, connection.server.channel)
@@ -192,7 +192,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     }
 
     private func reset(_ id: UInt64) {
-        guard weather.frailOneIn > 0, let connection = connections.removeValue(forKey: id) else {
+        guard faults.resetOneIn > 0, let connection = connections.removeValue(forKey: id) else {
             return
         }
         connection.lose(connection.client.name, resets: true)

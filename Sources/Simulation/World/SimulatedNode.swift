@@ -263,6 +263,6 @@ final class SimulatedNode: @unchecked Sendable {
     ) {
         deadDisk.unplug()
         process.end()
-        network.silence(address, name, resets: !losesPower)
+        network.disconnect(address, name, resets: !losesPower)
     }
 }

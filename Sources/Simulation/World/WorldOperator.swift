@@ -9,17 +9,17 @@ import StorageNode
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class WorldOperator: @unchecked Sendable {
     private static let attemptsMax = 200
-    private static let looksMax = 10
+    private static let pollsMax = 10
 
     private let clocks: SimulatedClocks
     private let door: OperatorDoor
     private let watch: ClusterWatch
     private let inspect: () -> WorldInspection
     /// The nodes reported as removable, by name. It must be safe to remove all of them at once.
-    private var dispensable: [String: NodeID] = [:]
+    private var removable: [String: NodeID] = [:]
     /// How often each node's drain was cancelled. A change ends the wait for that drain, whatever a
     /// gateway with a stale state reports.
-    private var returns: [NodeID: Int] = [:]
+    private var drainCancellations: [NodeID: Int] = [:]
 
     init(
         _ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch,
@@ -46,18 +46,18 @@ final class WorldOperator: @unchecked Sendable {
         else { return false }
         let others = state.nodes(of: .storage).filter { $0.isMember && $0.id != identity }
         guard others.count >= copies else { return false }
-        let before = returns[identity]
+        let before = drainCancellations[identity]
         guard await set(identity, .draining) else { return false }
-        var isAsked = false
+        var hasSeenDraining = false
         var newest: UInt64 = 0
         let end = clocks.monotonic.milliseconds + milliseconds
-        while clocks.monotonic.milliseconds < end, returns[identity] == before {
+        while clocks.monotonic.milliseconds < end, drainCancellations[identity] == before {
             // This gateway's state may be older than the previous one's.
             let state = door.newestState.flatMap { $0.revision < newest ? nil : $0 }
             newest = state?.revision ?? newest
             let membership = state?.nodes[identity]?.membership
-            if membership == .draining { isAsked = true }
-            if isAsked, membership == .member {
+            if membership == .draining { hasSeenDraining = true }
+            if hasSeenDraining, membership == .member {
                 guard !isUndisturbed else {
                     watch.failed("\(node.name) drains no more, though nobody has taken it back")
                     return false
@@ -149,7 +149,7 @@ final class WorldOperator: @unchecked Sendable {
     /// Notifies a coordinator that its machine is about to terminate.
     ///
     /// - Returns: Whether it reports in time that it may leave.
-    func mayGo(_ node: SimulatedNode, atMost milliseconds: UInt64) async -> Bool {
+    func awaitDeparture(_ node: SimulatedNode, atMost milliseconds: UInt64) async -> Bool {
         guard let coordinator = node.process?.coordinator else { return false }
         let end = clocks.monotonic.milliseconds + milliseconds
         while clocks.monotonic.milliseconds < end, node.process?.coordinator === coordinator {
@@ -164,24 +164,26 @@ final class WorldOperator: @unchecked Sendable {
     }
 
     private func expectNoLoss(without node: SimulatedNode, _ identity: NodeID) {
-        dispensable[node.name] = identity
-        if let loss = inspect().loss(without: Set(dispensable.values)) {
+        removable[node.name] = identity
+        if let loss = inspect().loss(without: Set(removable.values)) {
             watch.failed("\(node.name) could be removed, it was said: \(loss)")
         }
     }
 
     /// Records that the node's machine stays after all, so that it no longer counts as removable.
-    func stays(_ node: SimulatedNode) { dispensable[node.name] = nil }
+    func cancelRemoval(_ node: SimulatedNode) { removable[node.name] = nil }
 
     /// Records that a departing machine has restarted. Its node asks to be a member again, so
     /// earlier reports about its drain no longer count.
-    func isBack(_ node: SimulatedNode) {
-        stays(node)
-        if let identity = node.process?.identity.node { returns[identity, default: 0] += 1 }
+    func recordRestart(_ node: SimulatedNode) {
+        cancelRemoval(node)
+        if let identity = node.process?.identity.node {
+            drainCancellations[identity, default: 0] += 1
+        }
     }
 
-    func takeBack(_ node: SimulatedNode) async {
-        isBack(node)
+    func cancelDrain(_ node: SimulatedNode) async {
+        recordRestart(node)
         if let identity = node.process?.identity.node { await set(identity, .member) }
     }
 
@@ -189,12 +191,12 @@ final class WorldOperator: @unchecked Sendable {
     /// learn of a drain late.
     ///
     /// - Parameter stays: Returns `false` for a node that is still departing. Called at each poll.
-    func takeAllBack(_ stays: (ClusterState.Node) -> Bool) async {
-        for _ in 0..<Self.looksMax {
+    func cancelAllDrains(_ stays: (ClusterState.Node) -> Bool) async {
+        for _ in 0..<Self.pollsMax {
             for node in (door.newestState?.nodes.values.sorted { $0.id < $1.id }) ?? []
             where node.membership == .draining && stays(node) && !watch.lost.contains(node.label) {
-                dispensable[node.label] = nil
-                returns[node.id, default: 0] += 1
+                removable[node.label] = nil
+                drainCancellations[node.id, default: 0] += 1
                 await set(node.id, .member)
             }
             try? await clocks.sleep(for: .seconds(3))

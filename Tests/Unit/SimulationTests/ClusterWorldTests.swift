@@ -46,7 +46,7 @@ import Testing
     @Test func `each seed of a swarm has its own cluster and faults`() throws {
         func shape(_ seed: UInt64) throws -> String {
             let scenario = try trial("swarm", seed).scenario
-            return "\(scenario.settings) \(scenario.disasters)"
+            return "\(scenario.settings) \(scenario.faults)"
         }
         #expect(try Set((0..<20).map(shape)).count == 20)
         #expect(try shape(3) == shape(3))
@@ -54,7 +54,7 @@ import Testing
 
     @Test func `each scenario has a unique name, and one with faults plans some`() {
         #expect(Set(Scenario.all.map(\.name)).count == Scenario.all.count)
-        for scenario in Scenario.all where !scenario.disasters.isEmpty {
+        for scenario in Scenario.all where !scenario.faults.isEmpty {
             #expect(!scenario.plan(seed: 1, milliseconds: 600_000).isEmpty, "\(scenario.name)")
         }
     }

@@ -11,9 +11,9 @@ import Testing
     ///   - script: Milliseconds since trouble began, and what happens then.
     private func play(
         _ scenario: Scenario, seconds: UInt64, spared: Int = 0,
-        _ script: KeyValuePairs<UInt64, Disaster.Kind>
+        _ script: KeyValuePairs<UInt64, InjectedFault.Kind>
     ) throws {
-        let plan = script.enumerated().map { Disaster(number: $0, at: $1.key, kind: $1.value) }
+        let plan = script.enumerated().map { InjectedFault(number: $0, at: $1.key, kind: $1.value) }
         let world = ClusterWorld(seed: 1, scenario, in: ClusterWorld.defaultDirectory)
         defer { world.end() }
         let report = try world.live(plan, troubleFor: seconds * 1_000)
@@ -41,7 +41,7 @@ import Testing
 
     @Test func `the drain check exempts copies that another node has lost undetected`() throws {
         var scenario = try #require(Scenario.named("archive"))
-        scenario.disasters = [(.loseSegment, 1), (.drain, 1)]
+        scenario.faults = [(.loseSegment, 1), (.drain, 1)]
         try play(
             scenario, seconds: 65,
             [
@@ -55,7 +55,7 @@ import Testing
     @Test func `the drain check exempts a wiped machine, whether or not it is marked lost`() throws
     {
         var scenario = try #require(Scenario.named("archive"))
-        scenario.disasters = [(.wipe, 1), (.drain, 1)]
+        scenario.faults = [(.wipe, 1), (.drain, 1)]
         try play(
             scenario, seconds: 65,
             [
@@ -71,7 +71,7 @@ import Testing
     @Test func `the drain check exempts another disk that has just failed`() throws {
         var scenario = try #require(Scenario.named("archive"))
         scenario.clients.pauseMax = 100
-        let drain = Disaster.Kind.drain("storage-2", lasts: 60_000)
+        let drain = InjectedFault.Kind.drain("storage-2", lasts: 60_000)
         // A world draws whether the disk fails as a whole: so three of them do, in turn.
         try play(
             scenario, seconds: 70,
@@ -86,7 +86,7 @@ import Testing
     @Test func `a machine that returns after a departure notice counts for the next drain`() throws
     {
         var scenario = try #require(Scenario.named("archive"))
-        scenario.disasters = [(.kill, 1), (.drain, 1)]
+        scenario.faults = [(.kill, 1), (.drain, 1)]
         try play(
             scenario, seconds: 90,
             [

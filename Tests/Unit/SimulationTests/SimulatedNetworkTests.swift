@@ -32,12 +32,12 @@ import Wire
         network.connect(from: "caller", identity, loop, to: place, timeout: 1_000)
             .whenComplete { result in isConnected.withLock { $0 = (try? result.get()) != nil } }
         if hasEnded {
-            network.silence("caller:9000", "caller", resets: true)
+            network.disconnect("caller:9000", "caller", resets: true)
             _ = start("caller", in: network)
         }
         time.run(until: SimulatedTime.milliseconds(10))
         #expect(isConnected.withLock { $0 } == !hasEnded)
-        for name in ["caller", "callee"] { network.silence("\(name):9000", name, resets: true) }
+        for name in ["caller", "callee"] { network.disconnect("\(name):9000", name, resets: true) }
         time.run(until: SimulatedTime.milliseconds(20))
     }
 }

@@ -18,7 +18,7 @@ import Testing
         scenario.settings.rangeCount = 2
         let world = ClusterWorld(seed: 1, scenario)
         defer { world.end() }
-        let plan = [Disaster(number: 0, at: 1_000, kind: .surge(surge))]
+        let plan = [InjectedFault(number: 0, at: 1_000, kind: .surge(surge))]
         let report = try world.live(plan, troubleFor: 70_000)
         #expect(report.disasterCount == 1, "\(report)")
         let running = world.nodes.filter { $0.role == .coordinator && $0.isUp }.map(\.name)

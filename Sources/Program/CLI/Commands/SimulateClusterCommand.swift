@@ -98,8 +98,8 @@ struct SimulateClusterCommand: ParsableCommand {
         Terminal.printError(
             "fails with \(smallest.plan.count) of \(trial.plan.count) faults:\n"
                 + "  \(shrinking.failure)")
-        for disaster in smallest.plan {
-            Terminal.printError("  \(disaster.at) ms: [\(disaster.number)] \(disaster)")
+        for fault in smallest.plan {
+            Terminal.printError("  \(fault.at) ms: [\(fault.number)] \(fault)")
         }
         Terminal.printError(
             "dstnode simulate world " + WorldOptions.arguments(of: smallest).joined(separator: " "))

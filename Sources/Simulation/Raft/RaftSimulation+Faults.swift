@@ -22,20 +22,20 @@ extension RaftWorld {
         return configuration
     }
 
-    static func weather(using random: inout SeededRandom) -> Weather {
-        var weather = Weather()
-        weather.lossPercent = [0, 0, 2, 10, 25].randomElement(using: &random) ?? 0
-        weather.doublePercent = [0, 5, 20].randomElement(using: &random) ?? 0
-        weather.delayMax = [1, 5, 20, 60].randomElement(using: &random) ?? 5
-        weather.straggler = [0, 0, 50, 10].randomElement(using: &random) ?? 0
-        weather.diskMax = [1, 5, 50, 200].randomElement(using: &random) ?? 5
-        weather.applyMax = [0, 0, 10, 100].randomElement(using: &random) ?? 0
-        weather.faultPause = [60, 200, 400, 1000].randomElement(using: &random) ?? 200
-        weather.downMax = [30, 300, 800].randomElement(using: &random) ?? 300
-        weather.leaderPercent = [10, 50, 80].randomElement(using: &random) ?? 50
-        weather.assassinPercent = [0, 0, 0, 60].randomElement(using: &random) ?? 0
-        weather.changesMembership = Bool.random(using: &random)
-        return weather
+    static func faultRates(using random: inout SeededRandom) -> FaultRates {
+        var rates = FaultRates()
+        rates.lossPercent = [0, 0, 2, 10, 25].randomElement(using: &random) ?? 0
+        rates.duplicatePercent = [0, 5, 20].randomElement(using: &random) ?? 0
+        rates.delayMax = [1, 5, 20, 60].randomElement(using: &random) ?? 5
+        rates.lateOneIn = [0, 0, 50, 10].randomElement(using: &random) ?? 0
+        rates.diskMax = [1, 5, 50, 200].randomElement(using: &random) ?? 5
+        rates.applyMax = [0, 0, 10, 100].randomElement(using: &random) ?? 0
+        rates.faultPause = [60, 200, 400, 1000].randomElement(using: &random) ?? 200
+        rates.downMax = [30, 300, 800].randomElement(using: &random) ?? 300
+        rates.leaderPercent = [10, 50, 80].randomElement(using: &random) ?? 50
+        rates.newLeaderCrashPercent = [0, 0, 0, 60].randomElement(using: &random) ?? 0
+        rates.changesMembership = Bool.random(using: &random)
+        return rates
     }
 
     // MARK: Clients
@@ -49,7 +49,7 @@ extension RaftWorld {
             switch Int.random(in: 0..<100, using: &random) {
             case 0..<60: if time >= quietUntil { propose(slot) }
             case 60..<85: indexRead(slot)
-            case 85..<95: if weather.changesMembership { changeMembership(slot) }
+            case 85..<95: if faultRates.changesMembership { changeMembership(slot) }
             case 95..<97: transfer(slot)
             default: compact(slot)
             }
@@ -100,7 +100,7 @@ extension RaftWorld {
         return token
     }
 
-    mutating func answer(
+    mutating func checkRead(
         _ read: RaftReady.ReadState, _ slot: Int
     ) throws(RaftChecker.Failure) {
         guard let begun = members[slot].reads.removeValue(forKey: read.token) else {
@@ -154,9 +154,9 @@ extension RaftWorld {
 
     private mutating func transfer(_ slot: Int) {
         let now = clock(slot)
-        guard !isHealing, let heir = members.randomElement(using: &random)?.id else { return }
+        guard !isHealing, let successor = members.randomElement(using: &random)?.id else { return }
         do throws(RaftError) {
-            try members[slot].node?.transferLeadership(to: heir, now: now)
+            try members[slot].node?.transferLeadership(to: successor, now: now)
             counts.transfers += 1
         } catch {
             counts.refusals += 1
@@ -197,9 +197,9 @@ extension RaftWorld {
 
     mutating func fault() {
         guard !isHealing else { return }
-        queue.add(.fault, at: time + .random(in: 10...weather.faultPause, using: &random))
+        queue.add(.fault, at: time + .random(in: 10...faultRates.faultPause, using: &random))
         var slot = Int.random(in: members.indices, using: &random)
-        if Int.random(in: 0..<100, using: &random) < weather.leaderPercent,
+        if Int.random(in: 0..<100, using: &random) < faultRates.leaderPercent,
             let leader = members.indices.filter({ members[$0].node?.isLeader == true })
                 .randomElement(using: &random)
         {
@@ -211,9 +211,9 @@ extension RaftWorld {
         case 4: partition()
         case 5: isolate(slot)
         case 6: isolate(slot, butFor: Int.random(in: members.indices, using: &random))
-        case 7: scatter()
-        case 8: estrange(slot)
-        case 9: planUsurpation(slot)
+        case 7: cutRandomLinks()
+        case 8: cutOneLink(slot)
+        case 9: planLeaseAttack(slot)
         default: cutLinks = []
         }
     }
@@ -222,17 +222,18 @@ extension RaftWorld {
         guard members[slot].isUp else { return }
         counts.crashes += 1
         members[slot].crash(using: &random)
-        let downMax = downMax ?? weather.downMax
+        let downMax = downMax ?? faultRates.downMax
         queue.add(.restart(slot), at: time + .random(in: 1...downMax, using: &random))
     }
 
     /// May crash a new leader after it has sent only some of its entries. That leaves entries of
     /// many terms, each on a few members (figure 8 of the Raft paper).
-    mutating func planAssassination(_ slot: Int) {
-        guard !isHealing, Int.random(in: 0..<100, using: &random) < weather.assassinPercent else {
+    mutating func planNewLeaderCrash(_ slot: Int) {
+        guard !isHealing, Int.random(in: 0..<100, using: &random) < faultRates.newLeaderCrashPercent
+        else {
             return
         }
-        let soon = weather.delayMax * 3 + weather.diskMax
+        let soon = faultRates.delayMax * 3 + faultRates.diskMax
         queue.add(
             .crash(slot, generation: members[slot].generation),
             at: time + .random(in: 1...soon, using: &random))
@@ -241,17 +242,17 @@ extension RaftWorld {
     /// Attacks the leader's lease. One follower is cut off from the leader until it campaigns, and
     /// its log stays current because writes pause. Then the other followers, on which the lease
     /// rests, restart, and the leader is isolated.
-    private mutating func planUsurpation(_ slot: Int) {
+    private mutating func planLeaseAttack(_ slot: Int) {
         guard members.count > 2, let heir = members.indices.randomElement(using: &random),
             heir != slot
         else { return }
-        estrange(slot, rival: heir)
+        cutOneLink(slot, rival: heir)
         let timeout = configuration.electionTimeoutMilliseconds
         quietUntil = time + .random(in: timeout...(3 * timeout), using: &random)
-        queue.add(.usurp(slot, heir: heir), at: quietUntil)
+        queue.add(.attackLease(slot, heir: heir), at: quietUntil)
     }
 
-    mutating func usurp(_ slot: Int, heir: Int) {
+    mutating func attackLease(_ slot: Int, heir: Int) {
         for other in members.indices where other != slot && other != heir {
             crash(other, downMax: 20)
         }
@@ -290,14 +291,14 @@ extension RaftWorld {
     }
 
     /// Cuts only the link between this member and one other.
-    private mutating func estrange(_ slot: Int, rival: Int? = nil) {
+    private mutating func cutOneLink(_ slot: Int, rival: Int? = nil) {
         counts.partitions += 1
         let rival = rival ?? Int.random(in: members.indices, using: &random)
         cutLinks = [slot * 64 + rival, rival * 64 + slot]
     }
 
     /// Cuts each directed link at random, so that every member reaches different peers.
-    private mutating func scatter() {
+    private mutating func cutRandomLinks() {
         counts.partitions += 1
         cutLinks = []
         for from in members.indices {

@@ -1,7 +1,7 @@
 import Core
 
 /// An instance refresh that starts new coordinators before it stops the old ones.
-extension WorldTrouble {
+extension FaultInjector {
     /// For a batch to become ready, and for the voters to settle: far less than REPAIR_DELAY.
     private static let surgeTimeoutMilliseconds: UInt64 = 40_000
 
@@ -10,11 +10,11 @@ extension WorldTrouble {
         coordinators.filter { !$0.watch.lost.contains($0.name) }
     }
 
-    func refresh(_ disaster: Disaster, _ surge: SurgeRefresh) {
+    func refresh(_ fault: InjectedFault, _ surge: SurgeRefresh) {
         let old = inService
         let new = coordinators.filter { !$0.isUp && $0.generation == 0 }.prefix(old.count)
         guard !isSurging, new.count == old.count else { return }
-        note(disaster)
+        note(fault)
         isSurging = true
         Task {
             await self.replace(old, by: Array(new), surge)

@@ -1,20 +1,20 @@
 import Core
 
 /// Disk faults: full, failing, stuck and corrupt disks.
-extension WorldTrouble {
-    func diskTrouble(_ disaster: Disaster) {
-        switch disaster.kind {
+extension FaultInjector {
+    func injectDiskFault(_ fault: InjectedFault) {
+        switch fault.kind {
         case .fullDisk(let name, let lasts):
             guard let node = node(name), node.isUp else { return }
-            note(disaster)
+            note(fault)
             node.fillDisk()
             later(lasts) { node.healDisk() }
             if node.role == .coordinator, Bool.random(using: &time.random) {
                 killWhileFull(node, atMost: lasts)
             }
         case .failingDisk(let name, let down):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             // Only the node itself can detect a single failed sync.
             if node.role == .storage, Bool.random(using: &time.random) {
                 note("it is one sync of chunks that fails, and no other")
@@ -30,33 +30,33 @@ extension WorldTrouble {
                 self.start(node)
             }
         case .stuckDisk(let name, let lasts):
-            guard let node = spare(name), !stuck.contains(name) else { return }
+            guard let node = nodeThatMayFail(name), !stuck.contains(name) else { return }
             let most = node.role == .storage ? scenario.storageDownMax : 1
             guard stuck.count < most else { return }
-            note(disaster)
+            note(fault)
             if node.role == .coordinator { expectOthersToServe(instead: name) }
             // A disk job that starts during the fault never completes, even after it.
             stuck.insert(name)
             time.slowDisks[name] = SimulatedTime.milliseconds(86_400_000)
             later(lasts) { self.unstick(name) }
-        case .slowSyncs(let milliseconds): slowSyncs(disaster, milliseconds: milliseconds)
-        case .corrupt(let name, let down, let seed): corrupt(disaster, name, down: down, seed: seed)
+        case .slowSyncs(let milliseconds): slowSyncs(fault, milliseconds: milliseconds)
+        case .corrupt(let name, let down, let seed): corrupt(fault, name, down: down, seed: seed)
         case .rot(let name, let pages, let seed):
             guard let node = node(name) else { return }
-            note(disaster)
+            note(fault)
             var random = SeededRandom(seed: seed)
             node.watch.rotten.insert(name)
             node.rot(pages: pages, using: &random)
         case .loseSegment(let name, let down, let seed):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             let isKilled = seed % 2 == 0
             if isKilled { crash(node, losesPower: false) }
             var random = SeededRandom(seed: seed)
             node.watch.rotten.insert(name)
             node.loseSegment(using: &random)
             if isKilled { start(node, after: down) }
-        default: failure = "nobody knows how to let it happen: \(disaster)"
+        default: failure = "nobody knows how to let it happen: \(fault)"
         }
     }
 
@@ -65,24 +65,24 @@ extension WorldTrouble {
     private func killWhileFull(_ node: SimulatedNode, atMost lasts: UInt64) {
         let moment = UInt64.random(in: 0...lasts, using: &time.random)
         later(moment) {
-            guard self.spare(node.name) != nil else { return }
+            guard self.nodeThatMayFail(node.name) != nil else { return }
             self.note("\(node.name) is killed while its disk is full")
             self.crash(node, losesPower: false)
             self.start(node, after: lasts - moment + 1)
         }
     }
 
-    private func slowSyncs(_ disaster: Disaster, milliseconds: UInt64) {
+    private func slowSyncs(_ fault: InjectedFault, milliseconds: UInt64) {
         let leader: SimulatedNode? = nodes.first {
             $0.process?.consensus?.isLeader(.system) == true
         }
         guard time.syncDelay == 0, let leader, nodes.allSatisfy(\.isAtWork) else { return }
-        note(disaster)
+        note(fault)
         time.syncDelay = SimulatedTime.milliseconds(milliseconds)
         later(milliseconds * 3) { [self] in
             crash(leader, losesPower: true)
             Task {
-                let isServed: Bool = await administrator.isServed(within: Self.reliefMilliseconds)
+                let isServed: Bool = await administrator.isServed(within: Self.failoverMilliseconds)
                 guard !isOver else { return }
                 if !isServed { failure = "liveness: no commit with syncs of \(milliseconds) ms" }
                 time.syncDelay = 0
@@ -93,7 +93,7 @@ extension WorldTrouble {
 
     private func expectOthersToServe(instead name: String) {
         Task {
-            if await !self.administrator.isServed(within: Self.reliefMilliseconds), !self.isOver {
+            if await !self.administrator.isServed(within: Self.failoverMilliseconds), !self.isOver {
                 self.failure = "\(name)'s disk answers nothing, and nobody is served"
             }
         }

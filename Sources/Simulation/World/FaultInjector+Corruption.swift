@@ -3,16 +3,16 @@ import Core
 import Foundation
 
 /// Damage to a coordinator's files.
-extension WorldTrouble {
+extension FaultInjector {
     private static let pageBytes: Int = 4096
 
-    func corrupt(_ disaster: Disaster, _ name: String, down: UInt64, seed: UInt64) {
+    func corrupt(_ fault: InjectedFault, _ name: String, down: UInt64, seed: UInt64) {
         // Without checksums, only a comparison would find the damage.
-        guard let node = spare(name), let host = node.process?.consensus,
+        guard let node = nodeThatMayFail(name), let host = node.process?.consensus,
             host.ranges.allSatisfy({ host.store(of: $0)?.hasChecksums == true }),
             host.memberships.allSatisfy({ $0.voters.count >= 3 })
         else { return }
-        note(disaster)
+        note(fault)
         crash(node, losesPower: false)
         node.isCorrupted = true
         var random = SeededRandom(seed: seed)

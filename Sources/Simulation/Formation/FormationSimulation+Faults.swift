@@ -3,20 +3,20 @@ import Core
 
 /// Injects and heals the faults of a formation run.
 extension FormationWorld {
-    static func weather(using random: inout SeededRandom) -> Weather {
-        var weather = Weather()
-        weather.lossPercent = [0, 0, 10, 40].randomElement(using: &random) ?? 0
-        weather.delayMax = [5, 100, 1_000].randomElement(using: &random) ?? 5
-        weather.straggler = [0, 20, 5].randomElement(using: &random) ?? 0
-        weather.fatalOneIn = [0, 50, 10].randomElement(using: &random) ?? 0
-        weather.faultPause = [300, 1_000, 4_000].randomElement(using: &random) ?? 1_000
-        weather.downMax = [300, 3_000, 10_000].randomElement(using: &random) ?? 1_000
-        return weather
+    static func faultRates(using random: inout SeededRandom) -> FaultRates {
+        var rates = FaultRates()
+        rates.lossPercent = [0, 0, 10, 40].randomElement(using: &random) ?? 0
+        rates.delayMax = [5, 100, 1_000].randomElement(using: &random) ?? 5
+        rates.lateOneIn = [0, 20, 5].randomElement(using: &random) ?? 0
+        rates.crashOneIn = [0, 50, 10].randomElement(using: &random) ?? 0
+        rates.faultPause = [300, 1_000, 4_000].randomElement(using: &random) ?? 1_000
+        rates.downMax = [300, 3_000, 10_000].randomElement(using: &random) ?? 1_000
+        return rates
     }
 
     mutating func heal() {
         isHealing = true
-        weather = Weather()
+        faultRates = FaultRates()
         cutLinks = []
         for slot in founders.indices {
             founders[slot].pausedUntil = 0
@@ -26,7 +26,7 @@ extension FormationWorld {
 
     mutating func fault() {
         guard !isHealing else { return }
-        queue.add(.fault, at: time + .random(in: 10...weather.faultPause, using: &random))
+        queue.add(.fault, at: time + .random(in: 10...faultRates.faultPause, using: &random))
         let slot = Int.random(in: founders.indices, using: &random)
         switch Int.random(in: 0..<9, using: &random) {
         case 0: crash(slot)
@@ -34,8 +34,8 @@ extension FormationWorld {
             counts.pauses += 1
             founders[slot].pausedUntil = time + .random(in: 1...Self.lateMax, using: &random)
         case 2: isolate(slot)
-        case 3, 4: scatter()
-        case 5, 6: makeCamps()
+        case 3, 4: cutRandomLinks()
+        case 5, 6: partitionWithBridge()
         case 7: replace(slot)
         default: cutLinks = []
         }
@@ -46,7 +46,7 @@ extension FormationWorld {
         counts.crashes += 1
         founders[slot].core = nil
         founders[slot].pausedUntil = 0
-        queue.add(.restart(slot), at: time + .random(in: 1...weather.downMax, using: &random))
+        queue.add(.restart(slot), at: time + .random(in: 1...faultRates.downMax, using: &random))
     }
 
     /// Replaces a machine by a blank one, but only if it has proposed nothing. A node that had
@@ -57,7 +57,7 @@ extension FormationWorld {
         counts.replacements += 1
         founders[slot].replace()
         founders[slot].pausedUntil = 0
-        queue.add(.restart(slot), at: time + .random(in: 1...weather.downMax, using: &random))
+        queue.add(.restart(slot), at: time + .random(in: 1...faultRates.downMax, using: &random))
     }
 
     private mutating func isolate(_ slot: Int) {
@@ -69,19 +69,19 @@ extension FormationWorld {
 
     /// Splits the nodes into two sides and a bridge that reaches both, so that two proposers may
     /// ask the same nodes.
-    private mutating func makeCamps() {
+    private mutating func partitionWithBridge() {
         counts.partitions += 1
         cutLinks = []
-        let camps = founders.map { _ in Int.random(in: 0..<3, using: &random) }
+        let sides = founders.map { _ in Int.random(in: 0..<3, using: &random) }
         for from in founders.indices {
-            for to in founders.indices where camps[from] + camps[to] == 1 {
+            for to in founders.indices where sides[from] + sides[to] == 1 {
                 cutLinks.insert(from * 64 + to)
             }
         }
     }
 
     /// Cuts a random third of the directed links.
-    private mutating func scatter() {
+    private mutating func cutRandomLinks() {
         counts.partitions += 1
         cutLinks = []
         for from in founders.indices {

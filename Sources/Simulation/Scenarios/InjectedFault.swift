@@ -1,14 +1,14 @@
 /// One fault to inject. Faults are planned before the run starts, so that a failing plan can be
 /// replayed with some of them omitted.
-package struct Disaster: Sendable, CustomStringConvertible {
+package struct InjectedFault: Sendable, CustomStringConvertible {
     /// The categories of faults that a scenario lists with weights. ``ScenarioPlan`` turns each
     /// into a ``Kind``.
-    package enum Sort: Sendable {
-        case kill, powerCut, everything, cut, mend, clockJump, slowDisk, slowNode, fullDisk
+    package enum Category: Sendable {
+        case kill, powerCut, crashAll, cut, heal, clockJump, slowDisk, slowNode, fullDisk
         case failingDisk, rot, wipe, wipeCoordinator, replaceNext, drain, depart
         case fullLog, failingLog, killStorage, killCoordinator, isolate, cutLink, cutPair
-        case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, ahead
-        case isolateCoordinator, estrange, loseSegment, stuckLog, muteStorage, stopCoordinator
+        case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, clockAhead
+        case isolateCoordinator, longMute, loseSegment, stuckLog, muteStorage, stopCoordinator
         case loseDrained, freeze, ambush, outage, depose, rotOther, surge, wrongClock, slowSyncs
         case corrupt
     }
@@ -22,7 +22,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         /// The machine loses power. Unsynced writes are lost, torn or kept.
         case powerCut(String, down: UInt64)
         /// All nodes crash at once.
-        case everything(losesPower: Bool, downs: [UInt64])
+        case crashAll(losesPower: Bool, downs: [UInt64])
         /// A network partition between these nodes and all others.
         case cut([String], isOneWay: Bool)
         /// All links are healed, and then one node is isolated.
@@ -35,12 +35,12 @@ package struct Disaster: Sendable, CustomStringConvertible {
         /// The connections that one node has opened to another are reset.
         case reset(String, String)
         /// All links are healed.
-        case mend
+        case heal
         /// The links from the coordinators to a node are cut, but not those in the other direction.
         case mute(String, lasts: UInt64)
         case clockJump(String, milliseconds: Int64)
         /// One node's wall clock is ahead or behind for a while. All others are correct.
-        case ahead(String, milliseconds: Int64, lasts: UInt64)
+        case clockOffset(String, milliseconds: Int64, lasts: UInt64)
         /// Each disk job takes up to `milliseconds` longer.
         case slowDisk(String, milliseconds: UInt64, lasts: UInt64)
         /// All syncs take `milliseconds`, and the system range's leader loses power. Both last
@@ -72,7 +72,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         /// An instance refresh that starts new coordinators before it stops the old ones.
         case surge(SurgeRefresh)
         /// A coordinator is down until it is marked lost. When it returns, another is killed.
-        case relieve(String, by: String, away: UInt64)
+        case relieve(String, by: String, down: UInt64)
         /// The machine is permanently lost and not replaced. With `isStopped`, it shuts down first.
         case lose(String, isStopped: Bool)
         /// An operator drains the node, and its machine is permanently lost before the drain ends.
@@ -81,7 +81,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case drain(String, lasts: UInt64)
         /// An operator drains the node, which is down for part of that time. There is no other
         /// fault, so it must become removable. The drain is then cancelled.
-        case retire(String, away: UInt64, lasts: UInt64)
+        case retire(String, down: UInt64, lasts: UInt64)
         /// The node gets a termination notice and asks to be drained. The machine stays after all,
         /// and the drain is cancelled after a restart.
         case depart(String, lasts: UInt64)
@@ -103,19 +103,19 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case .kill(let node, let down): "\(node) is killed for \(down) ms"
         case .stop(let node, let down): "\(node) is stopped for \(down) ms"
         case .powerCut(let node, let down): "\(node) loses power for \(down) ms"
-        case .everything(true, _): "all nodes lose power"
-        case .everything(false, _): "all nodes are killed"
+        case .crashAll(true, _): "all nodes lose power"
+        case .crashAll(false, _): "all nodes are killed"
         case .cut(let nodes, let isOneWay):
             "cut off\(isOneWay ? " one way" : ""): \(nodes.joined(separator: " "))"
         case .cutOffAlone(let node): "nobody but \(node) is cut off"
         case .cutLink(let one, let other): "\(one) and \(other) are cut off from each other"
         case .depose(let node, let lasts): "\(node) sees no other coordinator for \(lasts) ms"
         case .reset(let caller, let callee): "connections from \(caller) to \(callee) are reset"
-        case .mend: "all links are whole"
+        case .heal: "all links are whole"
         case .mute(let node, let lasts): "\(node) hears no coordinator for \(lasts) ms"
         case .clockJump(let node, let milliseconds):
             "\(node)'s wall clock jumps to \(milliseconds) ms off"
-        case .ahead(let node, let milliseconds, let lasts):
+        case .clockOffset(let node, let milliseconds, let lasts):
             "\(node)'s wall clock is \(abs(milliseconds)) ms "
                 + "\(milliseconds < 0 ? "behind" : "ahead") for \(lasts) ms"
         case .slowDisk(let node, let milliseconds, let lasts):
@@ -137,15 +137,15 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case .refreshNext(let lasts, _):
             "the next coordinator is to be replaced within \(lasts) ms"
         case .surge(let surge): "\(surge)"
-        case .relieve(let node, let other, let away):
-            "\(other) is away for \(away) ms, and takes the place of \(node)"
+        case .relieve(let node, let other, let downtime):
+            "\(other) is away for \(downtime) ms, and takes the place of \(node)"
         case .lose(let node, let isStopped):
             "\(node) is \(isStopped ? "stopped, and " : "")gone for good"
         case .loseDrained(let node, let after):
             "\(node) is drained, and gone for good after \(after) ms"
         case .drain(let node, let lasts): "\(node) is drained for \(lasts) ms"
-        case .retire(let node, let away, let lasts):
-            "\(node) is drained within \(lasts) ms, and away for \(away) ms of them"
+        case .retire(let node, let downtime, let lasts):
+            "\(node) is drained within \(lasts) ms, and away for \(downtime) ms of them"
         case .depart(let node, let lasts): "\(node) is to go within \(lasts) ms"
         case .outage(let nodes, let full):
             "outage of \(nodes.joined(separator: " "))" + (full.map { ", \($0) is full" } ?? "")

@@ -4,7 +4,7 @@ import Core
 /// phase.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
-final class WorldTrouble: @unchecked Sendable {
+final class FaultInjector: @unchecked Sendable {
     let time: SimulatedTime
     private let network: SimulatedNetwork
     let nodes: [SimulatedNode]
@@ -22,13 +22,13 @@ final class WorldTrouble: @unchecked Sendable {
     var stuck: Set<String> = []
     var failure: String?
     /// The event log for failure reports, one line for each event.
-    private(set) var diary: [String] = []
-    private(set) var strikeCount = 0
+    private(set) var eventLog: [String] = []
+    private(set) var injectedCount = 0
     /// The time allowed to read a log, elect a leader and let clients find it.
-    static let reliefMilliseconds: UInt64 = 30_000
-    private static let looksMax: UInt64 = 10
+    static let failoverMilliseconds: UInt64 = 30_000
+    private static let removalPollsMax: UInt64 = 10
     /// At ten polls a second, as long as `NodeService` allows for a shutdown.
-    private static let stopLooksMax = 250
+    private static let stopPollsMax = 250
 
     init(
         _ time: SimulatedTime, _ network: SimulatedNetwork, _ nodes: [SimulatedNode],
@@ -41,15 +41,15 @@ final class WorldTrouble: @unchecked Sendable {
         self.scenario = scenario
         self.inspect = inspect
         administrator = WorldOperator(time, nodes, watch) { inspect(false) }
-        network.weather.splitsPieces = scenario.hasAmbushes
+        network.faults.splitsPieces = scenario.hasAmbushes
         if let late = scenario.lateOneIn, Bool.random(using: &time.random) {
-            network.weather.lateOneIn = .random(in: late, using: &time.random)
+            network.faults.lateOneIn = .random(in: late, using: &time.random)
         }
-        if scenario.isFrail, Bool.random(using: &time.random) {
-            network.weather.frailOneIn = .random(in: 2...20, using: &time.random)
+        if scenario.hasRandomRPCFailures, Bool.random(using: &time.random) {
+            network.faults.resetOneIn = .random(in: 2...20, using: &time.random)
         }
-        if scenario.isFrail, Bool.random(using: &time.random) {
-            network.weather.refusedOneIn = .random(in: 3...100, using: &time.random)
+        if scenario.hasRandomRPCFailures, Bool.random(using: &time.random) {
+            network.faults.refusedOneIn = .random(in: 3...100, using: &time.random)
         }
         if scenario.lateOneIn != nil,
             Int.random(in: 0..<scenario.lagOneIn, using: &time.random) == 0
@@ -62,7 +62,7 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    func begin(_ plan: [Disaster]) {
+    func begin(_ plan: [InjectedFault]) {
         if let factor = scenario.settings.raisedReplicationFactor {
             let delay = UInt64.random(in: 0...scenario.seconds * 500, using: &time.random)
             time.after(SimulatedTime.milliseconds(delay)) {
@@ -70,26 +70,26 @@ final class WorldTrouble: @unchecked Sendable {
                 Task { await self.administrator.setReplication(to: factor) }
             }
         }
-        for disaster in plan {
-            time.after(SimulatedTime.milliseconds(disaster.at)) {
+        for fault in plan {
+            time.after(SimulatedTime.milliseconds(fault.at)) {
                 guard !self.isOver, self.failure == nil else { return }
-                self.strike(disaster)
+                self.inject(fault)
             }
         }
     }
 
     /// Ends the fault phase: heals all links and disks, restarts nodes and cancels drains.
-    func end() {
+    func healAll() {
         isOver = true
         network.callListeners?.ambushes?.end()
-        network.weather = SimulatedNetwork.Weather()
-        network.mend()
+        network.faults = SimulatedNetwork.Faults()
+        network.heal()
         time.slowDisks = [:]
         time.diskMoment = SimulatedTime.usualDiskMoment
         time.lag = 0
         time.syncDelay = 0
         note("all is mended")
-        for node in nodes { stay(node) }
+        for node in nodes { cancelDeparture(node) }
         for name in stuck.sorted() { unstick(name) }
         for node in nodes {
             node.healDisk()
@@ -98,9 +98,9 @@ final class WorldTrouble: @unchecked Sendable {
             if node.process?.storage?.problem != nil { crash(node, losesPower: false) }
             if !node.isUp, !node.watch.lost.contains(node.name) { start(node) }
         }
-        takeAllBack()
-        for look in 1...Self.looksMax {
-            time.after(look * SimulatedTime.milliseconds(3_000)) { self.replaceRemoved() }
+        cancelAllDrains()
+        for poll in 1...Self.removalPollsMax {
+            time.after(poll * SimulatedTime.milliseconds(3_000)) { self.replaceRemoved() }
         }
     }
 
@@ -114,17 +114,17 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    func note(_ text: String) { diary.append("\(time.now / 1_000_000) ms: \(text)") }
+    func note(_ text: String) { eventLog.append("\(time.now / 1_000_000) ms: \(text)") }
 
-    func note(_ disaster: Disaster) {
-        strikeCount += 1
-        note("[\(disaster.number)] \(disaster)")
+    func note(_ fault: InjectedFault) {
+        injectedCount += 1
+        note("[\(fault.number)] \(fault)")
     }
 
     func node(_ name: String) -> SimulatedNode? { nodes.first { $0.name == name } }
 
     /// The node, if it is running and the scenario's limits allow it to go down.
-    func spare(_ name: String) -> SimulatedNode? {
+    func nodeThatMayFail(_ name: String) -> SimulatedNode? {
         guard let node = node(name), node.isAtWork else { return nil }
         let down = nodes.count { $0.role == node.role && !$0.isAtWork }
         switch node.role {
@@ -137,152 +137,152 @@ final class WorldTrouble: @unchecked Sendable {
     /// In scenarios where every read must succeed, only one storage node at a time may be down or
     /// cut off.
     private var mustKeepStorage: Bool {
-        guard scenario.demandsReads else { return false }
+        guard scenario.requiresReads else { return false }
         return network.hasCuts || nodes.contains { $0.role == .storage && !$0.isAtWork }
     }
 
-    private func strike(_ disaster: Disaster) {
-        switch disaster.kind {
+    private func inject(_ fault: InjectedFault) {
+        switch fault.kind {
         case .kill(let name, let down):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             crash(node, losesPower: false)
             start(node, after: down)
         case .stop(let name, let down):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             stop(node) { process in
                 guard node.process === process else { return }
                 self.crash(node, losesPower: false)
                 self.start(node, after: self.isOver ? 0 : down)
             }
         case .powerCut(let name, let down):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             crash(node, losesPower: true)
             start(node, after: down)
-        case .everything(let losesPower, let downs):
-            note(disaster)
+        case .crashAll(let losesPower, let downs):
+            note(fault)
             for (node, down) in zip(nodes, downs) where node.isUp {
                 crash(node, losesPower: losesPower && node.role != .gateway)
                 start(node, after: down)
             }
         case .wipe(let name, let down):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             node.wipe()
             start(node, after: down)
         case .lose(let name, let isStopped):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             node.watch.lost.insert(name)
             guard isStopped else { return node.wipe() }
             stop(node) { _ in node.wipe() }
         case .loseDrained(let name, let after):
-            guard let node = spare(name) else { return }
-            note(disaster)
+            guard let node = nodeThatMayFail(name) else { return }
+            note(fault)
             drain(node, atMost: after)
             later(after) {
-                guard self.spare(name) != nil else { return }
+                guard self.nodeThatMayFail(name) != nil else { return }
                 node.watch.lost.insert(name)
                 node.wipe()
             }
-        case .relieve(let name, let other, let away): relieve(disaster, name, by: other, away)
-        case .replaceNext(let down): replaceNext(disaster, down: down)
-        case .refreshNext(let lasts, let down): refreshNext(disaster, lasts: lasts, down: down)
-        case .surge(let surge): refresh(disaster, surge)
-        case .outage(let names, let full): outage(disaster, of: names, full: full)
-        case .ambush(let ambush): lay(ambush, disaster)
-        default: networkTrouble(disaster)
+        case .relieve(let name, let other, let downtime): relieve(fault, name, by: other, downtime)
+        case .replaceNext(let down): replaceNext(fault, down: down)
+        case .refreshNext(let lasts, let down): refreshNext(fault, lasts: lasts, down: down)
+        case .surge(let surge): refresh(fault, surge)
+        case .outage(let names, let full): outage(fault, of: names, full: full)
+        case .ambush(let ambush): lay(ambush, fault)
+        default: injectNetworkFault(fault)
         }
     }
 
-    private func lay(_ ambush: Ambush, _ disaster: Disaster) {
+    private func lay(_ ambush: Ambush, _ fault: InjectedFault) {
         network.callListeners?.ambushes?.lay(ambush) { kind, sighting in
             guard !self.isOver, self.failure == nil else { return }
             self.note(sighting)
-            self.strike(Disaster(number: disaster.number, at: disaster.at, kind: kind))
+            self.inject(InjectedFault(number: fault.number, at: fault.at, kind: kind))
         }
     }
 
-    private func networkTrouble(_ disaster: Disaster) {
-        switch disaster.kind {
+    private func injectNetworkFault(_ fault: InjectedFault) {
+        switch fault.kind {
         case .cut(let inside, let isOneWay):
             guard !mustKeepStorage else { return }
-            note(disaster)
+            note(fault)
             cut(Set(inside), isOneWay: isOneWay)
         case .cutOffAlone(let name):
-            note(disaster)
-            network.mend()
+            note(fault)
+            network.heal()
             cut([name], isOneWay: false)
         case .cutLink(let one, let other):
-            note(disaster)
+            note(fault)
             network.cut(from: one, to: other)
             network.cut(from: other, to: one)
         case .depose(let name, let lasts):
             let others = nodes.filter { $0.role == .coordinator && $0.name != name }.map(\.name)
             let links = others.flatMap { [(name, $0), ($0, name)] }
             guard !links.contains(where: network.isCut) else { return }
-            note(disaster)
+            note(fault)
             for (from, to) in links { network.cut(from: from, to: to) }
-            later(lasts) { for (from, to) in links { self.network.mend(from: from, to: to) } }
+            later(lasts) { for (from, to) in links { self.network.heal(from: from, to: to) } }
         case .reset(let caller, let callee):
-            note(disaster)
+            note(fault)
             network.reset(from: caller, to: callee)
-        case .mend:
-            note(disaster)
-            network.mend()
+        case .heal:
+            note(fault)
+            network.heal()
         case .mute(let name, let lasts):
-            note(disaster)
+            note(fault)
             let coordinators = nodes.filter { $0.role == .coordinator }.map(\.name)
             for coordinator in coordinators { network.cut(from: coordinator, to: name) }
             later(lasts) {
-                for coordinator in coordinators { self.network.mend(from: coordinator, to: name) }
+                for coordinator in coordinators { self.network.heal(from: coordinator, to: name) }
             }
-        default: trouble(disaster)
+        default: injectNodeFault(fault)
         }
     }
 
     /// Injects the faults that leave all processes running and all links intact.
-    private func trouble(_ disaster: Disaster) {
-        switch disaster.kind {
+    private func injectNodeFault(_ fault: InjectedFault) {
+        switch fault.kind {
         case .clockJump(let name, let milliseconds):
             guard let process = node(name)?.process else { return }
-            note(disaster)
+            note(fault)
             process.clocks.wallOffset = milliseconds
-        case .ahead(let name, let milliseconds, let lasts):
+        case .clockOffset(let name, let milliseconds, let lasts):
             let isAnyAhead = nodes.contains { ($0.process?.clocks.wallOffset ?? 0) != 0 }
             guard let node = node(name), let process = node.process, !isAnyAhead else { return }
-            note(disaster)
+            note(fault)
             node.watch.wasAhead = true
             process.clocks.wallOffset = milliseconds
             later(lasts) { process.clocks.wallOffset = 0 }
         case .freeze(let name, let lasts):
             guard let process = node(name)?.process, !process.processor.isStill else { return }
-            note(disaster)
+            note(fault)
             process.processor.stand()
             later(lasts) { process.processor.goOn() }
         case .slowDisk(let name, let milliseconds, let lasts):
-            note(disaster)
+            note(fault)
             time.slowDisks[name] = SimulatedTime.milliseconds(milliseconds)
             later(lasts) { self.time.slowDisks[name] = nil }
         case .slowNode(let name, let milliseconds, let lasts):
-            note(disaster)
-            network.weather.slow[name] = SimulatedTime.milliseconds(milliseconds)
-            later(lasts) { self.network.weather.slow[name] = nil }
+            note(fault)
+            network.faults.slow[name] = SimulatedTime.milliseconds(milliseconds)
+            later(lasts) { self.network.faults.slow[name] = nil }
         case .drain(let name, let lasts):
             guard let node = node(name), node.isUp else { return }
-            note(disaster)
+            note(fault)
             drain(node, atMost: lasts)
-            later(lasts) { self.takeAllBack() }
-        case .retire(let name, let away, let lasts): retire(disaster, name, away, lasts)
+            later(lasts) { self.cancelAllDrains() }
+        case .retire(let name, let down, let lasts): retire(fault, name, down, lasts)
         case .depart(let name, let lasts):
             guard let node = node(name), let storage = node.process?.storage else { return }
-            note(disaster)
+            note(fault)
             departing.insert(name)
             Task { await self.administrator.depart(node, storage, atMost: lasts) }
-            later(lasts) { self.stay(node) }
-        default: diskTrouble(disaster)
+            later(lasts) { self.cancelDeparture(node) }
+        default: injectDiskFault(fault)
         }
     }
 
@@ -292,38 +292,38 @@ final class WorldTrouble: @unchecked Sendable {
     }
 
     /// Cancels a node's departure. That takes a restart, since a process never forgets the notice.
-    private func stay(_ node: SimulatedNode) {
+    private func cancelDeparture(_ node: SimulatedNode) {
         guard departing.remove(node.name) != nil else { return }
-        administrator.stays(node)
+        administrator.cancelRemoval(node)
         if node.isUp {
             crash(node, losesPower: false)
             start(node)
         }
-        takeAllBack()
+        cancelAllDrains()
     }
 
-    private func takeAllBack() {
-        Task { await self.administrator.takeAllBack { !self.departing.contains($0.label) } }
+    private func cancelAllDrains() {
+        Task { await self.administrator.cancelAllDrains { !self.departing.contains($0.label) } }
     }
 
     func later(_ milliseconds: UInt64, _ body: @escaping @Sendable () -> Void) {
         time.after(SimulatedTime.milliseconds(milliseconds)) { if !self.isOver { body() } }
     }
 
-    private func replaceNext(_ disaster: Disaster, down: UInt64) {
+    private func replaceNext(_ fault: InjectedFault, down: UInt64) {
         let storage = nodes.filter { $0.role == .storage }
         let node = storage[nextReplaced % storage.count]
         guard storage.allSatisfy(\.isAtWork), inspect(true).isProtected else { return }
-        note(disaster)
+        note(fault)
         note("\(node.name) is the next")
         nextReplaced += 1
         node.wipe()
         start(node, after: down)
     }
 
-    private func retire(_ disaster: Disaster, _ name: String, _ away: UInt64, _ lasts: UInt64) {
-        guard !isRetiring, let node = spare(name) else { return }
-        note(disaster)
+    private func retire(_ fault: InjectedFault, _ name: String, _ down: UInt64, _ lasts: UInt64) {
+        guard !isRetiring, let node = nodeThatMayFail(name) else { return }
+        note(fault)
         isRetiring = true
         Task {
             let copies = self.scenario.settings.storageCountMin
@@ -331,28 +331,28 @@ final class WorldTrouble: @unchecked Sendable {
                 node, copies: copies, atMost: lasts, isUndisturbed: true)
             guard !self.isOver else { return }
             if !isDrained { self.failure = "\(name) is not drained after \(lasts) ms" }
-            await self.administrator.takeAllBack { _ in true }
+            await self.administrator.cancelAllDrains { _ in true }
             self.isRetiring = false
         }
         later(.random(in: 100...4_000, using: &time.random)) {
             guard node.isUp else { return }
             self.crash(node, losesPower: false)
-            self.start(node, after: away)
+            self.start(node, after: down)
         }
     }
 
     /// Restarts one coordinator just as another is killed. Two of three are always up, so the
     /// cluster must keep serving.
-    private func relieve(_ disaster: Disaster, _ name: String, by other: String, _ away: UInt64) {
-        guard let first = spare(other), let second = node(name), second.isAtWork
+    private func relieve(_ fault: InjectedFault, _ name: String, by other: String, _ down: UInt64) {
+        guard let first = nodeThatMayFail(other), let second = node(name), second.isAtWork
         else { return }
-        note(disaster)
+        note(fault)
         crash(first, losesPower: false)
-        later(away) {
+        later(down) {
             self.start(first)
             self.crash(second, losesPower: false)
             Task {
-                if await !self.administrator.isServed(within: Self.reliefMilliseconds) {
+                if await !self.administrator.isServed(within: Self.failoverMilliseconds) {
                     self.failure = "\(other) is back, \(name) is away, and nobody is served"
                 }
                 if !second.isUp, !self.isOver { self.start(second) }
@@ -362,7 +362,7 @@ final class WorldTrouble: @unchecked Sendable {
 
     /// Replaces the next coordinator, as an instance group does: it may take its time, and loses
     /// its disk once it reports that it may leave.
-    private func refreshNext(_ disaster: Disaster, lasts: UInt64, down: UInt64) {
+    private func refreshNext(_ fault: InjectedFault, lasts: UInt64, down: UInt64) {
         let coordinators = nodes.filter { $0.role == .coordinator }
         let node = coordinators[nextRefreshed % coordinators.count]
         guard departing.isEmpty else { return }
@@ -372,9 +372,9 @@ final class WorldTrouble: @unchecked Sendable {
                 self.departing.remove(node.name)
                 return
             }
-            self.note(disaster)
+            self.note(fault)
             self.nextRefreshed += 1
-            if await self.administrator.mayGo(node, atMost: lasts),
+            if await self.administrator.awaitDeparture(node, atMost: lasts),
                 self.departing.remove(node.name) != nil, !self.isOver
             {
                 self.note("\(node.name) goes")
@@ -386,7 +386,7 @@ final class WorldTrouble: @unchecked Sendable {
                     await self.administrator.remove(former)
                 }
             } else {
-                self.stay(node)
+                self.cancelDeparture(node)
             }
         }
     }
@@ -405,18 +405,18 @@ final class WorldTrouble: @unchecked Sendable {
     ) {
         let process = node.process
         process?.stop()
-        awaitStop(of: process, on: node, looks: Self.stopLooksMax, then: body)
+        awaitStop(of: process, on: node, pollsLeft: Self.stopPollsMax, then: body)
     }
 
     private func awaitStop(
-        of process: SimulatedProcess?, on node: SimulatedNode, looks: Int,
+        of process: SimulatedProcess?, on node: SimulatedNode, pollsLeft: Int,
         then body: @escaping @Sendable (SimulatedProcess?) -> Void
     ) {
-        guard looks > 0, node.process === process, process?.hasStopped == false else {
+        guard pollsLeft > 0, node.process === process, process?.hasStopped == false else {
             return body(process)
         }
         time.after(SimulatedTime.milliseconds(100)) {
-            self.awaitStop(of: process, on: node, looks: looks - 1, then: body)
+            self.awaitStop(of: process, on: node, pollsLeft: pollsLeft - 1, then: body)
         }
     }
 
@@ -430,7 +430,7 @@ final class WorldTrouble: @unchecked Sendable {
         note("\(node.name) starts")
         do {
             try node.start()
-            if departing.contains(node.name) { administrator.isBack(node) }
+            if departing.contains(node.name) { administrator.recordRestart(node) }
         } catch {
             failure = "\(node.name) does not start: \(error)"
         }
