@@ -14,12 +14,12 @@ final class BodyMailbox: Sendable {
         var end: WireError??
         var waiter: CheckedContinuation<Void, Never>?
         /// Bytes returned to the reader and not yet reported to the stream as consumed.
-        var taken = 0
+        var unreportedBytes = 0
         var isCancelled = false
     }
 
     /// Consumed bytes are reported to the event loop in batches of this size, or before waiting.
-    private static let giveBackBytes = 64 << 10
+    private static let creditBatchBytes = 64 << 10
 
     private let stream: WireStream
     private let state = Mutex(State())
@@ -65,11 +65,13 @@ final class BodyMailbox: Sendable {
                     result = nil
                 }
                 var consumed = 0
-                if result == nil || state.taken >= Self.giveBackBytes {
-                    consumed = state.taken
-                    state.taken = 0
+                if result == nil || state.unreportedBytes >= Self.creditBatchBytes {
+                    consumed = state.unreportedBytes
+                    state.unreportedBytes = 0
                 }
-                if case .success(let bytes?) = result { state.taken += bytes.readableBytes }
+                if case .success(let bytes?) = result {
+                    state.unreportedBytes += bytes.readableBytes
+                }
                 return (result, consumed)
             }
             if consumed > 0 { stream.consumed(consumed) }

@@ -50,9 +50,9 @@ final class PeerLink: @unchecked Sendable {
     private let messageBytes = Atomic<Int>(0)
 
     var queuedBytes: Int { messageBytes.load(ordering: .relaxed) }
-    /// The connection's ``WireConnection/lentBytes``. Read it on the event loop.
-    var lentBytes: Int {
-        if case .ready(let connection, _) = state { connection.lentBytes } else { 0 }
+    /// The connection's ``WireConnection/unconsumedBytes``. Read it on the event loop.
+    var unconsumedBytes: Int {
+        if case .ready(let connection, _) = state { connection.unconsumedBytes } else { 0 }
     }
 
     init(

@@ -13,7 +13,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
     private let counters: PortCounters
     private var bytes = ByteBuffer()
     private var isDecided = false
-    private var isReadHeld = false
+    private var isReadDeferred = false
     private var timer: Scheduled<Void>?
 
     init(_ configuration: PortListener.Configuration, _ counters: PortCounters) {
@@ -92,7 +92,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
 
     /// Defers reads while the pipeline is being set up.
     func read(context: ChannelHandlerContext) {
-        if isDecided { isReadHeld = true } else { context.read() }
+        if isDecided { isReadDeferred = true } else { context.read() }
     }
 
     /// Counts an HTTP or HTTPS connection against the client limit.
@@ -134,7 +134,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
         context.fireChannelRead(wrapInboundOut(bytes))
         bytes = ByteBuffer()
         context.fireChannelReadComplete()
-        if isReadHeld { context.read() }
+        if isReadDeferred { context.read() }
         context.pipeline.syncOperations.removeHandler(self, promise: nil)
     }
 

@@ -39,7 +39,7 @@ extension WireConnection {
         guard let stream = streams[id] else {
             // This side has ended the stream, and the peer sent the data before it learned that.
             guard id > 0, id < nextStream else { throw .badStream(id) }
-            giveBack(count)
+            creditConnection(count)
             return
         }
         guard count <= stream.receiveWindow else { throw .windowExceeded }
@@ -109,14 +109,14 @@ extension WireConnection {
         if header.stream == 0 {
             guard sendWindow + Int(bytes) <= Int(UInt32.max) else { throw .malformed(.window) }
             sendWindow += Int(bytes)
-            if !ring.isEmpty { markDirty() }
+            if !sendableStreams.isEmpty { markDirty() }
             return
         }
         guard header.stream < nextStream else { throw .badStream(header.stream) }
         guard let stream = streams[header.stream] else { return }
         guard stream.sendWindow + Int(bytes) <= Int(UInt32.max) else { throw .malformed(.window) }
         stream.sendWindow += Int(bytes)
-        mayHaveToSend(stream)
+        scheduleSend(stream)
     }
 
     private func receiveGoAway() throws(FrameError) {

@@ -15,7 +15,7 @@ extension WireConnection {
         guard state != .closed, let context else { return }
         let length = headBytes + payload.readableBytes
         let isCopied = payload.readableBytes <= WireLimits.coalesceBytesMax
-        makeRoom(for: WireLimits.frameHeaderBytes + (isCopied ? length : headBytes))
+        allocateOutput(bytes: WireLimits.frameHeaderBytes + (isCopied ? length : headBytes))
         FrameHeader(length: length, type: type, isEnd: isEnd, stream: stream).write(into: &out)
         head(&out)
         if isCopied {
@@ -29,7 +29,7 @@ extension WireConnection {
 
     /// Allocates the buffer in one step. An empty one would grow with each field of the first
     /// frame.
-    private func makeRoom(for bytes: Int) {
+    private func allocateOutput(bytes: Int) {
         if out.capacity == 0 { out = ByteBufferAllocator().buffer(capacity: bytes) }
     }
 
@@ -72,12 +72,12 @@ extension WireConnection {
 
     // MARK: Data
 
-    /// Adds the stream to `ring` if it has data or an END to send.
-    func mayHaveToSend(_ stream: WireStream) {
-        guard !stream.isInRing, stream.isHeadSent, !stream.hasEndSent else { return }
+    /// Adds the stream to `sendableStreams` if it has data or an END to send.
+    func scheduleSend(_ stream: WireStream) {
+        guard !stream.isScheduledToSend, stream.isHeadSent, !stream.hasEndSent else { return }
         guard !stream.sendQueue.isEmpty || stream.hasEndQueued else { return }
-        stream.isInRing = true
-        ring.append(stream)
+        stream.isScheduledToSend = true
+        sendableStreams.append(stream)
         markDirty()
     }
 
@@ -86,20 +86,21 @@ extension WireConnection {
     /// - Returns: `true` if it stopped only to yield the event loop, and more may be ready to send.
     private func pump(_ context: ChannelHandlerContext) -> Bool {
         var budget = WireLimits.pumpBytesMax
-        while state != .closed, context.channel.isWritable, let stream = ring.popFirst() {
-            stream.isInRing = false
+        while state != .closed, context.channel.isWritable, let stream = sendableStreams.popFirst()
+        {
+            stream.isScheduledToSend = false
             guard !stream.isOver.load(ordering: .relaxed) else { continue }
             let count = min(stream.sendWindow, sendWindow, WireLimits.dataFrameBytesMax)
             if count <= 0, !stream.sendQueue.isEmpty {
                 // A stream that has used up its own window leaves the queue until a WINDOW frame
                 // arrives. If the connection's window is used up, it stays first in line.
                 if stream.sendWindow <= 0 { continue }
-                stream.isInRing = true
-                ring.prepend(stream)
+                stream.isScheduledToSend = true
+                sendableStreams.prepend(stream)
                 return false
             }
             budget -= sendData(of: stream, upTo: count)
-            if budget <= 0 { return !ring.isEmpty }
+            if budget <= 0 { return !sendableStreams.isEmpty }
         }
         return false
     }
@@ -115,7 +116,7 @@ extension WireConnection {
         if stream.hasEndSent {
             if !isClient { finish(stream, nil) }
         } else {
-            mayHaveToSend(stream)
+            scheduleSend(stream)
         }
         return sent
     }
@@ -127,25 +128,25 @@ extension WireConnection {
     func consumed(_ bytes: Int, of stream: WireStream) {
         precondition(bytes >= 0 && bytes <= stream.unconsumedBytes, "consumed what came, once")
         stream.unconsumedBytes -= bytes
-        giveBack(bytes)
+        creditConnection(bytes)
         guard !stream.hasReceivedEnd, stream.bodyBytesMax > settings.streamWindowBytes else {
             return
         }
-        stream.owedBytes += bytes
-        if stream.owedBytes >= settings.streamWindowBytes / 4 {
-            writeWindow(stream.owedBytes, stream: stream.id)
-            stream.receiveWindow += stream.owedBytes
-            stream.owedBytes = 0
+        stream.pendingCreditBytes += bytes
+        if stream.pendingCreditBytes >= settings.streamWindowBytes / 4 {
+            writeWindow(stream.pendingCreditBytes, stream: stream.id)
+            stream.receiveWindow += stream.pendingCreditBytes
+            stream.pendingCreditBytes = 0
         }
     }
 
     /// Credits the connection's window. Credit is sent in batches of at least a quarter of it.
-    func giveBack(_ bytes: Int) {
-        owedBytes += bytes
-        if owedBytes >= settings.connectionWindowBytes / 4 {
-            writeWindow(owedBytes, stream: 0)
-            receiveWindow += owedBytes
-            owedBytes = 0
+    func creditConnection(_ bytes: Int) {
+        pendingCreditBytes += bytes
+        if pendingCreditBytes >= settings.connectionWindowBytes / 4 {
+            writeWindow(pendingCreditBytes, stream: 0)
+            receiveWindow += pendingCreditBytes
+            pendingCreditBytes = 0
         }
     }
 

@@ -31,7 +31,7 @@ extension WireConnection {
             $0.writeMultipleIntegers(
                 stream.method.rawValue, UInt16(0), timeout, endianness: .little)
         }
-        mayHaveToSend(stream)
+        scheduleSend(stream)
         watchDeadline(stream.deadline)
     }
 
@@ -72,7 +72,7 @@ extension WireConnection {
         if !isClient { messageBytesInFlight -= stream.message.readableBytes }
         // Return the credit for unconsumed bytes to the connection's window. The stream may still
         // buffer them for a late reader, but never more than one stream window.
-        giveBack(stream.unconsumedBytes)
+        creditConnection(stream.unconsumedBytes)
         stream.unconsumedBytes = 0
         if failure == nil, isClient { stream.deliver(.end) }
         stream.end(failure)
@@ -114,7 +114,7 @@ extension WireConnection {
         do throws(WireFailure) {
             let method = Method(rawValue: method)
             let handler = try server.handler(of: method, for: peer, on: self)
-            try checkRoom(for: payload.readableBytes)
+            try checkCapacity(for: payload.readableBytes)
             let stream = WireStream(
                 method: method, message: payload,
                 deadline: eventLoop.now + .milliseconds(Int64(timeout)), inbox: inbox,
@@ -133,7 +133,7 @@ extension WireConnection {
         }
     }
 
-    private func checkRoom(for bytes: Int) throws(WireFailure) {
+    private func checkCapacity(for bytes: Int) throws(WireFailure) {
         if state != .ready { throw WireFailure(.unavailable, "the node is stopping") }
         if streams.count >= settings.streamsMax {
             throw WireFailure(.overloaded, "too many calls on one connection")
@@ -166,7 +166,7 @@ extension WireConnection {
         if isEnd {
             finish(stream, nil)
         } else {
-            mayHaveToSend(stream)
+            scheduleSend(stream)
         }
     }
 

@@ -60,7 +60,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     /// Encoded frames that have not been written to the channel yet.
     var out = ByteBuffer()
     /// Streams with data to send, served round-robin.
-    var ring = Deque<WireStream>()
+    var sendableStreams = Deque<WireStream>()
     var sendWindow = 0
     var peerStreamWindow = 0
     var peerMessageBytesMax = 0
@@ -70,13 +70,13 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     var isFlushing = false
     var isFlushScheduled = false
     /// Whether a read is deferred until the socket is writable again.
-    var isReadHeld = false
+    var isReadDeferred = false
 
     // Receiving.
     var decoder = FrameDecoder()
     var receiveWindow: Int
     /// Consumed bytes whose credit has not been returned to the peer in a WINDOW frame yet.
-    var owedBytes = 0
+    var pendingCreditBytes = 0
 
     // Liveness.
     /// When any bytes last arrived from the peer.
@@ -104,7 +104,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     /// Bytes that have been received but not yet consumed.
-    var lentBytes: Int { settings.connectionWindowBytes - receiveWindow - owedBytes }
+    var unconsumedBytes: Int { settings.connectionWindowBytes - receiveWindow - pendingCreditBytes }
 
     var isClient: Bool {
         if case .client = side { true } else { false }
@@ -165,7 +165,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     func read(context: ChannelHandlerContext) {
         if !isClient, isSocketFull {
-            isReadHeld = true
+            isReadDeferred = true
         } else {
             context.read()
         }
@@ -173,11 +173,11 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         if context.channel.isWritable {
-            if isReadHeld {
-                isReadHeld = false
+            if isReadDeferred {
+                isReadDeferred = false
                 context.read()
             }
-            if !ring.isEmpty { markDirty() }
+            if !sendableStreams.isEmpty { markDirty() }
         }
         context.fireChannelWritabilityChanged()
     }
@@ -235,7 +235,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         handshakeTimer?.cancel()
         deadlineTimer?.cancel()
         ticker?.cancel()
-        ring.removeAll()
+        sendableStreams.removeAll()
         let reason =
             closeReason
             ?? (wasReady

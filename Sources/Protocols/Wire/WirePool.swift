@@ -87,7 +87,7 @@ package final class WirePool: Sendable {
     /// Bytes that have been received but not yet consumed; 0 while no call is in flight.
     /// Simulations read it to detect leaked flow-control credit. It is safe to read only if one
     /// thread runs all event loops, and only on that thread.
-    package var lentBytes: Int { links.reduce(0) { $0 + $1.lentBytes } }
+    package var unconsumedBytes: Int { links.reduce(0) { $0 + $1.unconsumedBytes } }
 
     private var links: [PeerLink] {
         state.withLock { $0.links.values.flatMap(\.all) }

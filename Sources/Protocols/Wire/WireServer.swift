@@ -74,9 +74,9 @@ package final class WireServer: Sendable {
     private static let methodsOfExpelled: Set<Method> = [.formationProbe, .heartbeat]
     private var tellsExpelled: Bool { certificates.identity.role == .coordinator }
 
-    /// The server's counterpart of ``WirePool/lentBytes``.
-    package var lentBytes: Int {
-        state.withLock { $0.connections.values.reduce(0) { $0 + $1.lentBytes } }
+    /// The server's counterpart of ``WirePool/unconsumedBytes``.
+    package var unconsumedBytes: Int {
+        state.withLock { $0.connections.values.reduce(0) { $0 + $1.unconsumedBytes } }
     }
 
     /// The number of open connections that have completed the handshake.

@@ -45,7 +45,7 @@ final class WireStream: @unchecked Sendable {
     var sendWindow = 0
     var hasEndQueued = false
     var hasEndSent = false
-    var isInRing = false
+    var isScheduledToSend = false
     /// Whether the client has sent its request, or the server its reply's message.
     var isHeadSent = false
     var writableWaiters: [@Sendable () -> Void] = []
@@ -55,14 +55,14 @@ final class WireStream: @unchecked Sendable {
     /// The receiver retains no DATA payload, so none is copied for it. Set before opening.
     var lendsBytes = false
     /// Events that arrived before a receiver was attached.
-    var kept = Deque<StreamEvent>()
+    var bufferedEvents = Deque<StreamEvent>()
     var receiveWindow = 0
     /// The largest body that the peer is expected to send. Set before opening.
     var bodyBytesMax = Int.max
     /// Bytes that have been delivered or buffered, but not yet consumed.
     var unconsumedBytes = 0
     /// Consumed bytes whose credit has not been returned to the peer in a WINDOW frame yet.
-    var owedBytes = 0
+    var pendingCreditBytes = 0
     var hasReceivedEnd = false
     /// Client: whether the reply's message has arrived.
     var hasReply = false
@@ -114,7 +114,7 @@ final class WireStream: @unchecked Sendable {
     /// Calls `body` on the event loop once the queue is below its high-water mark or the call ends.
     func whenWritable(_ body: @escaping @Sendable () -> Void) {
         inbox.perform {
-            if self.isOver.load(ordering: .relaxed) || self.isBelowMark {
+            if self.isOver.load(ordering: .relaxed) || self.isBelowHighWaterMark {
                 body()
             } else {
                 self.writableWaiters.append(body)
@@ -128,7 +128,9 @@ final class WireStream: @unchecked Sendable {
 
     // MARK: On the event loop
 
-    private var isBelowMark: Bool { queuedBytes.load(ordering: .relaxed) < queuedBytesHigh }
+    private var isBelowHighWaterMark: Bool {
+        queuedBytes.load(ordering: .relaxed) < queuedBytesHigh
+    }
 
     private func queue(_ bytes: ByteBuffer, end: Bool) {
         if isOver.load(ordering: .relaxed) || hasEndQueued {
@@ -141,7 +143,7 @@ final class WireStream: @unchecked Sendable {
             connection?.abort(self, .overloaded)
             return
         }
-        connection?.mayHaveToSend(self)
+        connection?.scheduleSend(self)
     }
 
     /// The next piece to send, at most `count` bytes.
@@ -156,7 +158,7 @@ final class WireStream: @unchecked Sendable {
 
     func sent(_ bytes: Int) {
         queuedBytes.subtract(bytes, ordering: .relaxed)
-        if !writableWaiters.isEmpty, isBelowMark { wakeWriters() }
+        if !writableWaiters.isEmpty, isBelowHighWaterMark { wakeWriters() }
     }
 
     private func wakeWriters() {
@@ -169,7 +171,7 @@ final class WireStream: @unchecked Sendable {
     func deliver(_ event: StreamEvent) {
         switch receiver {
         case .none:
-            kept.append(event)
+            bufferedEvents.append(event)
         case .events(let receive):
             receive(event)
         case .mailbox(let mailbox):
@@ -194,7 +196,7 @@ final class WireStream: @unchecked Sendable {
     func attach(_ receiver: Receiver) {
         guard case .none = self.receiver else { return }
         self.receiver = receiver
-        while let event = kept.popFirst() { deliver(event) }
+        while let event = bufferedEvents.popFirst() { deliver(event) }
         if isOver.load(ordering: .relaxed) { detach() }
     }
 

@@ -100,7 +100,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         ledger.servedCount == 0
             && peers.allSatisfy { peer in
                 guard let life = peer.life else { return true }
-                return life.pool.lentBytes == 0 && life.server.lentBytes == 0
+                return life.pool.unconsumedBytes == 0 && life.server.unconsumedBytes == 0
                     && life.pool.queuedMessageBytes == 0
             }
     }

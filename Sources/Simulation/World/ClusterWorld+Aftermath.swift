@@ -184,7 +184,7 @@ extension SimulatedProcess {
     fileprivate var held: [(what: String, count: Int)] {
         var held = [
             ("bytes of messages that nobody sends", pool.queuedMessageBytes),
-            ("received bytes that nobody reads", pool.lentBytes + server.lentBytes),
+            ("received bytes that nobody reads", pool.unconsumedBytes + server.unconsumedBytes),
         ]
         if let objects {
             held.append(("memory for requests", objects.memoryBytesUsed))
