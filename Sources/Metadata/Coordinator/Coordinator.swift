@@ -149,7 +149,7 @@ package final class Coordinator: Service {
     package func unreadiness() async -> String? {
         guard let consensus = running.withLock({ $0 }) else {
             guard await formation.formed == nil else { return "it is still loading its data" }
-            return "not part of a cluster yet: \(await formation.waitsFor)"
+            return "not part of a cluster yet: \(await formation.waitReason)"
         }
         if let stall = stalls.withLock({ $0 })?.unreadiness { return stall }
         guard follower.isFresh else {

@@ -24,7 +24,7 @@ extension FormationWorld {
                 time - last.time > Self.peerTimeoutMilliseconds
             {
                 founders[slot].lastContact[other] = nil
-                founders[slot].core?.lost(last.node)
+                founders[slot].core?.forgetPeer(last.node)
             }
         }
         if let actions = founders[slot].core?.tick(now: time) { perform(actions, slot) }
@@ -36,19 +36,19 @@ extension FormationWorld {
         case .probe(let from, let life):
             guard let core = founders[slot].core else { return }
             let peer = FormationPeer(
-                member: core.me, record: core.record, sees: core.sees,
+                member: core.me, record: core.record, reachablePeers: core.reachablePeers,
                 joinsOnly: !core.policy.mayForm)
             send(.probed(peer, by: slot, life: life), from: slot, to: from)
         case .probed(let peer, let other, let life):
             guard founders[slot].life == life else { return }
             let node = peer.member.node
             if let last = founders[slot].lastContact[other], last.node != node {
-                founders[slot].core?.lost(last.node)
+                founders[slot].core?.forgetPeer(last.node)
             }
             founders[slot].lastContact[other] = (time, node)
-            perform(founders[slot].core?.seen(peer, now: time) ?? [], slot)
+            perform(founders[slot].core?.handleProbeReply(peer, now: time) ?? [], slot)
         case .propose(let proposal, let from, let life):
-            guard let (isAccepted, actions) = founders[slot].core?.proposed(proposal),
+            guard let (isAccepted, actions) = founders[slot].core?.handleProposal(proposal),
                 perform(actions, slot)
             else { return }
             if isAccepted { counts.acceptances += 1 }
@@ -58,13 +58,13 @@ extension FormationWorld {
         case .answer(let proposal, let isAccepted, let other, let life):
             guard founders[slot].life == life else { return }
             let node = founders[other].me.node
-            let actions = founders[slot].core?.answered(
+            let actions = founders[slot].core?.handleProposalReply(
                 by: node, proposal: proposal, isAccepted: isAccepted, now: time)
             perform(actions ?? [], slot)
         case .decide(let proposal):
-            perform(founders[slot].core?.decided(proposal).1 ?? [], slot)
+            perform(founders[slot].core?.handleDecision(proposal).1 ?? [], slot)
         case .withdraw(let proposal, let proposer):
-            perform(founders[slot].core?.withdrawal(of: proposal, by: proposer) ?? [], slot)
+            perform(founders[slot].core?.handleWithdrawal(of: proposal, by: proposer) ?? [], slot)
         }
     }
 

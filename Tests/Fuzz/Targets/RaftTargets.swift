@@ -409,7 +409,7 @@ private enum RaftSeeds {
             $0.self_p = member
             $0.phase = .proposing
             $0.proposal = proposal
-            $0.sees = [Data(nodes[1].bytes)]
+            $0.reachablePeers = [Data(nodes[1].bytes)]
         }
         return [
             [0] + Array(ByteBuffer(message: proposal).readableBytesView),

@@ -25,7 +25,7 @@ import Testing
 
     private func peer(of core: FormationCore) -> FormationPeer {
         FormationPeer(
-            member: core.me, record: core.record, sees: core.sees,
+            member: core.me, record: core.record, reachablePeers: core.reachablePeers,
             joinsOnly: !core.policy.mayForm)
     }
 
@@ -35,7 +35,7 @@ import Testing
         for _ in 0..<2 {
             for index in cores.indices {
                 for other in cores where other.me != cores[index].me {
-                    _ = cores[index].seen(peer(of: other), now: 0)
+                    _ = cores[index].handleProbeReply(peer(of: other), now: 0)
                 }
             }
         }
@@ -48,10 +48,10 @@ import Testing
             policy: .init(
                 expectedCount: 3, mayForm: true, presentCountMin: 4, settings: Self.settings),
             seed: 1, now: 0)
-        for other in trio().dropFirst() { _ = first.seen(peer(of: other), now: 0) }
+        for other in trio().dropFirst() { _ = first.handleProbeReply(peer(of: other), now: 0) }
         _ = first.tick(now: 0)
         #expect(first.record.phase == .blank)
-        _ = first.seen(peer(of: core(4)), now: 0)
+        _ = first.handleProbeReply(peer(of: core(4)), now: 0)
         _ = first.tick(now: 0)
         #expect(first.record.proposal?.members == [member(1), member(2), member(3)])
     }
@@ -59,7 +59,7 @@ import Testing
     @Test func `a proposal gets more time after a slow save, and after a timeout`() {
         var core: FormationCore = trio()[0]
         _ = core.tick(now: 0)
-        core.saved(milliseconds: 4_000)
+        core.recordSaveTime(milliseconds: 4_000)
         let steps: [(now: UInt64, isOpen: Bool)] = [
             (16_000, true), (17_000, false), (20_000, true), (29_000, true), (30_000, false),
         ]
@@ -89,10 +89,10 @@ import Testing
         var cores = trio()
         _ = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
-        let first = cores[0].answered(
+        let first = cores[0].handleProposalReply(
             by: member(2).node, proposal: proposal.id, isAccepted: true, now: 2)
         #expect(first == [])
-        let second = cores[0].answered(
+        let second = cores[0].handleProposalReply(
             by: member(3).node, proposal: proposal.id, isAccepted: true, now: 2)
         #expect(
             second == [
@@ -104,17 +104,17 @@ import Testing
     @Test func `two coordinators do not form a cluster when three are expected`() {
         var one = core(1)
         var two = core(2)
-        _ = one.seen(peer(of: two), now: 0)
-        _ = two.seen(peer(of: one), now: 0)
-        _ = one.seen(peer(of: two), now: 0)
+        _ = one.handleProbeReply(peer(of: two), now: 0)
+        _ = two.handleProbeReply(peer(of: one), now: 0)
+        _ = one.handleProbeReply(peer(of: two), now: 0)
         let actions = one.tick(now: 100_000)
         #expect(actions == [])
     }
 
     @Test func `no proposal is made until reachability is mutual`() {
         var one = core(1)
-        _ = one.seen(peer(of: core(2)), now: 0)
-        _ = one.seen(peer(of: core(3)), now: 0)
+        _ = one.handleProbeReply(peer(of: core(2)), now: 0)
+        _ = one.handleProbeReply(peer(of: core(3)), now: 0)
         let actions = one.tick(now: 1)
         #expect(actions == [])
     }
@@ -131,7 +131,7 @@ import Testing
         let proposal = FormationProposal(
             id: CommandID(high: 1, low: 1), cluster: ClusterID(high: 1, low: 1),
             members: cores.map(\.me), settings: Self.settings, proposer: cores[0].me.node)
-        let answer = cores[1].proposed(proposal)
+        let answer = cores[1].handleProposal(proposal)
         #expect(!answer.isAccepted)
         #expect(answer.actions == [])
     }
@@ -146,7 +146,7 @@ import Testing
         var cores = trio()
         _ = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
-        let accepted = cores[2].proposed(proposal)
+        let accepted = cores[2].handleProposal(proposal)
         #expect(accepted.isAccepted)
         #expect(accepted.actions == [.persist(cores[2].record)])
         var other = proposal
@@ -154,7 +154,7 @@ import Testing
         other.proposer = member(2).node
         var restarted = FormationCore(
             me: member(3), record: cores[2].record, policy: cores[2].policy, seed: 7, now: 0)
-        let refused = restarted.proposed(other)
+        let refused = restarted.handleProposal(other)
         #expect(!refused.isAccepted)
         #expect(refused.actions == [])
     }
@@ -163,13 +163,13 @@ import Testing
         var cores = trio()
         _ = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
-        _ = cores[1].proposed(proposal)
-        let actions = cores[0].answered(
+        _ = cores[1].handleProposal(proposal)
+        let actions = cores[0].handleProposalReply(
             by: member(3).node, proposal: proposal.id, isAccepted: false, now: 2)
         #expect(actions.first == .persist(cores[0].record))
         #expect(cores[0].record.phase == .blank)
         // The withdrawal was lost: the acceptor learns of it by a probe.
-        let freed = cores[1].seen(peer(of: cores[0]), now: 3)
+        let freed = cores[1].handleProbeReply(peer(of: cores[0]), now: 3)
         #expect(freed == [.persist(cores[1].record)])
         #expect(cores[1].record.phase == .blank)
     }
@@ -178,8 +178,8 @@ import Testing
         var cores = trio()
         let stale = peer(of: cores[0])
         _ = cores[0].tick(now: 1)
-        _ = cores[1].proposed(try #require(cores[0].record.proposal))
-        let actions = cores[1].seen(stale, now: 2)
+        _ = cores[1].handleProposal(try #require(cores[0].record.proposal))
+        let actions = cores[1].handleProbeReply(stale, now: 2)
         #expect(actions == [])
         #expect(cores[1].record.proposal != nil)
     }
@@ -202,12 +202,12 @@ import Testing
         _ = cores[0].tick(now: 1)
         let proposal = try #require(cores[0].record.proposal)
         var late = core(3, mayForm: false)
-        let refused = late.proposed(proposal)
+        let refused = late.handleProposal(proposal)
         #expect(!refused.isAccepted)
         var formed = FormationRecord()
         formed.phase = .formed(proposal)
-        let actions = late.seen(
-            FormationPeer(member: member(1), record: formed, sees: []), now: 5)
+        let actions = late.handleProbeReply(
+            FormationPeer(member: member(1), record: formed, reachablePeers: []), now: 5)
         #expect(actions == [.persist(late.record), .formed(proposal)])
     }
 
@@ -216,7 +216,7 @@ import Testing
         for _ in 0..<2 {
             for index in cores.indices {
                 for other in cores where other.me != cores[index].me {
-                    _ = cores[index].seen(peer(of: other), now: 0)
+                    _ = cores[index].handleProbeReply(peer(of: other), now: 0)
                 }
             }
         }
@@ -234,17 +234,17 @@ import Testing
             settings: Self.settings)
         var late = FormationCore(
             me: member(1), record: cores[0].record, policy: settings, seed: 1, now: 0)
-        late.heed(WallTime(milliseconds: 4_999))
+        late.updateMayForm(WallTime(milliseconds: 4_999))
         #expect(late.policy.mayForm)
-        late.heed(WallTime(milliseconds: 5_000))
+        late.updateMayForm(WallTime(milliseconds: 5_000))
         let withdrawal = late.tick(now: 2)
         #expect(withdrawal.first == .persist(late.record))
         #expect(late.record.phase == .blank)
-        for other in cores.dropFirst() { _ = late.seen(peer(of: other), now: 3) }
+        for other in cores.dropFirst() { _ = late.handleProbeReply(peer(of: other), now: 3) }
         let actions = late.tick(now: 60_000)
         #expect(actions == [])
         // Forming is allowed again if the clock was wrong and is set back.
-        late.heed(WallTime(milliseconds: 1_000))
+        late.updateMayForm(WallTime(milliseconds: 1_000))
         #expect(late.policy.mayForm)
     }
 }

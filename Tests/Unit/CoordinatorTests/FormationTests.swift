@@ -50,11 +50,13 @@ import Wire
 
         try FileManager.default.removeItem(atPath: asked.directory)
         for _ in 0..<2 {
-            await #expect(throws: FormationError.self) { try await formation.proposed(request) }
+            await #expect(throws: FormationError.self) {
+                try await formation.handleProposal(request)
+            }
         }
         try FileManager.default.createDirectory(
             atPath: asked.directory, withIntermediateDirectories: true)
-        #expect(try await formation.proposed(request).isAccepted)
+        #expect(try await formation.handleProposal(request).isAccepted)
         let saved = try FormationStore(directory: asked.directory).load()
         #expect(saved.proposal?.id == proposal.id)
         await world.stop()
@@ -67,11 +69,15 @@ import Wire
         let (gone, other) = (world.peers[0], world.formations.withLock { $0[1] })
         let running = Task { try await other.run() }
         let node = gone.member.node.data
-        while await !other.probed().sees.contains(node) { try await Task.sleep(for: .pause) }
+        while await !other.handleProbe().reachablePeers.contains(node) {
+            try await Task.sleep(for: .pause)
+        }
         world.addresses.withLock { $0 = [] }
         await gone.listener.close()
         await gone.server.shutdown(deadline: .now())
-        while await !other.probed().sees.isEmpty { try await Task.sleep(for: .pause) }
+        while await !other.handleProbe().reachablePeers.isEmpty {
+            try await Task.sleep(for: .pause)
+        }
         running.cancel()
         _ = await running.result
         await world.stop()

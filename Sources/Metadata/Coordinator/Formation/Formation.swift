@@ -26,11 +26,11 @@ package actor Formation {
     private let logger: Logger
     /// The node that last responded at each address.
     private var nodes: [String: NodeID] = [:]
-    private var lastWait = ""
+    private var lastWaitReason = ""
     /// Why peers refused the connection, by address. Shown to operators, who have to fix the cause.
     private var refusals: [String: String] = [:]
 
-    private struct Answer: Sendable {
+    private struct ProbeResult: Sendable {
         let address: String
         var reply: ProtoProbeReply?
         var refusal: String?
@@ -63,8 +63,8 @@ package actor Formation {
     }
 
     /// What this node is waiting for, as text for operators.
-    package var waitsFor: String {
-        lastWait.isEmpty ? "discovering coordinators" : lastWait
+    package var waitReason: String {
+        lastWaitReason.isEmpty ? "discovering coordinators" : lastWaitReason
     }
 
     /// Runs until this node belongs to a cluster.
@@ -75,17 +75,17 @@ package actor Formation {
             if let formed { return formed }
             try Task.checkCancellation()
             await probeAll()
-            core.heed(clocks.wall)
+            core.updateMayForm(clocks.wall)
             let now = clocks.monotonic.milliseconds
             try await perform(change { $0.tick(now: now) })
-            explainWait()
+            logWaitReason()
             if formed == nil { try await clocks.sleep(for: .milliseconds(Self.roundMilliseconds)) }
         }
     }
 
     // MARK: Requests from peers
 
-    func probed() -> ProtoProbeReply {
+    func handleProbe() -> ProtoProbeReply {
         var reply = ProtoProbeReply()
         switch core.record.phase {
         case .blank: reply.phase = .blank
@@ -94,7 +94,7 @@ package actor Formation {
         case .formed: reply.phase = .formed
         }
         reply.self_p = core.me.message
-        reply.sees = core.sees.sorted().map { $0.data }
+        reply.reachablePeers = core.reachablePeers.sorted().map { $0.data }
         if let proposal = core.record.proposal { reply.proposal = proposal.message }
         reply.withdrawn = core.record.withdrawn.map { $0.data }
         reply.clusterName = core.policy.settings.clusterName
@@ -102,14 +102,14 @@ package actor Formation {
         return reply
     }
 
-    func proposed(_ request: ProtoProposalRequest) throws -> ProtoProposalReply {
+    func handleProposal(_ request: ProtoProposalRequest) throws -> ProtoProposalReply {
         guard let proposal = FormationProposal(request.proposal) else {
             throw WireFailure(.badRequest, "the proposal is incomplete")
         }
-        core.heed(clocks.wall)
+        core.updateMayForm(clocks.wall)
         var isAccepted = false
         _ = try change { core in
-            let (answer, actions) = core.proposed(proposal)
+            let (answer, actions) = core.handleProposal(proposal)
             isAccepted = answer
             return actions
         }
@@ -122,24 +122,24 @@ package actor Formation {
         return reply
     }
 
-    func decided(_ request: ProtoDecisionRequest) throws -> ProtoDecisionReply {
+    func handleDecision(_ request: ProtoDecisionRequest) throws -> ProtoDecisionReply {
         guard let proposal = FormationProposal(request.proposal) else {
             throw WireFailure(.badRequest, "the proposal is incomplete")
         }
         var isTaken = false
         _ = try change { core in
-            let (answer, actions) = core.decided(proposal)
+            let (answer, actions) = core.handleDecision(proposal)
             isTaken = answer
             return actions
         }
-        return .with { $0.isTaken = isTaken }
+        return .with { $0.isAccepted = isTaken }
     }
 
-    func withdrawn(_ request: ProtoWithdrawalRequest) throws -> ProtoWithdrawalReply {
+    func handleWithdrawal(_ request: ProtoWithdrawalRequest) throws -> ProtoWithdrawalReply {
         guard let id = CommandID(bytes: request.proposal),
             let proposer = NodeID(bytes: request.proposer)
         else { throw WireFailure(.badRequest, "the withdrawal is incomplete") }
-        _ = try change { $0.withdrawal(of: id, by: proposer) }
+        _ = try change { $0.handleWithdrawal(of: id, by: proposer) }
         return ProtoWithdrawalReply()
     }
 
@@ -156,7 +156,7 @@ package actor Formation {
         }
         let pool = self.pool
         let answers = await withTaskGroup(
-            of: Answer.self, returning: [Answer].self
+            of: ProbeResult.self, returning: [ProbeResult].self
         ) { group in
             for address in addresses {
                 group.addTask {
@@ -164,11 +164,11 @@ package actor Formation {
                         let answer = try await pool.call(
                             .formationProbe, address: address, request,
                             deadline: pool.now + Self.callDeadline, as: ProtoProbeReply.self)
-                        return Answer(address: address, reply: answer.reply)
+                        return ProbeResult(address: address, reply: answer.reply)
                     } catch WireError.refused(let reason) {
-                        return Answer(address: address, refusal: reason)
+                        return ProbeResult(address: address, refusal: reason)
                     } catch {
-                        return Answer(address: address)
+                        return ProbeResult(address: address)
                     }
                 }
             }
@@ -185,17 +185,17 @@ package actor Formation {
             let address = answer.address
             refusals[address] = answer.refusal
             guard let reply = answer.reply, let peer = FormationPeer(reply) else {
-                if let node = nodes.removeValue(forKey: address) { core.lost(node) }
+                if let node = nodes.removeValue(forKey: address) { core.forgetPeer(node) }
                 continue
             }
             let node = peer.member.node
             // A different node has this address, so the previous one is gone.
             if let before = nodes.updateValue(node, forKey: address), before != node {
-                core.lost(before)
+                core.forgetPeer(before)
             }
             let now = clocks.monotonic.milliseconds
             do {
-                try await perform(change { $0.seen(peer, now: now) })
+                try await perform(change { $0.handleProbeReply(peer, now: now) })
             } catch {
                 logger.error("formation: \(error)")
             }
@@ -213,7 +213,7 @@ package actor Formation {
         let actions = step(&next)
         let began: UInt64 = clocks.monotonic.milliseconds
         try save(actions)
-        next.saved(milliseconds: clocks.monotonic.milliseconds - began)
+        next.recordSaveTime(milliseconds: clocks.monotonic.milliseconds - began)
         core = next
         return actions
     }
@@ -229,18 +229,18 @@ package actor Formation {
                 let now = clocks.monotonic.milliseconds
                 try await perform(
                     change {
-                        $0.answered(
+                        $0.handleProposalReply(
                             by: node, proposal: proposal.id, isAccepted: isAccepted, now: now)
                     })
             case .decide(let member, let proposal):
                 let request = ProtoDecisionRequest.with { $0.proposal = proposal.message }
-                await tell(.formationDecide, request, to: member, as: ProtoDecisionReply.self)
+                await notify(.formationDecide, request, to: member, as: ProtoDecisionReply.self)
             case .withdraw(let member, let proposal):
                 let request = ProtoWithdrawalRequest.with {
                     $0.proposal = proposal.id.data
                     $0.proposer = proposal.proposer.data
                 }
-                await tell(
+                await notify(
                     .formationWithdraw, request, to: member, as: ProtoWithdrawalReply.self)
             }
         }
@@ -275,7 +275,7 @@ package actor Formation {
     }
 
     /// Best effort: a member that misses the message learns the outcome from its next probe.
-    private func tell<Reply: MessageReply>(
+    private func notify<Reply: MessageReply>(
         _ method: Method, _ request: some MessageRequest, to member: FormationProposal.Member,
         as reply: Reply.Type
     ) async {
@@ -291,7 +291,7 @@ package actor Formation {
     }
 
     /// What this node is waiting for while it has neither made nor accepted a proposal.
-    private var blankWait: String {
+    private var blankWaitReason: String {
         guard core.policy.mayForm else {
             return "waiting for a cluster to join: this node may not form one (FORM_CLUSTER)"
         }
@@ -304,12 +304,12 @@ package actor Formation {
     }
 
     /// Logs what formation is waiting for, whenever that changes.
-    private func explainWait() {
+    private func logWaitReason() {
         let text: String
         switch core.record.phase {
         case .blank:
             let refused = refusals.sorted { $0.key < $1.key }.map { "; \($0.key): \($0.value)" }
-            text = blankWait + refused.joined()
+            text = blankWaitReason + refused.joined()
         case .proposing: text = "waiting for all founding coordinators to accept"
         case .accepted(let proposal):
             text =
@@ -317,8 +317,8 @@ package actor Formation {
                 + "decision; if that node's disk is permanently lost, empty this node's data directory"
         case .formed: return
         }
-        guard text != lastWait else { return }
-        lastWait = text
+        guard text != lastWaitReason else { return }
+        lastWaitReason = text
         logger.info("formation: \(text)")
     }
 }

@@ -95,7 +95,7 @@ package struct FormationCore: Equatable, Sendable {
 
     /// The coordinators that this node reaches. Probe responses include them, so that a proposer
     /// can check that all founders reach each other.
-    package var sees: Set<NodeID> { Set(peers.keys) }
+    package var reachablePeers: Set<NodeID> { Set(peers.keys) }
 
     /// A node name that several of the known coordinators share, which prevents formation.
     package var sharedLabel: (label: String, count: Int)? {
@@ -109,12 +109,12 @@ package struct FormationCore: Equatable, Sendable {
 
     /// Updates `mayForm` from the wall clock. It can also become true again, if the clock was wrong
     /// and has been set back.
-    package mutating func heed(_ wall: WallTime) {
+    package mutating func updateMayForm(_ wall: WallTime) {
         if let end = policy.formsUntil { policy.mayForm = wall < end }
     }
 
     /// Handles a peer's response to a probe.
-    package mutating func seen(_ peer: FormationPeer, now: UInt64) -> [Action] {
+    package mutating func handleProbeReply(_ peer: FormationPeer, now: UInt64) -> [Action] {
         guard peer.member.node != me.node else { return [] }
         peers[peer.member.node] = peer
         switch record.phase {
@@ -135,13 +135,13 @@ package struct FormationCore: Equatable, Sendable {
 
     /// Records how long persisting the record took, and extends the proposal's deadline by that
     /// time for each member, which must persist its own.
-    package mutating func saved(milliseconds: UInt64) {
+    package mutating func recordSaveTime(milliseconds: UInt64) {
         guard case .proposing(let proposal) = record.phase else { return }
         deadline += min(milliseconds * UInt64(proposal.members.count), Self.proposalMillisecondsMax)
     }
 
     /// Forgets a peer that did not respond to a probe.
-    package mutating func lost(_ node: NodeID) {
+    package mutating func forgetPeer(_ node: NodeID) {
         peers[node] = nil
     }
 
@@ -165,7 +165,7 @@ package struct FormationCore: Equatable, Sendable {
     /// Handles another coordinator's proposal.
     ///
     /// - Returns: Whether this node accepts. Send an acceptance only after performing the actions.
-    package mutating func proposed(
+    package mutating func handleProposal(
         _ proposal: FormationProposal
     ) -> (isAccepted: Bool, actions: [Action]) {
         switch record.phase {
@@ -184,7 +184,7 @@ package struct FormationCore: Equatable, Sendable {
     }
 
     /// Handles a member's response to this node's proposal.
-    package mutating func answered(
+    package mutating func handleProposalReply(
         by node: NodeID, proposal id: CommandID, isAccepted: Bool, now: UInt64
     ) -> [Action] {
         guard case .proposing(let proposal) = record.phase, proposal.id == id,
@@ -198,7 +198,8 @@ package struct FormationCore: Equatable, Sendable {
     }
 
     /// Handles the proposer's decision. `isTaken` is whether this node belongs to that cluster.
-    package mutating func decided(_ proposal: FormationProposal) -> (isTaken: Bool, [Action]) {
+    package mutating func handleDecision(_ proposal: FormationProposal) -> (isTaken: Bool, [Action])
+    {
         switch record.phase {
         case .accepted(let held) where held.id == proposal.id: return (true, form(held))
         case .formed(let held): return (held.id == proposal.id, [])
@@ -207,7 +208,7 @@ package struct FormationCore: Equatable, Sendable {
     }
 
     /// Handles the proposer's withdrawal of its proposal.
-    package mutating func withdrawal(of id: CommandID, by proposer: NodeID) -> [Action] {
+    package mutating func handleWithdrawal(of id: CommandID, by proposer: NodeID) -> [Action] {
         withdrawn(id, by: [id], of: proposer)
     }
 
@@ -224,7 +225,7 @@ package struct FormationCore: Equatable, Sendable {
         guard candidates.count >= policy.neededCount || Mutation.isOn(.formWithoutAll)
         else { return [] }
         let members = Array(candidates.prefix(policy.expectedCount))
-        guard members[0].node == me.node, seeEachOther(members),
+        guard members[0].node == me.node, areMutuallyReachable(members),
             FormationProposal.sharedLabel(among: members) == nil
         else { return [] }
         let proposal = FormationProposal(
@@ -238,11 +239,13 @@ package struct FormationCore: Equatable, Sendable {
             + members.dropFirst().map { .propose(to: $0, proposal) }
     }
 
-    private func seeEachOther(_ members: [FormationProposal.Member]) -> Bool {
+    private func areMutuallyReachable(_ members: [FormationProposal.Member]) -> Bool {
         members.allSatisfy { member in
             guard member.node != me.node else { return true }
             guard let peer = peers[member.node] else { return false }
-            return members.allSatisfy { $0.node == member.node || peer.sees.contains($0.node) }
+            return members.allSatisfy {
+                $0.node == member.node || peer.reachablePeers.contains($0.node)
+            }
         }
     }
 

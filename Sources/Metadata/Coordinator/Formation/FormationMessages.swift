@@ -84,7 +84,8 @@ extension FormationPeer {
         }
         record.withdrawn = reply.withdrawn.compactMap { CommandID(bytes: $0) }
         self.init(
-            member: member, record: record, sees: Set(reply.sees.compactMap { NodeID(bytes: $0) }),
+            member: member, record: record,
+            reachablePeers: Set(reply.reachablePeers.compactMap { NodeID(bytes: $0) }),
             joinsOnly: reply.joinsOnly)
     }
 }

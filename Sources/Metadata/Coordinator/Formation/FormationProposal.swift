@@ -65,8 +65,8 @@ package struct FormationProposal: Equatable, Sendable, Codable {
     /// A node name that several members share, if any. The catalogue refuses to initialize with
     /// duplicate names, so such members must not form a cluster.
     package static func sharedLabel(among members: [Member]) -> (label: String, count: Int)? {
-        let named = Dictionary(grouping: members.filter { !$0.label.isEmpty }, by: \.label)
-        guard let shared = named.filter({ $0.value.count > 1 }).min(by: { $0.key < $1.key })
+        let byName = Dictionary(grouping: members.filter { !$0.label.isEmpty }, by: \.label)
+        guard let shared = byName.filter({ $0.value.count > 1 }).min(by: { $0.key < $1.key })
         else { return nil }
         return (shared.key, shared.value.count)
     }
@@ -107,17 +107,17 @@ package struct FormationPeer: Equatable, Sendable {
     package var member: FormationProposal.Member
     package var record: FormationRecord
     /// Coordinators that the peer reaches.
-    package var sees: Set<NodeID>
+    package var reachablePeers: Set<NodeID>
     /// The peer may not form a cluster, and waits for one to join.
     package var joinsOnly: Bool
 
     package init(
-        member: FormationProposal.Member, record: FormationRecord, sees: Set<NodeID>,
+        member: FormationProposal.Member, record: FormationRecord, reachablePeers: Set<NodeID>,
         joinsOnly: Bool = false
     ) {
         self.joinsOnly = joinsOnly
         self.member = member
         self.record = record
-        self.sees = sees
+        self.reachablePeers = reachablePeers
     }
 }

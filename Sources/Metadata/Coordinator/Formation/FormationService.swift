@@ -11,19 +11,19 @@ package enum FormationService {
         var routes = WireRoutes()
         routes.on(.formationProbe) { call in
             call.respond { _ in
-                var reply = await formation.probed()
+                var reply = await formation.handleProbe()
                 await describe(&reply)
                 return reply
             }
         }
         routes.on(.formationPropose) { call in
-            call.respond { try await formation.proposed(try $0.decode()) }
+            call.respond { try await formation.handleProposal(try $0.decode()) }
         }
         routes.on(.formationDecide) { call in
-            call.respond { try await formation.decided(try $0.decode()) }
+            call.respond { try await formation.handleDecision(try $0.decode()) }
         }
         routes.on(.formationWithdraw) { call in
-            call.respond { try await formation.withdrawn(try $0.decode()) }
+            call.respond { try await formation.handleWithdrawal(try $0.decode()) }
         }
         return routes
     }

@@ -183,9 +183,9 @@ package nonisolated struct ProtoProbeReply: @unchecked Sendable {
   package mutating func clearSelf_p() {_uniqueStorage()._self_p = nil}
 
   /// blank or undecided coordinators that this one reaches
-  package var sees: [Data] {
-    get {_storage._sees}
-    set {_uniqueStorage()._sees = newValue}
+  package var reachablePeers: [Data] {
+    get {_storage._reachablePeers}
+    set {_uniqueStorage()._reachablePeers = newValue}
   }
 
   /// proposing, accepted, formed
@@ -311,7 +311,7 @@ package nonisolated struct ProtoDecisionReply: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var isTaken: Bool = false
+  package var isAccepted: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -506,12 +506,12 @@ nonisolated extension ProtoProbeRequest: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{1}sees\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0\u{3}is_in_service\0\u{3}has_quorum\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{3}reachable_peers\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0\u{3}is_in_service\0\u{3}has_quorum\0")
 
   fileprivate class _StorageClass {
     var _phase: ProtoFormationPhase = .unknown
     var _self_p: ProtoFormationMember? = nil
-    var _sees: [Data] = []
+    var _reachablePeers: [Data] = []
     var _proposal: ProtoFormationProposal? = nil
     var _withdrawn: [Data] = []
     var _clusterName: String = String()
@@ -530,7 +530,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     init(copying source: _StorageClass) {
       _phase = source._phase
       _self_p = source._self_p
-      _sees = source._sees
+      _reachablePeers = source._reachablePeers
       _proposal = source._proposal
       _withdrawn = source._withdrawn
       _clusterName = source._clusterName
@@ -557,7 +557,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
         switch fieldNumber {
         case 1: try { try decoder.decodeSingularEnumField(value: &_storage._phase) }()
         case 2: try { try decoder.decodeSingularMessageField(value: &_storage._self_p) }()
-        case 3: try { try decoder.decodeRepeatedBytesField(value: &_storage._sees) }()
+        case 3: try { try decoder.decodeRepeatedBytesField(value: &_storage._reachablePeers) }()
         case 4: try { try decoder.decodeSingularMessageField(value: &_storage._proposal) }()
         case 5: try { try decoder.decodeRepeatedBytesField(value: &_storage._withdrawn) }()
         case 6: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
@@ -582,8 +582,8 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       try { if let v = _storage._self_p {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
       } }()
-      if !_storage._sees.isEmpty {
-        try visitor.visitRepeatedBytesField(value: _storage._sees, fieldNumber: 3)
+      if !_storage._reachablePeers.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._reachablePeers, fieldNumber: 3)
       }
       try { if let v = _storage._proposal {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
@@ -614,7 +614,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
         let rhs_storage = _args.1
         if _storage._phase != rhs_storage._phase {return false}
         if _storage._self_p != rhs_storage._self_p {return false}
-        if _storage._sees != rhs_storage._sees {return false}
+        if _storage._reachablePeers != rhs_storage._reachablePeers {return false}
         if _storage._proposal != rhs_storage._proposal {return false}
         if _storage._withdrawn != rhs_storage._withdrawn {return false}
         if _storage._clusterName != rhs_storage._clusterName {return false}
@@ -749,7 +749,7 @@ nonisolated extension ProtoDecisionRequest: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoDecisionReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DecisionReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_taken\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_accepted\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -757,21 +757,21 @@ nonisolated extension ProtoDecisionReply: SwiftProtobuf.Message, SwiftProtobuf._
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBoolField(value: &self.isTaken) }()
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.isAccepted) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.isTaken != false {
-      try visitor.visitSingularBoolField(value: self.isTaken, fieldNumber: 1)
+    if self.isAccepted != false {
+      try visitor.visitSingularBoolField(value: self.isAccepted, fieldNumber: 1)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoDecisionReply, rhs: ProtoDecisionReply) -> Bool {
-    if lhs.isTaken != rhs.isTaken {return false}
+    if lhs.isAccepted != rhs.isAccepted {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
