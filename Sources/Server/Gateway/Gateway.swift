@@ -235,7 +235,7 @@ package final class Gateway: Service {
             requestsInFlightMax: configuration.requestsInFlightMax,
             timeline: { follower.state.timeline })
         directories = configuration.bucketDrives.map { [provisioner, status] in
-            DirectoryBuckets($0, provisioner: provisioner) { status.readiness == .fine }
+            DirectoryBuckets($0, provisioner: provisioner) { status.readiness == .ok }
         }
 
         var settings = GatewayContext.Configuration(configuration.settings)
@@ -275,9 +275,9 @@ package final class Gateway: Service {
                 metrics: dependencies.metricsText)
         }
         return NodeEndpoints(
-            health: { NodeEndpoints.Verdict(problem: await checks.health()) },
-            readiness: { NodeEndpoints.Verdict(problem: await checks.ready()) },
-            redundancy: { NodeEndpoints.Verdict(problem: await checks.redundant()) },
+            health: { NodeEndpoints.CheckResult(problem: await checks.health()) },
+            readiness: { NodeEndpoints.CheckResult(problem: await checks.ready()) },
+            redundancy: { NodeEndpoints.CheckResult(problem: await checks.redundant()) },
             metrics: dependencies.metricsText)
     }
 
@@ -299,7 +299,7 @@ package final class Gateway: Service {
         server.setRoutes(routes)
     }
 
-    package func isReady() -> Bool { status.readiness == .fine }
+    package func isReady() -> Bool { status.readiness == .ok }
 
     /// Why `/health` fails, and why `/ready` fails; `nil` while the check passes.
     package var problem: String? { status.health.problem }

@@ -46,14 +46,14 @@ final class GatewayStatus: Sendable {
     /// Provisioning waits until a MinIO volume's buckets, users and settings are taken over.
     var canProvision: Bool { hasJoined && takeover.unreadiness == nil }
 
-    var health: NodeEndpoints.Verdict {
+    var health: NodeEndpoints.CheckResult {
         if let refusal = state.withLock({ $0.refusal }) {
             return .problem("the cluster refuses this node: \(refusal)")
         }
-        return .fine
+        return .ok
     }
 
-    var readiness: NodeEndpoints.Verdict {
+    var readiness: NodeEndpoints.CheckResult {
         let state = state.withLock { $0 }
         if state.isStopping { return .problem("the gateway is stopping") }
         if let departure = state.departure { return .problem(departure) }
@@ -66,17 +66,17 @@ final class GatewayStatus: Sendable {
         let cluster = follower.state
         guard cluster.replicationFactor > 0, cluster.partitions.allSatisfy({ !$0.nodes.isEmpty })
         else { return .problem("too few storage nodes have joined to create the cluster map") }
-        let living = cluster.nodes(of: .storage).filter { node in
+        let live = cluster.nodes(of: .storage).filter { node in
             cluster.liveness[node.id]?.isConfirmedUp == true
         }
         let copies = cluster.partitions.lazy.map { cluster.requiredCopies(on: $0.nodes) }.min() ?? 0
-        guard living.count >= Redundancy.writeQuorum(of: copies) else {
-            return .problem("\(living.count) storage nodes are up: too few for a write quorum")
+        guard live.count >= Redundancy.writeQuorum(of: copies) else {
+            return .problem("\(live.count) storage nodes are up: too few for a write quorum")
         }
         guard heartbeats.isAccepted else {
             return .problem("the cluster has not accepted this process yet")
         }
-        return NodeEndpoints.Verdict(
+        return NodeEndpoints.CheckResult(
             problem: keyCheck.refusal ?? targets.unreadiness ?? takeover.unreadiness
                 ?? provisioning.unreadiness)
     }

@@ -5,17 +5,17 @@ import S3
 /// The endpoints that every node serves without a signature: `/health`, `/ready` and `/metrics`.
 package struct NodeEndpoints: Sendable {
     /// The result of a health or readiness check.
-    package enum Verdict: Equatable, Sendable {
-        case fine
+    package enum CheckResult: Equatable, Sendable {
+        case ok
         /// Why the check failed, for the operator.
         case problem(String)
 
         /// - Parameter problem: `nil` where there is none.
-        package init(problem: String?) { self = problem.map(Verdict.problem) ?? .fine }
+        package init(problem: String?) { self = problem.map(CheckResult.problem) ?? .ok }
 
         package var problem: String? {
             switch self {
-            case .fine: nil
+            case .ok: nil
             case .problem(let text): text
             }
         }
@@ -26,9 +26,9 @@ package struct NodeEndpoints: Sendable {
         "redundancy", "redundancy=", "redundancy=true", "redundancy=1",
     ]
 
-    private let health: @Sendable () async -> Verdict
-    private let readiness: @Sendable () async -> Verdict
-    private let redundancy: @Sendable () async -> Verdict
+    private let health: @Sendable () async -> CheckResult
+    private let readiness: @Sendable () async -> CheckResult
+    private let redundancy: @Sendable () async -> CheckResult
     private let metrics: @Sendable () -> String
 
     /// - Parameters:
@@ -37,9 +37,9 @@ package struct NodeEndpoints: Sendable {
     ///   - redundancy: For `/ready?redundancy`; `nil` if that is the same as `readiness`.
     ///   - metrics: In Prometheus' text format.
     package init(
-        health: @escaping @Sendable () async -> Verdict,
-        readiness: @escaping @Sendable () async -> Verdict,
-        redundancy: (@Sendable () async -> Verdict)? = nil,
+        health: @escaping @Sendable () async -> CheckResult,
+        readiness: @escaping @Sendable () async -> CheckResult,
+        redundancy: (@Sendable () async -> CheckResult)? = nil,
         metrics: @escaping @Sendable () -> String
     ) {
         self.health = health
@@ -48,7 +48,7 @@ package struct NodeEndpoints: Sendable {
         self.metrics = metrics
     }
 
-    func isReady() async -> Bool { await readiness() == .fine }
+    func isReady() async -> Bool { await readiness() == .ok }
 
     /// False for a signed request, which is for a bucket that happens to have one of these names.
     static func serves(_ head: S3RequestHead) -> Bool {
@@ -93,9 +93,9 @@ package struct NodeEndpoints: Sendable {
         return reply
     }
 
-    private static func reply(_ verdict: Verdict) -> Reply {
-        switch verdict {
-        case .fine: .text(200, "ok\n")
+    private static func reply(_ result: CheckResult) -> Reply {
+        switch result {
+        case .ok: .text(200, "ok\n")
         case .problem(let text): .text(503, text + "\n")
         }
     }

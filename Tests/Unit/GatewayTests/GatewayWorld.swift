@@ -96,7 +96,7 @@ final class GatewayWorld: Sendable {
         self.fresh = fresh
         let service = HTTPService(
             endpoints: NodeEndpoints(
-                health: { .fine }, readiness: { .problem("no leader") },
+                health: { .ok }, readiness: { .problem("no leader") },
                 metrics: { "dst_up 1\n" }),
             application: application, logger: logger, clocks: clocks)
         self.service = service

@@ -11,9 +11,9 @@ struct StatusEndpoints: Sendable {
     init(_ host: NodeHost, checks: NodeChecks, metrics: @escaping @Sendable () -> String) {
         service = HTTPService(
             endpoints: NodeEndpoints(
-                health: { NodeEndpoints.Verdict(problem: await checks.health()) },
-                readiness: { NodeEndpoints.Verdict(problem: await checks.ready()) },
-                redundancy: { NodeEndpoints.Verdict(problem: await checks.redundant()) },
+                health: { NodeEndpoints.CheckResult(problem: await checks.health()) },
+                readiness: { NodeEndpoints.CheckResult(problem: await checks.ready()) },
+                redundancy: { NodeEndpoints.CheckResult(problem: await checks.redundant()) },
                 metrics: metrics),
             options: host.httpOptions, logger: host.logger, clocks: host.clocks)
     }
