@@ -174,7 +174,7 @@ package struct ClusterState: PartitionMap, Sendable {
     }
 
     /// Nodes that were removed. Their certificates are refused.
-    package var expelled: Set<NodeID> {
+    package var removedNodes: Set<NodeID> {
         Set(nodes.values.lazy.filter { $0.membership == .left }.map(\.id))
     }
 
@@ -247,7 +247,7 @@ package struct ClusterState: PartitionMap, Sendable {
         for entry in list {
             guard let node = NodeID(bytes: entry.node) else { continue }
             liveness[node] =
-                entry.isHeard ? Liveness(entry) : Liveness(unheard: entry, before[node])
+                entry.isHeard ? Liveness(entry) : Liveness(unreported: entry, before[node])
         }
     }
 
@@ -316,7 +316,7 @@ extension ClusterState.Liveness {
                 replicatedPercent: entry.replicatedPercent, paddingPercent: entry.paddingPercent))
     }
 
-    fileprivate init(unheard entry: ProtoNodeLiveness, _ before: Self?) {
+    fileprivate init(unreported entry: ProtoNodeLiveness, _ before: Self?) {
         self.init(
             state: entry.state == .up ? before?.state ?? .up : entry.state,
             usedBytes: before?.usedBytes ?? 0, freeBytes: before?.freeBytes ?? 0,

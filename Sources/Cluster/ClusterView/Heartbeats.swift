@@ -22,7 +22,7 @@ package final class Heartbeats: Sendable {
         package var isBelowReserve = false
         /// The node requested a drain because its machine was about to be terminated, but it is
         /// still running.
-        package var isBack = false
+        package var cancelsDrain = false
         /// Of a storage node: it has lost copies. Set until a reply says `isCensusRequested`.
         package var wantsCensus = false
         /// Of a storage node: a durable counter that rises as it stores chunks.
@@ -49,25 +49,25 @@ package final class Heartbeats: Sendable {
     private let follower: ClusterFollower
     private let logger: Logger
     private let report: @Sendable () -> Report
-    private let heard: @Sendable (MonotonicTime) -> Void
-    private let answered: @Sendable (ProtoHeartbeatRequest, ProtoHeartbeatReply) -> Void
+    private let onAccepted: @Sendable (MonotonicTime) -> Void
+    private let onReply: @Sendable (ProtoHeartbeatRequest, ProtoHeartbeatReply) -> Void
     private let process: UInt64
     private let startedAt: MonotonicTime
     private let isLeaving = Atomic(false)
     private let wantsDrain = Atomic(false)
-    private let standing = Mutex<Standing>(Standing())
+    private let status = Mutex<NodeStatus>(NodeStatus())
     /// The leader that last failed to respond in time to a request for a census. That request needs
     /// a commit, which may be slow.
     private let lateLeader: Mutex<NodeID?> = Mutex(nil)
 
     /// - Parameters:
-    ///   - heard: Called with the send time of each heartbeat that the leader has accepted.
-    ///   - answered: Called with each heartbeat that the leader has accepted, and its reply.
+    ///   - onAccepted: Called with the send time of each heartbeat that the leader has accepted.
+    ///   - onReply: Called with each heartbeat that the leader has accepted, and its reply.
     package init(
         node: ProtoNode, pool: WirePool, follower: ClusterFollower, logger: Logger,
         report: @escaping @Sendable () -> Report,
-        heard: @escaping @Sendable (MonotonicTime) -> Void = { _ in },
-        answered: @escaping @Sendable (ProtoHeartbeatRequest, ProtoHeartbeatReply) -> Void = {
+        onAccepted: @escaping @Sendable (MonotonicTime) -> Void = { _ in },
+        onReply: @escaping @Sendable (ProtoHeartbeatRequest, ProtoHeartbeatReply) -> Void = {
             _, _ in
         }
     ) {
@@ -76,15 +76,15 @@ package final class Heartbeats: Sendable {
         self.follower = follower
         self.logger = logger
         self.report = report
-        self.heard = heard
-        self.answered = answered
+        self.onAccepted = onAccepted
+        self.onReply = onReply
         var random = Randomness.system
         process = UInt64.random(in: 1 ... .max, using: &random)
         startedAt = follower.clocks.monotonic
     }
 
     /// This node's status according to the leader's last reply.
-    package struct Standing: Sendable, Equatable {
+    package struct NodeStatus: Sendable, Equatable {
         /// Unknown before the first reply.
         package var membership = ProtoMembership.unknown
         /// Partitions of which it holds a copy, or will. The leader reports them only to a node
@@ -92,15 +92,15 @@ package final class Heartbeats: Sendable {
         package var partitions = 0
         /// Whether the heartbeat requested a drain. Otherwise a count of 0 partitions means
         /// nothing.
-        package var isOfLeaving = false
+        package var wasDrainRequested = false
         /// Why it is not drained although it asked; may be empty.
         package var drainRefusal = ""
     }
 
-    package var lastStanding: Standing { standing.withLock { $0 } }
+    package var lastStatus: NodeStatus { status.withLock { $0 } }
 
     /// Whether the leader has accepted a heartbeat of this process, which is then not a clone.
-    package var isAccepted: Bool { lastStanding.membership != .unknown }
+    package var isAccepted: Bool { lastStatus.membership != .unknown }
 
     private var uptimeMilliseconds: UInt64 {
         follower.clocks.monotonic.milliseconds - startedAt.milliseconds
@@ -109,14 +109,14 @@ package final class Heartbeats: Sendable {
     /// Requests a drain in all further heartbeats, because this machine is about to be terminated.
     package func drain() { wantsDrain.store(true, ordering: .relaxed) }
 
-    /// Runs until cancelled, also after ``leave()``.
+    /// Runs until cancelled, also after ``sendShutdownNotice()``.
     ///
     /// - Throws: ``HeartbeatRefused`` or ``DuplicateNode`` if the cluster refuses this node, which
     ///   must then exit.
     package func run() async throws {
         var leader: NodeID?
         while !Task.isCancelled {
-            leader = try await beat(leader)
+            leader = try await sendHeartbeat(leader)
             let isStarting =
                 !isAccepted && uptimeMilliseconds < ClusterViewLimits.startingMilliseconds
             try? await follower.clocks.tick(
@@ -129,12 +129,12 @@ package final class Heartbeats: Sendable {
     /// Sends a shutdown notice, so that other nodes do not wait for this one. Best effort. Later
     /// heartbeats, while the node finishes its requests in flight, repeat the notice: otherwise
     /// they would mark it up again.
-    package func leave() async {
+    package func sendShutdownNotice() async {
         isLeaving.store(true, ordering: .relaxed)
         // A node that was the leader itself a moment ago may have to wait for the next leader.
         let end = follower.clocks.monotonic.milliseconds + ClusterViewLimits.goodbyeMilliseconds
         while true {
-            if (try? await beat(nil)) != nil { return }
+            if (try? await sendHeartbeat(nil)) != nil { return }
             guard follower.clocks.monotonic.milliseconds < end,
                 (try? await follower.clocks.sleep(for: ClusterViewLimits.goodbyePause)) != nil
             else { return }
@@ -156,7 +156,7 @@ package final class Heartbeats: Sendable {
             $0.isLeaving = isLeaving
             $0.isBehind = report.isBehind
             $0.isBelowReserve = report.isBelowReserve
-            $0.isBack = report.isBack
+            $0.cancelsDrain = report.cancelsDrain
             $0.wantsCensus = report.wantsCensus
             $0.notes = report.notes
             if let bytes = report.fileSystemFreeBytes { $0.fileSystemFreeBytes = bytes }
@@ -174,7 +174,7 @@ package final class Heartbeats: Sendable {
     }
 
     /// - Returns: The leader that accepted the heartbeat; `nil` if none did.
-    private func beat(_ leader: NodeID?) async throws -> NodeID? {
+    private func sendHeartbeat(_ leader: NodeID?) async throws -> NodeID? {
         var search = LeaderSearch(hint: leader)
         while let next = search.next(among: follower.coordinators), !Task.isCancelled {
             let sent = follower.clocks.monotonic
@@ -197,12 +197,12 @@ package final class Heartbeats: Sendable {
                             reason: reply.refusal, isFinal: reply.membership == .left)
                     }
                     lateLeader.withLock { $0 = nil }
-                    answered(request, reply)
-                    heard(sent)
-                    standing.withLock {
-                        $0 = Standing(
+                    onReply(request, reply)
+                    onAccepted(sent)
+                    status.withLock {
+                        $0 = NodeStatus(
                             membership: reply.membership, partitions: Int(reply.partitions),
-                            isOfLeaving: request.wantsDrain,
+                            wasDrainRequested: request.wantsDrain,
                             drainRefusal: reply.drainRefusal)
                     }
                     return next

@@ -209,7 +209,7 @@ package final class Coordinator: Service {
 
     /// Sends the shutdown notice just before termination, so that other departing coordinators stop
     /// counting this one towards a quorum.
-    package func sayGoodbye() async { await heartbeats.withLock { $0 }?.leave() }
+    package func sayGoodbye() async { await heartbeats.withLock { $0 }?.sendShutdownNotice() }
 
     /// The number of nodes by role and state, for metrics. Empty unless this node leads the system
     /// range, so that each node is counted once.
@@ -302,7 +302,7 @@ package final class Coordinator: Service {
             clocks: dependencies.clocks,
             logger: dependencies.logger)
         dependencies.enrolment.serve { await issuer.answer($0) }
-        follower.observe { [server = dependencies.server] in server.setExpelled($0.expelled) }
+        follower.observe { [server = dependencies.server] in server.setExpelled($0.removedNodes) }
         follower.observe { state in
             consensus.setLowSpaceNodes(
                 state.liveness.filter(\.value.isBelowReserve).mapValues(\.freeBytes))
@@ -328,7 +328,7 @@ package final class Coordinator: Service {
                 // that the shutdown notice reaches the next leader.
                 try? await gracefulShutdown()
                 await consensus.handOver(.stop)
-                await heartbeats.leave()
+                await heartbeats.sendShutdownNotice()
                 throw CancellationError()
             }
             do {

@@ -49,9 +49,9 @@ struct StatusService: Sendable {
             return reply
         }
         reply.state = try await localState(nodesOnly: request.omitsMap)
-        let picture = await nodes.picture
-        reply.liveness = picture.entries.map { .of($0, $1) }
-        reply.details = picture.entries.filter { $0.value.state == .up }.map { node, entry in
+        let liveness = await nodes.livenessSnapshot
+        reply.liveness = liveness.entries.map { .of($0, $1) }
+        reply.details = liveness.entries.filter { $0.value.state == .up }.map { node, entry in
             .with {
                 $0.node = node.data
                 $0.notes = entry.report.notes
@@ -62,7 +62,7 @@ struct StatusService: Sendable {
                 }
             }
         }
-        for (node, entry) in picture.entries {
+        for (node, entry) in liveness.entries {
             for problem in entry.report.problems {
                 reply.problems.append(
                     .with {
@@ -72,14 +72,14 @@ struct StatusService: Sendable {
             }
         }
         for node in blockers.unreachable.sorted()
-        where picture.entries[node]?.state == .up {
+        where liveness.entries[node]?.state == .up {
             reply.problems.append(
                 .with {
                     $0.node = node.data
                     $0.text = MoveBlockers.text
                 })
         }
-        let up = Set(picture.entries.filter { $0.value.state == .up }.keys)
+        let up = Set(liveness.entries.filter { $0.value.state == .up }.keys)
         let planner = PartitionPlanner(state: mirror.state, up: up)
         reply.partitionsMoving = UInt64(planner.movingCount)
         reply.underReplicatedPartitions = UInt64(planner.underReplicatedCount)
@@ -87,11 +87,11 @@ struct StatusService: Sendable {
     }
 
     private func addUsage(of range: RangeID, to group: inout ProtoGroupStatus) async throws {
-        func ask(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
+        func read(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
             let bytes = try await consensus.localAnswer(range, try query.serializedBytes())
             return try ProtoRangeAnswer(serializedBytes: bytes)
         }
-        guard case .usage(let usage) = try await ask(.with { $0.usage = .init() }).kind else {
+        guard case .usage(let usage) = try await read(.with { $0.usage = .init() }).kind else {
             return
         }
         group.objectCount = usage.objectCount
@@ -99,7 +99,7 @@ struct StatusService: Sendable {
         group.fenceAheadS = UInt32(
             clamping: Int64(usage.sweepFenceS) - clocks.wall.milliseconds / 1000)
         guard usage.repairCount > 0, consensus.isLeader(range) else { return }
-        let page = try await ask(.with { $0.listRepairs.limit = Self.repairRowsMax })
+        let page = try await read(.with { $0.listRepairs.limit = Self.repairRowsMax })
         group.shortfalls = Self.shortfalls(in: page.repairs.rows)
     }
 

@@ -204,8 +204,8 @@ package final class Gateway: Service {
                     dependencies.notes + Self.notes(onSlow: objects.slowNodes, in: follower.state)
                 return report
             },
-            heard: { _ in refusals.heartbeatWasAccepted() },
-            answered: { [keyRing] in keyRing.recordHeartbeat($0, $1) })
+            onAccepted: { _ in refusals.heartbeatWasAccepted() },
+            onReply: { [keyRing] in keyRing.recordHeartbeat($0, $1) })
         limiter = AccountLimiter(configuration, dependencies, follower: follower, objects: objects)
         let context = AdminContext(
             pool: dependencies.pool, follower: follower, catalogue: catalogue, chunks: chunks,
@@ -293,7 +293,7 @@ package final class Gateway: Service {
 
     /// Responds to the other gateways' requests for this one's traffic, and to their reports.
     package func servePeers(on server: WireServer) {
-        follower.observe { server.setExpelled($0.expelled) }
+        follower.observe { server.setExpelled($0.removedNodes) }
         var routes = AdminTraffic.routes(reporting: traffic)
         limiter.addRoute(to: &routes)
         server.setRoutes(routes)
@@ -334,7 +334,7 @@ package final class Gateway: Service {
                 // flight finish. Then cancel all other tasks.
                 self.status.stop()
                 async let released: Void = self.jobs.workers.stop()
-                await self.heartbeats.leave()
+                await self.heartbeats.sendShutdownNotice()
                 await self.service.waitForNotice()
                 self.listeners.stop()
                 self.traffic.tracer.stop()

@@ -177,7 +177,7 @@ extension SimulatedProcess {
                 if let delivery { group.addTask { await delivery.run() } }
                 group.addTask {
                     try? await gracefulShutdown()
-                    await heartbeats.leave()
+                    await heartbeats.sendShutdownNotice()
                     await delivery?.stop()
                     throw CancellationError()
                 }

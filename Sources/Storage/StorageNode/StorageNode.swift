@@ -201,14 +201,14 @@ package final class StorageNode: Service {
         let heartbeats = heartbeats.withLock { $0 }
         // Record only a drain that this node starts, so that a restart does not undo an operator's
         // drain.
-        if heartbeats?.lastStanding.membership == .member { announcement.write(base.logger) }
+        if heartbeats?.lastStatus.membership == .member { announcement.write(base.logger) }
         heartbeats?.drain()
     }
 
     /// Why it is not yet safe to terminate this departing node; `nil` if it is safe.
     package var keepsIt: String? {
-        guard let standing = heartbeats.withLock({ $0 })?.lastStanding,
-            standing.isOfLeaving
+        guard let standing = heartbeats.withLock({ $0 })?.lastStatus,
+            standing.wasDrainRequested
         else { return "no contact with the cluster leader" }
         if standing.partitions == 0 {
             // Until the drain has begun, the cluster may still assign partitions to this node.
@@ -298,8 +298,8 @@ package final class StorageNode: Service {
         let heartbeats = Heartbeats(
             node: .of(configuration, base.disk), pool: base.pool, follower: follower,
             logger: base.logger,
-            report: { [self] in report() }, heard: { [gate] in gate.heard($0) },
-            answered: { [diskMark, census] request, reply in
+            report: { [self] in report() }, onAccepted: { [gate] in gate.heard($0) },
+            onReply: { [diskMark, census] request, reply in
                 diskMark.noteReply(reply.diskMark)
                 if request.wantsCensus, reply.isCensusRequested { census.noteAccepted() }
             })
@@ -308,7 +308,7 @@ package final class StorageNode: Service {
         follower.observe { [gate, server = base.server, pool = base.pool] state in
             server.incarnation.raise(to: pool.incarnation.value)
             gate.take(state)
-            server.setExpelled(state.expelled)
+            server.setExpelled(state.removedNodes)
         }
         follower.observe { [keyRing] in keyRing.take($0) }
         follower.observeConfirmations { [gate] in gate.confirmed($0) }
@@ -343,7 +343,7 @@ package final class StorageNode: Service {
     private func stop(_ heartbeats: Heartbeats) async {
         isStopping.store(true, ordering: .relaxed)
         gate.stop()
-        await heartbeats.leave()
+        await heartbeats.sendShutdownNotice()
         let isDrained = await gate.drained(atMost: StorageNodeLimits.stopWait)
         if !isDrained {
             base.logger.warning("writes were still in flight when the node stopped")
@@ -352,7 +352,7 @@ package final class StorageNode: Service {
         let reported = diskMark.value
         await saveState(of: store, isFinal: true)
         // The notice is a heartbeat, so a second one reports the final disk mark.
-        if diskMark.value != reported { await heartbeats.leave() }
+        if diskMark.value != reported { await heartbeats.sendShutdownNotice() }
     }
 
     private static func reopeningText(_ reason: String) -> String {
@@ -386,10 +386,10 @@ package final class StorageNode: Service {
         report.refusesWrites =
             isStopping.load(ordering: .relaxed) || store == nil || store?.failure != nil
             || report.freeBytes < StorageNodeLimits.freeBytesMin
-        if heartbeats.withLock({ $0 })?.lastStanding.membership == .member, !isDeparting {
+        if heartbeats.withLock({ $0 })?.lastStatus.membership == .member, !isDeparting {
             announcement.remove()
         }
-        report.isBack = announcement.isThere && !isDeparting
+        report.cancelsDrain = announcement.isThere && !isDeparting
         report.diskMark = diskMark.value
         report.wantsCensus = census.takeForHeartbeat()
         report.problems = store?.problems ?? [Self.reopeningText(reopening?.reason ?? "")]

@@ -22,8 +22,8 @@ struct DiskClaimTests {
             ProtoChanges.with { $0.nodes = [disk(1, "/d1"), disk(2, "/d2")] })
         #expect(isApplied)
         var liveness = Liveness()
-        liveness.heard(id(1), Liveness.Report(), isLeaving: true, now: 0)
-        liveness.heard(id(2), Liveness.Report(), isLeaving: false, now: 0)
+        liveness.recordHeartbeat(id(1), Liveness.Report(), isLeaving: true, now: 0)
+        liveness.recordHeartbeat(id(2), Liveness.Report(), isLeaving: false, now: 0)
         return DiskClaim(of: try #require(ClusterState.Node(node)), in: state, liveness.entries)
     }
 

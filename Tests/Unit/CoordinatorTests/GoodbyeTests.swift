@@ -43,7 +43,7 @@ import Wire
         let beating = Task { try await heartbeats.run() }
 
         while !told.isHeld.withLock({ $0 }) { try await Task.sleep(for: .milliseconds(10)) }
-        await heartbeats.leave()
+        await heartbeats.sendShutdownNotice()
         #expect(told.isLeaving.withLock { $0 } == [true])
         told.mayAnswer.withLock { $0 = true }
         while told.isLeaving.withLock({ $0.count }) < 2 {

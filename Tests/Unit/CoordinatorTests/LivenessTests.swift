@@ -8,54 +8,55 @@ import Testing
     @Test func `a node is suspect after 3 s without a heartbeat, down after 10 s, up on the next`()
     {
         var liveness = Liveness()
-        liveness.heard(node, .init(), isLeaving: false, now: 1_000)
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: 1_000)
         for (now, state) in [
             (3_999, Liveness.State.up), (4_000, .suspect), (10_999, .suspect), (11_000, .down),
         ] as [(UInt64, Liveness.State)] {
             liveness.tick(now: now)
             #expect(liveness.entries[node]?.state == state, "at \(now)")
         }
-        liveness.heard(node, .init(), isLeaving: false, now: 12_000)
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: 12_000)
         #expect(liveness.entries[node]?.state == .up)
     }
 
     /// Otherwise a leader that was suspended overnight would mark all other nodes lost on waking.
     @Test func `a pause of the leader does not count as missed heartbeats`() {
         var liveness = Liveness()
-        liveness.heard(node, .init(), isLeaving: false, now: 1_000)
-        liveness.forgive(3_600_000, now: 3_602_000)
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: 1_000)
+        liveness.discountPause(3_600_000, now: 3_602_000)
         liveness.tick(now: 3_602_000)
         #expect(liveness.entries[node]?.state == .up)
-        #expect(liveness.silent(for: 600_000, now: 3_602_000).isEmpty)
+        #expect(liveness.unresponsive(for: 600_000, now: 3_602_000).isEmpty)
     }
 
     @Test func `a shutdown notice marks a node stopped until its next heartbeat`() {
         var liveness = Liveness()
-        liveness.heard(node, .init(), isLeaving: false, now: 900)
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: 900)
         let version = liveness.version
-        liveness.heard(node, .init(), isLeaving: true, now: 1_000)
+        liveness.recordHeartbeat(node, .init(), isLeaving: true, now: 1_000)
         #expect(liveness.version == version + 1)
         for now in [1_001, 5_000, 60_000] as [UInt64] {
             liveness.tick(now: now)
             #expect(liveness.entries[node]?.state == .stopped)
         }
-        #expect(liveness.silent(for: 10_000, now: 60_000) == [node])
-        liveness.heard(node, .init(), isLeaving: false, now: 61_000)
+        #expect(liveness.unresponsive(for: 10_000, now: 60_000) == [node])
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: 61_000)
         #expect(liveness.entries[node]?.state == .up)
     }
 
     @Test func `the version increases on relevant changes, not on every heartbeat`() {
         var liveness = Liveness()
-        liveness.heard(node, .init(freeBytes: 1 << 30), isLeaving: false, now: 1)
+        liveness.recordHeartbeat(node, .init(freeBytes: 1 << 30), isLeaving: false, now: 1)
         let version = liveness.version
-        liveness.heard(node, .init(freeBytes: 1 << 30, epoch: 7), isLeaving: false, now: 2)
+        liveness.recordHeartbeat(
+            node, .init(freeBytes: 1 << 30, epoch: 7), isLeaving: false, now: 2)
         #expect(liveness.version == version)
-        liveness.heard(node, .init(freeBytes: 0), isLeaving: false, now: 3)
+        liveness.recordHeartbeat(node, .init(freeBytes: 0), isLeaving: false, now: 3)
         #expect(liveness.version == version + 1)
         liveness.tick(now: 5_000)
         #expect(liveness.version == version + 2)
-        liveness.heard(node, .init(), isLeaving: false, now: 5_001)
-        liveness.heard(node, .init(isBelowReserve: true), isLeaving: false, now: 5_002)
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: 5_001)
+        liveness.recordHeartbeat(node, .init(isBelowReserve: true), isLeaving: false, now: 5_002)
         #expect(liveness.version == version + 4)
     }
 
@@ -65,7 +66,7 @@ import Testing
         func told(_ usedBytes: UInt64) -> Bool {
             let version = liveness.version
             now += 1_000
-            liveness.heard(node, .init(usedBytes: usedBytes), isLeaving: false, now: now)
+            liveness.recordHeartbeat(node, .init(usedBytes: usedBytes), isLeaving: false, now: now)
             return liveness.version != version
         }
         _ = told(0)
@@ -77,12 +78,13 @@ import Testing
         var liveness = Liveness()
         let nodes = (1...UInt64(100)).map { NodeID(high: 0, low: $0) }
         for node in nodes {
-            liveness.heard(node, .init(freeBytes: 1 << 40), isLeaving: false, now: 0)
+            liveness.recordHeartbeat(node, .init(freeBytes: 1 << 40), isLeaving: false, now: 0)
         }
         let version = liveness.version
         for step in 0..<UInt64(500) {
             let report = Liveness.Report(freeBytes: 1 << 40 - (step + 1) << 26)
-            liveness.heard(nodes[Int(step % 100)], report, isLeaving: false, now: step * 10)
+            liveness.recordHeartbeat(
+                nodes[Int(step % 100)], report, isLeaving: false, now: step * 10)
         }
         #expect(liveness.version == version + 5)
         // The last changes are not forgotten, and are published once.
@@ -97,20 +99,20 @@ import Testing
     ])
     func `a change that decides routing is not held back`(report: Liveness.Report) {
         var liveness = Liveness()
-        liveness.heard(node, .init(freeBytes: 2 << 30), isLeaving: false, now: 0)
-        liveness.heard(node, .init(freeBytes: 1 << 30), isLeaving: false, now: 1)
+        liveness.recordHeartbeat(node, .init(freeBytes: 2 << 30), isLeaving: false, now: 0)
+        liveness.recordHeartbeat(node, .init(freeBytes: 1 << 30), isLeaving: false, now: 1)
         let version = liveness.version
-        liveness.heard(node, report, isLeaving: false, now: 2)
+        liveness.recordHeartbeat(node, report, isLeaving: false, now: 2)
         #expect(liveness.version == version + 1)
     }
 
     @Test func `clock skew is measured and wakes no watch`() {
         var liveness = Liveness()
-        liveness.heard(node, .init(), isLeaving: false, now: 0)
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: 0)
         let version = liveness.version
         var report = Liveness.Report()
         report.clockOffsetMilliseconds = 90_000
-        liveness.heard(node, report, isLeaving: false, now: 1_000)
+        liveness.recordHeartbeat(node, report, isLeaving: false, now: 1_000)
         #expect(liveness.entries[node]?.clockSkew.milliseconds == 90_000)
         #expect(liveness.version == version)
     }
@@ -142,7 +144,7 @@ import Testing
         liveness.expect(node, now: 50_000)
         liveness.tick(now: 52_000)
         #expect(liveness.entries[node]?.state == .up)
-        #expect(liveness.silent(for: 5_000, now: 54_000) == [])
-        #expect(liveness.silent(for: 5_000, now: 55_000) == [node])
+        #expect(liveness.unresponsive(for: 5_000, now: 54_000) == [])
+        #expect(liveness.unresponsive(for: 5_000, now: 55_000) == [node])
     }
 }

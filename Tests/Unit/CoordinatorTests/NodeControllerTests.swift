@@ -34,13 +34,13 @@ import Wire
     /// term, it would cancel moves and begin others.
     @Test func `liveness data from an earlier term as leader is not used`() async {
         set(term: 3, isLeader: true)
-        await controller.leads(term: 3)
+        await controller.becameLeader(term: 3)
         #expect(await controller.currentEntries != nil)
         set(term: 4, isLeader: false)
         #expect(await controller.currentEntries == nil)
         set(term: 5, isLeader: true)
         #expect(await controller.currentEntries == nil)
-        await controller.leads(term: 5)
+        await controller.becameLeader(term: 5)
         #expect(await controller.currentEntries != nil)
     }
 
@@ -50,9 +50,9 @@ import Wire
             ($0.node.id, $0.node.role, $0.freeBytes) = (peer.node.data, .storage, 7)
         }
         set(term: 3, isLeader: true)
-        #expect(try await controller.heard(heartbeat, from: peer).status == .notLeader)
-        await controller.leads(term: 3)
-        #expect(try await controller.heard(heartbeat, from: peer).status == .done)
+        #expect(try await controller.handleHeartbeat(heartbeat, from: peer).status == .notLeader)
+        await controller.becameLeader(term: 3)
+        #expect(try await controller.handleHeartbeat(heartbeat, from: peer).status == .done)
         #expect(await controller.currentEntries?[peer.node]?.report.freeBytes == 7)
     }
 
@@ -67,11 +67,11 @@ import Wire
             $0.node.role = .coordinator
             $0.isLeaving = true
         }
-        await controller.leads(term: 1)
+        await controller.becameLeader(term: 1)
         set(term: 3, isLeader: true)
-        #expect(try await controller.heard(goodbye, from: peer).status == .notLeader)
-        await controller.leads(term: 3)
-        #expect(try await controller.heard(goodbye, from: peer).status == .done)
+        #expect(try await controller.handleHeartbeat(goodbye, from: peer).status == .notLeader)
+        await controller.becameLeader(term: 3)
+        #expect(try await controller.handleHeartbeat(goodbye, from: peer).status == .done)
         #expect(await controller.currentEntries?[peer.node]?.state == .stopped)
     }
 }

@@ -23,14 +23,14 @@ struct ProcessLedgerTests {
             while clock <= now {
                 let own = ProcessLedger.Claim(
                     process: .init(id: 99, address: "leader"), uptimeMilliseconds: 0)
-                _ = ledger.judge(own, of: other, now: clock)
+                _ = ledger.evaluate(own, of: other, now: clock)
                 clock += 1_000
             }
             let claim = ProcessLedger.Claim(
                 process: .init(id: process.id, address: process.address),
                 uptimeMilliseconds: process.id == 0 ? 0 : UInt64(now - process.startedAt),
                 isLeaving: leaving, isRegisteredElsewhere: elsewhere)
-            return ledger.judge(claim, of: node, now: now)
+            return ledger.evaluate(claim, of: node, now: now)
         }
     }
 

@@ -28,7 +28,7 @@ import Testing
         for (node, delay) in zip(nodes, reported) {
             var report = Liveness.Report()
             report.repairDelayMilliseconds = abs(delay)
-            liveness.heard(node, report, isLeaving: delay < 0, now: 0)
+            liveness.recordHeartbeat(node, report, isLeaving: delay < 0, now: 0)
         }
         return RepairDelayPlan.newSetting(in: state, liveness.entries)
     }
@@ -52,20 +52,20 @@ import Testing
     @Test func `after a change a storage node's write lease is waited out`() {
         var plan = RepairDelayPlan()
         plan.observe(state(delay: 10_000), now: 0)
-        #expect(plan.silenceMilliseconds(of: .storage, now: 0) == 10_000)
+        #expect(plan.lostAfterMilliseconds(of: .storage, now: 0) == 10_000)
         plan.observe(state(delay: 600_000, configured: 10_000), now: 1_000)
-        #expect(plan.silenceMilliseconds(of: .storage, now: 1_000) == 600_000)
+        #expect(plan.lostAfterMilliseconds(of: .storage, now: 1_000) == 600_000)
         for now in [100_000, 129_999] as [UInt64] {
             plan.observe(state(delay: 10_000, configured: 10_000), now: now)
-            #expect(plan.silenceMilliseconds(of: .storage, now: now) == 30_000)
-            #expect(plan.silenceMilliseconds(of: .gateway, now: now) == 10_000)
+            #expect(plan.lostAfterMilliseconds(of: .storage, now: now) == 30_000)
+            #expect(plan.lostAfterMilliseconds(of: .gateway, now: now) == 10_000)
         }
-        #expect(plan.silenceMilliseconds(of: .storage, now: 130_000) == 10_000)
+        #expect(plan.lostAfterMilliseconds(of: .storage, now: 130_000) == 10_000)
     }
 
     @Test func `a new leader does not know how old a change is`() {
         var plan = RepairDelayPlan()
         plan.observe(state(delay: 10_000, configured: 600_000), now: 900_000)
-        #expect(plan.silenceMilliseconds(of: .storage, now: 915_000) == 30_000)
+        #expect(plan.lostAfterMilliseconds(of: .storage, now: 915_000) == 30_000)
     }
 }

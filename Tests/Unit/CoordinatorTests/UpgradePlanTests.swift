@@ -95,9 +95,9 @@ import Wire
         let controller = NodeController(
             consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
-        await controller.leads(term: 1)
+        await controller.becameLeader(term: 1)
         for featureVersion in 0...4 as ClosedRange<UInt32> {
-            let reply = try await controller.heard(
+            let reply = try await controller.handleHeartbeat(
                 .with {
                     $0.node = Self.message(2, featureVersion: featureVersion, role: role.message)
                 },

@@ -23,7 +23,7 @@ enum DiskClaim: Equatable {
         }
         let rival = siblings.first {
             $0.address != node.address && liveness[$0.id]?.state == .up
-                && liveness[$0.id]?.isHeard == true
+                && liveness[$0.id]?.isReported == true
         }
         if let rival {
             self = .refused(

@@ -19,7 +19,7 @@ actor DiskMarks {
 
     /// Makes the next `raise` reread the catalogue, where another leader may have stored a higher
     /// mark.
-    func forgetLoad(of node: NodeID) { marks[node]?.isLoaded = false }
+    func invalidate(of node: NodeID) { marks[node]?.isLoaded = false }
 
     /// - Returns: The node's highest known mark, including `mark`.
     func raise(_ node: NodeID, to mark: UInt64) async throws -> UInt64 {

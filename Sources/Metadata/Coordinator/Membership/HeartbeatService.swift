@@ -28,15 +28,15 @@ final class HeartbeatService: Sendable {
         _ request: ProtoHeartbeatRequest, from peer: PeerIdentity
     ) async throws -> ProtoHeartbeatReply {
         guard context.consensus.isLeader(.system), request.node.id == peer.node.data else {
-            return try await nodes.heard(request, from: peer)
+            return try await nodes.handleHeartbeat(request, from: peer)
         }
-        switch judge(request, from: peer) {
+        switch evaluate(request, from: peer) {
         case .wait: return .with { $0.status = .overloaded }
         case .refuse(let address, let mayHaveServed):
             if mayHaveServed, peer.role == .storage { _ = await requestCensus() }
             return refusal(of: request, from: peer, ownerAddress: address)
         case .accept(let isNew):
-            if isNew { await diskMarks.forgetLoad(of: peer.node) }
+            if isNew { await diskMarks.invalidate(of: peer.node) }
         }
         var request = request
         let mark =
@@ -45,7 +45,7 @@ final class HeartbeatService: Sendable {
         if request.diskMark < mark, request.process != 0 {
             request.problems.insert("its disk is an older copy: copies may be missing", at: 0)
         }
-        var reply = try await nodes.heard(request, from: peer)
+        var reply = try await nodes.handleHeartbeat(request, from: peer)
         guard reply.status == .done, reply.refusal.isEmpty else { return reply }
         switch peer.role {
         case .storage:
@@ -79,7 +79,7 @@ final class HeartbeatService: Sendable {
         }
     }
 
-    private func judge(
+    private func evaluate(
         _ request: ProtoHeartbeatRequest, from peer: PeerIdentity
     ) -> ProcessLedger.Verdict {
         let known = context.mirror.state.nodes[peer.node]
@@ -92,7 +92,7 @@ final class HeartbeatService: Sendable {
             uptimeMilliseconds: request.uptimeMs, isLeaving: request.isLeaving,
             isRegisteredElsewhere: isElsewhere)
         let now = Int64(context.clocks.monotonic.milliseconds)
-        return processes.withLock { $0.judge(claim, of: peer.node, now: now) }
+        return processes.withLock { $0.evaluate(claim, of: peer.node, now: now) }
     }
 
     private func refusal(

@@ -62,9 +62,9 @@ package struct Liveness: Equatable, Sendable {
         package fileprivate(set) var report: Report
         /// When the last heartbeat arrived or, before the first, when this leader began to expect
         /// one.
-        package fileprivate(set) var heardAt: UInt64
+        package fileprivate(set) var lastHeartbeatAt: UInt64
         /// Whether this leader has received a heartbeat from the node.
-        package fileprivate(set) var isHeard: Bool
+        package fileprivate(set) var isReported: Bool
         /// Used only by `dstnode status`, so a change does not raise the version.
         package fileprivate(set) var clockSkew = ClockSkew()
     }
@@ -90,14 +90,17 @@ package struct Liveness: Equatable, Sendable {
     /// counts as up, and times out as if it had just sent one.
     package mutating func expect(_ node: NodeID, now: UInt64) {
         guard entries[node] == nil else { return }
-        entries[node] = Entry(state: .up, report: Report(), heardAt: now, isHeard: false)
+        entries[node] = Entry(state: .up, report: Report(), lastHeartbeatAt: now, isReported: false)
         version += 1
     }
 
-    package mutating func heard(_ node: NodeID, _ report: Report, isLeaving: Bool, now: UInt64) {
+    package mutating func recordHeartbeat(
+        _ node: NodeID, _ report: Report, isLeaving: Bool, now: UInt64
+    ) {
         let before = entries[node]
         var after = Entry(
-            state: isLeaving ? .stopped : .up, report: report, heardAt: now, isHeard: true)
+            state: isLeaving ? .stopped : .up, report: report, lastHeartbeatAt: now,
+            isReported: true)
         if let offset = report.clockOffsetMilliseconds {
             // A node that was down may be back with another clock.
             if let before, before.state == .up || before.state == .suspect {
@@ -119,9 +122,10 @@ package struct Liveness: Equatable, Sendable {
     }
 
     /// Excludes this much time from every node's timeout, after a pause of the leader's process.
-    package mutating func forgive(_ milliseconds: UInt64, now: UInt64) {
+    package mutating func discountPause(_ milliseconds: UInt64, now: UInt64) {
         for (node, entry) in entries {
-            entries[node]?.heardAt = max(entry.heardAt, min(now, entry.heardAt + milliseconds))
+            entries[node]?.lastHeartbeatAt = max(
+                entry.lastHeartbeatAt, min(now, entry.lastHeartbeatAt + milliseconds))
         }
     }
 
@@ -129,10 +133,10 @@ package struct Liveness: Equatable, Sendable {
     /// were held back by the rate limit.
     package mutating func tick(now: UInt64) {
         for (node, entry) in entries where entry.state != .stopped {
-            let silent = now - min(now, entry.heardAt)
+            let elapsed = now - min(now, entry.lastHeartbeatAt)
             let state: State =
-                silent >= Self.downAfterMilliseconds
-                ? .down : silent >= Self.suspectAfterMilliseconds ? .suspect : .up
+                elapsed >= Self.downAfterMilliseconds
+                ? .down : elapsed >= Self.suspectAfterMilliseconds ? .suspect : .up
             if state != entry.state {
                 entries[node]?.state = state
                 version += 1
@@ -148,16 +152,16 @@ package struct Liveness: Equatable, Sendable {
     }
 
     /// The nodes without a heartbeat for `milliseconds` or more.
-    package func silent(for milliseconds: UInt64, now: UInt64) -> [NodeID] {
+    package func unresponsive(for milliseconds: UInt64, now: UInt64) -> [NodeID] {
         entries.filter {
-            now - min(now, $0.value.heardAt) >= milliseconds
+            now - min(now, $0.value.lastHeartbeatAt) >= milliseconds
                 && !($0.value.state == .stopped && Mutation.isOn(.stoppedNeverLost))
         }.map(\.key).sorted()
     }
 
     /// Whether requests would be routed or refused differently.
     private static func differsUrgently(_ before: Entry, _ after: Entry) -> Bool {
-        before.state != after.state || before.isHeard != after.isHeard
+        before.state != after.state || before.isReported != after.isReported
             || before.report.refusesWrites != after.report.refusesWrites
             || before.report.isBehind != after.report.isBehind
             || before.report.isBelowReserve != after.report.isBelowReserve
@@ -168,12 +172,12 @@ package struct Liveness: Equatable, Sendable {
     /// that most heartbeats change nothing.
     private static func differsInSpace(_ before: Report, _ after: Report) -> Bool {
         before.freeBytes >> 26 != after.freeBytes >> 26
-            || roughly(before.usedBytes) != roughly(after.usedBytes)
+            || roundedDown(before.usedBytes) != roundedDown(after.usedBytes)
             || before.isLowOnSpace != after.isLowOnSpace || before.sizeMix != after.sizeMix
     }
 
     /// Rounds down to the four most significant bits.
-    private static func roughly(_ bytes: UInt64) -> UInt64 {
+    private static func roundedDown(_ bytes: UInt64) -> UInt64 {
         let lowBits = max(0, UInt64.bitWidth - bytes.leadingZeroBitCount - 4)
         return (bytes >> lowBits) << lowBits
     }

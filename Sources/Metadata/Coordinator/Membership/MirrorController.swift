@@ -21,7 +21,7 @@ struct MirrorController: Sendable {
         for await _ in leadership.wakeUps {
             let (isApplied, ledTerm) = leadership.take()
             if isApplied { isBehind = await !refresh(isRepeated: isBehind) }
-            if let ledTerm { await nodes.leads(term: ledTerm) }
+            if let ledTerm { await nodes.becameLeader(term: ledTerm) }
             guard isBehind else { continue }
             // Schedule a retry: otherwise only the next change would wake this loop, and that may
             // take long.

@@ -45,7 +45,7 @@ actor NodeController {
     }
 
     /// Called when this node has become the system range's leader.
-    func leads(term: UInt64) {
+    func becameLeader(term: UInt64) {
         self.term = term
         liveness = Liveness()
         repairDelay = RepairDelayPlan()
@@ -55,7 +55,7 @@ actor NodeController {
     }
 
     /// The liveness that watches and `dstnode status` report. It may be from an earlier term.
-    var picture: (entries: [NodeID: Liveness.Entry], version: UInt64, term: UInt64) {
+    var livenessSnapshot: (entries: [NodeID: Liveness.Entry], version: UInt64, term: UInt64) {
         (liveness.entries, liveness.version, term)
     }
 
@@ -74,14 +74,14 @@ actor NodeController {
     var hasLateHeartbeat: Bool {
         let now = clocks.monotonic.milliseconds
         return liveness.entries.values.contains {
-            $0.state == .up && now >= $0.heardAt + Liveness.suspectAfterMilliseconds / 2
+            $0.state == .up && now >= $0.lastHeartbeatAt + Liveness.suspectAfterMilliseconds / 2
         }
     }
 
     // MARK: Heartbeats
 
     /// Processes a heartbeat. The status `notLeader` also serves to make the sender retry.
-    func heard(_ request: ProtoHeartbeatRequest, from peer: PeerIdentity) async throws
+    func handleHeartbeat(_ request: ProtoHeartbeatRequest, from peer: PeerIdentity) async throws
         -> ProtoHeartbeatReply
     {
         guard let node = ClusterState.Node(request.node), node.id == peer.node,
@@ -99,7 +99,7 @@ actor NodeController {
             return .with { $0.status = .notLeader }
         }
         guard term > 0 else {
-            // `leads(term:)` would discard the report, although its sender counts as ready.
+            // `becameLeader(term:)` would discard the report, although its sender counts as ready.
             return .with { $0.status = .notLeader }
         }
         if request.isLeaving, await currentEntries == nil {
@@ -109,7 +109,9 @@ actor NodeController {
         }
         // Compute this before registration, whose duration would look like clock skew.
         let report = report(in: request, of: node.role)
-        if isNameInDoubt(node, uptime: request.uptimeMs) { return .with { $0.status = .notLeader } }
+        if isNameUndecided(node, uptime: request.uptimeMs) {
+            return .with { $0.status = .notLeader }
+        }
         if let refusal = await register(node, request.node, isLeaving: request.isLeaving) {
             return .with {
                 $0.status = .done
@@ -118,12 +120,12 @@ actor NodeController {
             }
         }
         let before = liveness.version
-        liveness.heard(
+        liveness.recordHeartbeat(
             node.id, report, isLeaving: request.isLeaving,
             now: clocks.monotonic.milliseconds)
         if liveness.version != before { changed.raise() }
         let drainRefusal = request.wantsDrain ? await drain(node.id) : nil
-        if request.isBack { await takeBack(node.id) }
+        if request.cancelsDrain { await takeBack(node.id) }
         let state = mirror.state
         let membership = state.nodes[node.id]?.membership ?? .member
         // Counting partitions is slow and every node sends a heartbeat each second, so count them
@@ -267,11 +269,12 @@ actor NodeController {
         }
     }
 
-    private func isSame(_ known: ClusterState.Node, _ said: ClusterState.Node) -> Bool {
-        known.label == said.label && known.zone == said.zone && known.address == said.address
-            && known.capacityBytes == said.capacityBytes && known.version == said.version
-            && known.featureVersionMax == said.featureVersionMax && known.machine == said.machine
-            && known.disk == said.disk
+    private func isSame(_ known: ClusterState.Node, _ reported: ClusterState.Node) -> Bool {
+        known.label == reported.label && known.zone == reported.zone
+            && known.address == reported.address
+            && known.capacityBytes == reported.capacityBytes && known.version == reported.version
+            && known.featureVersionMax == reported.featureVersionMax
+            && known.machine == reported.machine && known.disk == reported.disk
     }
 
     private func put(_ node: ClusterState.Node, _ message: ProtoNode) async -> String? {
@@ -308,18 +311,18 @@ actor NodeController {
     /// the previous owner is not down yet, and has either sent no heartbeat to this leader (as
     /// after a restore) or just lost its address to the new node. The new node then retries,
     /// because a refusal would make it exit.
-    private func isNameInDoubt(_ node: ClusterState.Node, uptime: UInt64) -> Bool {
+    private func isNameUndecided(_ node: ClusterState.Node, uptime: UInt64) -> Bool {
         let state = mirror.state
         guard state.nodes[node.id]?.isMember != true else { return false }
         if DiskClaim(of: node, in: state, liveness.entries) == .undecided { return true }
-        return state.nodes.values.contains { holder in
-            guard holder.label == node.label, holder.id != node.id,
-                let entry = liveness.entries[holder.id]
+        return state.nodes.values.contains { owner in
+            guard owner.label == node.label, owner.id != node.id,
+                let entry = liveness.entries[owner.id]
             else { return false }
             let isReplaced =
-                holder.address == node.address && entry.state != .stopped
+                owner.address == node.address && entry.state != .stopped
                 && uptime < CoordinatorLimits.replacementMilliseconds
-            return (!entry.isHeard || isReplaced) && entry.state != .down
+            return (!entry.isReported || isReplaced) && entry.state != .down
         }
     }
 
@@ -328,21 +331,21 @@ actor NodeController {
     ///
     /// - Returns: Why the cluster refuses the node, or `nil`.
     private func claimLabel(of node: ClusterState.Node) async -> String? {
-        let holders = mirror.state.nodes.values.filter {
+        let owners = mirror.state.nodes.values.filter {
             $0.label == node.label && $0.id != node.id
                 && ($0.membership == .member || $0.membership == .draining)
         }
-        for holder in holders {
-            let state = liveness.entries[holder.id]?.state
+        for owner in owners {
+            let state = liveness.entries[owner.id]?.state
             guard state == .down || state == .stopped else {
-                return "NODE_ID '\(node.label)' belongs to another live node (\(holder.id) at "
-                    + "\(holder.address)): give this node a unique NODE_ID, or wait until the "
+                return "NODE_ID '\(node.label)' belongs to another live node (\(owner.id) at "
+                    + "\(owner.address)): give this node a unique NODE_ID, or wait until the "
                     + "other is down"
             }
             logger.notice(
                 "node marked lost: it is down and a new node has taken its NODE_ID",
-                metadata: ["label": "\(node.label)", "old": "\(holder.id)", "new": "\(node.id)"])
-            _ = await propose { $0.setMembership = .of(holder.id, .lost) }
+                metadata: ["label": "\(node.label)", "old": "\(owner.id)", "new": "\(node.id)"])
+            _ = await propose { $0.setMembership = .of(owner.id, .lost) }
         }
         return nil
     }
@@ -372,8 +375,8 @@ actor NodeController {
         expectKnown()
         let now = clocks.monotonic.milliseconds
         // Do not count a pause of this process, as on a suspended machine, as missed heartbeats.
-        let silence = now - min(now, tickedAt ?? now)
-        if silence >= Liveness.suspectAfterMilliseconds { liveness.forgive(silence, now: now) }
+        let gap = now - min(now, tickedAt ?? now)
+        if gap >= Liveness.suspectAfterMilliseconds { liveness.discountPause(gap, now: now) }
         tickedAt = now
         liveness.tick(now: now)
         if liveness.version != before { changed.raise() }
@@ -401,11 +404,11 @@ actor NodeController {
         let state = mirror.state
         repairDelay.observe(state, now: clocks.monotonic.milliseconds)
         guard state.repairDelayMilliseconds > 0, !Mutation.isOn(.neverMarkLost) else { return }
-        for node in liveness.silent(for: UInt64(state.repairDelayMilliseconds), now: now) {
+        for node in liveness.unresponsive(for: UInt64(state.repairDelayMilliseconds), now: now) {
             guard let known = state.nodes[node],
                 known.membership == .member || known.membership == .draining,
-                let heardAt = liveness.entries[node]?.heardAt,
-                now >= heardAt + repairDelay.silenceMilliseconds(of: known.role, now: now)
+                let heardAt = liveness.entries[node]?.lastHeartbeatAt,
+                now >= heardAt + repairDelay.lostAfterMilliseconds(of: known.role, now: now)
             else { continue }
             if known.membership == .draining, state.partitionCount(of: node) == 0 {
                 logger.notice(

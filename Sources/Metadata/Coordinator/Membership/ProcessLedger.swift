@@ -30,7 +30,7 @@ struct ProcessLedger: Sendable {
         case refuse(ownerAddress: String, mayHaveServed: Bool)
     }
 
-    private struct Sighting {
+    private struct ProcessRecord {
         let process: Process
         let startedAt: Int64
         /// When its first heartbeat arrived under the current owner; `nil` before that.
@@ -41,12 +41,12 @@ struct ProcessLedger: Sendable {
     }
 
     private struct Entry {
-        var owner: Sighting?
-        var others: [Sighting] = []
+        var owner: ProcessRecord?
+        var others: [ProcessRecord] = []
     }
 
     /// An owner without a heartbeat for this long is assumed to have exited.
-    static let silenceMilliseconds = Int64(Liveness.suspectAfterMilliseconds)
+    static let ownerTimeoutMilliseconds = Int64(Liveness.suspectAfterMilliseconds)
     /// Two processes are both running if both send heartbeats this long after the new one's first.
     /// The margin allows for a heartbeat that was still in flight when its sender died.
     static let overlapMilliseconds: Int64 = 900
@@ -61,8 +61,8 @@ struct ProcessLedger: Sendable {
     private var lastHeartbeatAt: Int64?
 
     /// - Parameter now: Monotonic milliseconds.
-    mutating func judge(_ claim: Claim, of node: NodeID, now: Int64) -> Verdict {
-        if lastHeartbeatAt.map({ now - $0 >= Self.silenceMilliseconds }) ?? true {
+    mutating func evaluate(_ claim: Claim, of node: NodeID, now: Int64) -> Verdict {
+        if lastHeartbeatAt.map({ now - $0 >= Self.ownerTimeoutMilliseconds }) ?? true {
             listeningSince = now
         }
         lastHeartbeatAt = now
@@ -75,7 +75,7 @@ struct ProcessLedger: Sendable {
         }
         var sender =
             entry.others.first { $0.process == claim.process }
-            ?? Sighting(
+            ?? ProcessRecord(
                 process: claim.process,
                 startedAt: now - Int64(min(claim.uptimeMilliseconds, 1 << 48)), firstAt: now,
                 lastAt: now, isLeaving: false)
@@ -102,11 +102,11 @@ struct ProcessLedger: Sendable {
     }
 
     private func verdict(
-        on sender: Sighting, _ claim: Claim, owner: Sighting?, now: Int64
+        on sender: ProcessRecord, _ claim: Claim, owner: ProcessRecord?, now: Int64
     ) -> Verdict {
         let isTooEarly =
-            claim.isRegisteredElsewhere && now - listeningSince < Self.silenceMilliseconds
-        guard let owner, now - owner.lastAt < Self.silenceMilliseconds else {
+            claim.isRegisteredElsewhere && now - listeningSince < Self.ownerTimeoutMilliseconds
+        guard let owner, now - owner.lastAt < Self.ownerTimeoutMilliseconds else {
             return isTooEarly && owner?.isLeaving != true ? .wait : .accept(isNew: true)
         }
         // The shutdown notice of another process must not mark the owner as stopped.

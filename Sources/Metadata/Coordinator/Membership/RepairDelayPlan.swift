@@ -25,7 +25,7 @@ package struct RepairDelayPlan: Sendable {
     /// An isolated storage node may not know of the change, and still hold a write lease based on a
     /// longer delay. That lease has expired once the node's last heartbeat, or the change, is older
     /// than the longest possible lease.
-    package func silenceMilliseconds(of role: NodeRole, now: UInt64) -> UInt64 {
+    package func lostAfterMilliseconds(of role: NodeRole, now: UInt64) -> UInt64 {
         let lease = UInt64(RepairDelay.writeLeaseMillisecondsMax)
         let mayBeUnaware = role == .storage && wasChanged && now < seenAt + lease
         return max(UInt64(clamping: delay), mayBeUnaware ? lease : 0)

@@ -55,12 +55,12 @@ final class WatchService: Sendable {
             gateways.withLock { $0.record(call.peer.node, revision: request.revision, at: now) }
             progressed.raise()
         }
-        var picture = await nodes.picture
-        if !isNew(request, picture.version, picture.term) {
+        var liveness = await nodes.livenessSnapshot
+        if !isNew(request, liveness.version, liveness.term) {
             let wait = min(Int64(request.waitMs), Int64(CoordinatorLimits.watchMillisecondsMax))
             await changed.wait(
                 past: generation, atMost: .milliseconds(wait), on: call.eventLoop)
-            picture = await nodes.picture
+            liveness = await nodes.livenessSnapshot
         }
         // Check admission before reading the full state: that read is costly, and a refused node
         // retries at once.
@@ -82,11 +82,11 @@ final class WatchService: Sendable {
             if changes.revision != request.revision || changes.isFull {
                 reply.changes = changes
             }
-            if request.livenessVersion != picture.version || request.leaderTerm != picture.term {
-                reply.liveness = picture.entries.map { .of($0, $1) }
+            if request.livenessVersion != liveness.version || request.leaderTerm != liveness.term {
+                reply.liveness = liveness.entries.map { .of($0, $1) }
             }
-            reply.livenessVersion = picture.version
-            reply.leaderTerm = picture.term
+            reply.livenessVersion = liveness.version
+            reply.leaderTerm = liveness.term
         }
     }
 
@@ -185,7 +185,7 @@ extension ProtoNodeLiveness {
             $0.isLowOnSpace = entry.report.isLowOnSpace
             $0.replicatedPercent = entry.report.sizeMix.replicatedPercent
             $0.paddingPercent = entry.report.sizeMix.paddingPercent
-            $0.isHeard = entry.isHeard
+            $0.isHeard = entry.isReported
         }
     }
 }

@@ -165,7 +165,7 @@ struct PartitionMover: Sendable {
         queue.gaveUp(
             Set(storage.filter { $0.membership == .lost || $0.membership == .left }.map(\.id)))
         let situation = look(at: entries, state, storage, &memory, queue, now: now)
-        if situation.isSettled, isHeardOut(storage, entries),
+        if situation.isSettled, haveAllReported(storage, entries),
             let command = InitialErasurePlan.command(state, up: situation.up, now: clocks.wall)
         {
             return await propose(command)
@@ -186,7 +186,7 @@ struct PartitionMover: Sendable {
         // Computing the layout is costly, so do it only if the inputs have changed. A new leader
         // first waits for every storage node's heartbeat: with the usage of only some disks, it
         // would undo the previous leader's rebalancing.
-        if situation != memory.planned, isHeardOut(storage, entries) {
+        if situation != memory.planned, haveAllReported(storage, entries) {
             let (change, target) = planner.plan(isSettled: situation.isSettled)
             memory.target = target
             if let change {
@@ -241,7 +241,7 @@ struct PartitionMover: Sendable {
         at entries: [NodeID: Liveness.Entry], _ state: ClusterState,
         _ storage: [ClusterState.Node], _ memory: inout Memory, _ queue: PullQueue, now: UInt64
     ) -> Situation {
-        let up = Set(entries.filter { $0.value.state == .up && $0.value.isHeard }.keys)
+        let up = Set(entries.filter { $0.value.state == .up && $0.value.isReported }.keys)
         let present = up.intersection(storage.map(\.id))
         if present != memory.storage {
             memory.storage = present
@@ -253,7 +253,7 @@ struct PartitionMover: Sendable {
             memory.disksSeenAt = now
             memory.disks = Dictionary(
                 uniqueKeysWithValues: storage.compactMap { node in
-                    guard let entry = entries[node.id], entry.isHeard else { return nil }
+                    guard let entry = entries[node.id], entry.isReported else { return nil }
                     return (node.id, DiskUse(entry.report))
                 })
         }
@@ -270,11 +270,11 @@ struct PartitionMover: Sendable {
     }
 
     /// Whether every storage node has sent this leader a heartbeat or has timed out.
-    private func isHeardOut(
+    private func haveAllReported(
         _ storage: [ClusterState.Node], _ entries: [NodeID: Liveness.Entry]
     ) -> Bool {
         storage.filter(\.isMember).allSatisfy { node in
-            entries[node.id].map { $0.isHeard || $0.state != .up } ?? false
+            entries[node.id].map { $0.isReported || $0.state != .up } ?? false
         }
     }
 

@@ -57,7 +57,7 @@ final class RepairStatusService: Sendable {
             guard node.isMember || node.membership == .draining, let entry = entries[node.id],
                 entry.state != .up
             else { return nil }
-            let lostAt = entry.heardAt + UInt64(clamping: state.repairDelayMilliseconds)
+            let lostAt = entry.lastHeartbeatAt + UInt64(clamping: state.repairDelayMilliseconds)
             return .with {
                 $0.node = node.id.data
                 $0.lostInMs = lostAt - min(lostAt, now)

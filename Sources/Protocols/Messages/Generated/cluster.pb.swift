@@ -380,9 +380,9 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
   }
 
   /// the termination did not happen: MEMBER again
-  package var isBack: Bool {
-    get {_storage._isBack}
-    set {_uniqueStorage()._isBack = newValue}
+  package var cancelsDrain: Bool {
+    get {_storage._cancelsDrain}
+    set {_uniqueStorage()._cancelsDrain = newValue}
   }
 
   /// as in NodeLiveness
@@ -1447,7 +1447,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}is_back\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}cancels_drain\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0")
 
   fileprivate class _StorageClass {
     var _node: ProtoNode? = nil
@@ -1459,7 +1459,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
     var _problems: [String] = []
     var _wantsDrain: Bool = false
     var _isBehind: Bool = false
-    var _isBack: Bool = false
+    var _cancelsDrain: Bool = false
     var _isBelowReserve: Bool = false
     var _process: UInt64 = 0
     var _uptimeMs: UInt64 = 0
@@ -1492,7 +1492,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       _problems = source._problems
       _wantsDrain = source._wantsDrain
       _isBehind = source._isBehind
-      _isBack = source._isBack
+      _cancelsDrain = source._cancelsDrain
       _isBelowReserve = source._isBelowReserve
       _process = source._process
       _uptimeMs = source._uptimeMs
@@ -1533,7 +1533,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         case 7: try { try decoder.decodeRepeatedStringField(value: &_storage._problems) }()
         case 8: try { try decoder.decodeSingularBoolField(value: &_storage._wantsDrain) }()
         case 9: try { try decoder.decodeSingularBoolField(value: &_storage._isBehind) }()
-        case 10: try { try decoder.decodeSingularBoolField(value: &_storage._isBack) }()
+        case 10: try { try decoder.decodeSingularBoolField(value: &_storage._cancelsDrain) }()
         case 11: try { try decoder.decodeSingularBoolField(value: &_storage._isBelowReserve) }()
         case 12: try { try decoder.decodeSingularFixed64Field(value: &_storage._process) }()
         case 13: try { try decoder.decodeSingularUInt64Field(value: &_storage._uptimeMs) }()
@@ -1586,8 +1586,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       if _storage._isBehind != false {
         try visitor.visitSingularBoolField(value: _storage._isBehind, fieldNumber: 9)
       }
-      if _storage._isBack != false {
-        try visitor.visitSingularBoolField(value: _storage._isBack, fieldNumber: 10)
+      if _storage._cancelsDrain != false {
+        try visitor.visitSingularBoolField(value: _storage._cancelsDrain, fieldNumber: 10)
       }
       if _storage._isBelowReserve != false {
         try visitor.visitSingularBoolField(value: _storage._isBelowReserve, fieldNumber: 11)
@@ -1646,7 +1646,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         if _storage._problems != rhs_storage._problems {return false}
         if _storage._wantsDrain != rhs_storage._wantsDrain {return false}
         if _storage._isBehind != rhs_storage._isBehind {return false}
-        if _storage._isBack != rhs_storage._isBack {return false}
+        if _storage._cancelsDrain != rhs_storage._cancelsDrain {return false}
         if _storage._isBelowReserve != rhs_storage._isBelowReserve {return false}
         if _storage._process != rhs_storage._process {return false}
         if _storage._uptimeMs != rhs_storage._uptimeMs {return false}
