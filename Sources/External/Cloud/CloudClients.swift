@@ -129,7 +129,7 @@ package final class CloudClients: Sendable {
         return Self.isMetadataResponse(reply, of: cloud)
     }
 
-    static func isMetadataResponse(_ reply: CloudReply, of cloud: Cloud) -> Bool {
+    static func isMetadataResponse(_ reply: OutboundResponse, of cloud: Cloud) -> Bool {
         guard reply.isSuccess else { return false }
         switch cloud {
         case .aws:

@@ -56,16 +56,16 @@ package struct CloudShell: Sendable {
 
     /// Makes one API call without retrying, because the caller has its own retry schedule.
     package func once(
-        _ request: CloudRequest, _ deadline: CloudDeadline
-    ) async throws(CloudError) -> CloudReply {
+        _ request: OutboundRequest, _ deadline: CloudDeadline
+    ) async throws(CloudError) -> OutboundResponse {
         calls.count.add(1, ordering: .relaxed)
         return try await send(request, deadline, limit: CloudLimits.callTime)
     }
 
     /// Makes one call without adding to ``callCount``.
     func send(
-        _ request: CloudRequest, _ deadline: CloudDeadline, limit: Duration
-    ) async throws(CloudError) -> CloudReply {
+        _ request: OutboundRequest, _ deadline: CloudDeadline, limit: Duration
+    ) async throws(CloudError) -> OutboundResponse {
         guard let left = deadline.remaining(clocks.monotonic) else { throw .late(request.name) }
         return try await transport.send(request, within: min(left, limit))
     }
@@ -74,8 +74,8 @@ package struct CloudShell: Sendable {
     ///
     /// - Parameter retryStatuses: Further statuses to treat as transient.
     package func metadata(
-        _ request: CloudRequest, _ deadline: CloudDeadline, retryStatuses: Set<Int> = []
-    ) async throws(CloudError) -> CloudReply {
+        _ request: OutboundRequest, _ deadline: CloudDeadline, retryStatuses: Set<Int> = []
+    ) async throws(CloudError) -> OutboundResponse {
         var backoff = Backoff(from: CloudLimits.retryPause, to: CloudLimits.roundTime)
         for attempt in 1...CloudLimits.metadataTries {
             let isLast = attempt == CloudLimits.metadataTries

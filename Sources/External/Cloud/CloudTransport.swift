@@ -7,14 +7,14 @@ package protocol CloudTransport: Sendable {
     /// - Throws: ``CloudError/unreachable(_:reason:)``, ``CloudError/late(_:)``,
     ///   ``CloudError/tooLong(_:bytesMax:)``, ``CloudError/cancelled``.
     func send(
-        _ request: CloudRequest, within limit: Duration
-    ) async throws(CloudError) -> CloudReply
+        _ request: OutboundRequest, within limit: Duration
+    ) async throws(CloudError) -> OutboundResponse
 }
 
 extension HTTPSender: CloudTransport {
     package func send(
-        _ request: CloudRequest, within limit: Duration
-    ) async throws(CloudError) -> CloudReply {
+        _ request: OutboundRequest, within limit: Duration
+    ) async throws(CloudError) -> OutboundResponse {
         do {
             return try await exchange(request, within: limit)
         } catch {

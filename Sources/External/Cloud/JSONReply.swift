@@ -5,7 +5,7 @@ import HTTPTransport
 enum JSONReply {
     /// - Throws: ``CloudError/malformed(_:what:)``, which names the field and never its value.
     static func decode<Value: Decodable>(
-        _ type: Value.Type, _ reply: CloudReply, from host: String
+        _ type: Value.Type, _ reply: OutboundResponse, from host: String
     ) throws(CloudError) -> Value {
         do {
             return try JSONDecoder().decode(type, from: Data(reply.body))

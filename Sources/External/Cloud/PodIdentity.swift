@@ -86,7 +86,7 @@ package struct PodIdentity: Sendable, Equatable {
         return token
     }
 
-    private func assumeRole(at endpoint: CloudEndpoint) throws(CloudError) -> CloudRequest {
+    private func assumeRole(at endpoint: HTTPEndpoint) throws(CloudError) -> OutboundRequest {
         let form = [
             ("Action", "AssumeRoleWithWebIdentity"), ("Version", "2011-06-15"),
             ("RoleArn", try required(.role)), ("RoleSessionName", "dstorage"),
@@ -95,17 +95,17 @@ package struct PodIdentity: Sendable, Equatable {
         return AWSSigning.query(endpoint, form, replyBytesMax: CloudLimits.metadataBytesMax)
     }
 
-    private func agentRequest() throws(CloudError) -> CloudRequest {
+    private func agentRequest() throws(CloudError) -> OutboundRequest {
         let (endpoint, rest) = try Self.destination(try required(.agentURL), of: .agentURL)
         let headers =
             values[.agentTokenFile] == nil
             ? [] : [("authorization", try token(in: .agentTokenFile))]
-        return CloudRequest(
+        return OutboundRequest(
             "GET", endpoint, rest.hasPrefix("/") ? rest : "/" + rest, headers: headers)
     }
 
     static func credentials(
-        fromSTS reply: CloudReply, _ host: String
+        fromSTS reply: OutboundResponse, _ host: String
     ) throws(CloudError) -> AWSCredentials {
         let root = try? XMLReader.read(reply.body)
         guard let grant = root?.child("AssumeRoleWithWebIdentityResult")?.child("Credentials"),
@@ -120,8 +120,8 @@ package struct PodIdentity: Sendable, Equatable {
 
     private static func destination(
         _ url: String, of variable: Variable
-    ) throws(CloudError) -> (CloudEndpoint, rest: String) {
-        if let (endpoint, rest) = CloudEndpoint.split(url) {
+    ) throws(CloudError) -> (HTTPEndpoint, rest: String) {
+        if let (endpoint, rest) = HTTPEndpoint.split(url) {
             let address = IPAddress(endpoint.host.filter { $0 != "[" && $0 != "]" })
             let isAgent = address.map { address in agents.contains { $0.contains(address) } }
             if endpoint.isSecure || isAgent ?? (endpoint.host == "localhost") {
@@ -142,7 +142,8 @@ package struct PodIdentity: Sendable, Equatable {
     private func token(in variable: Variable) throws(CloudError) -> String {
         let file = FileHandle(forReadingAtPath: try required(variable))
         guard let data = try? file?.read(upToCount: Self.tokenBytesMax + 1),
-            let token = CloudReply(status: 200, body: Array(data)).textLine(max: Self.tokenBytesMax)
+            let token = OutboundResponse(status: 200, body: Array(data)).textLine(
+                max: Self.tokenBytesMax)
         else {
             throw .podIdentity("the file in \(variable.rawValue) is unreadable or holds no token")
         }

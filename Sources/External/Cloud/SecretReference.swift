@@ -66,7 +66,7 @@ package enum SecretReference: Sendable, Equatable {
     ]
 
     private static func azure(_ url: String) -> SecretReference? {
-        guard let (endpoint, rest) = CloudEndpoint.split(url), endpoint.isSecure,
+        guard let (endpoint, rest) = HTTPEndpoint.split(url), endpoint.isSecure,
             endpoint.port == nil
         else { return nil }
         let path = rest.hasSuffix("/") ? String(rest.dropLast()) : rest

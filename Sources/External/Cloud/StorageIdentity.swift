@@ -35,14 +35,15 @@ package final class StorageIdentity: Sendable {
     package func request(
         _ method: String, _ target: String, headers: [(String, String)], body: [UInt8],
         within limit: Duration
-    ) async throws(CloudError) -> CloudRequest {
+    ) async throws(CloudError) -> OutboundRequest {
         let shell = clients.shell
         let deadline = shell.round(limit)
-        func bearer(_ token: BearerToken, _ endpoint: CloudEndpoint, _ more: [(String, String)])
-            -> CloudRequest
+        func bearer(_ token: BearerToken, _ endpoint: HTTPEndpoint, _ more: [(String, String)])
+            -> OutboundRequest
         {
             let all = headers + more + [("authorization", "Bearer \(token.text)")]
-            return CloudRequest(method, endpoint, target, headers: all, body: body).withContentMD5
+            return OutboundRequest(method, endpoint, target, headers: all, body: body)
+                .withContentMD5
         }
         switch service {
         case .s3(let configured):
@@ -53,7 +54,7 @@ package final class StorageIdentity: Sendable {
                     try await pod.awsCredentials(region: region, shell, deadline)
                 } : try await clients.aws.roleCredentials(deadline)
             return AWSSigning.sign(
-                CloudRequest(
+                OutboundRequest(
                     method, shell.endpoints.s3(region), target, headers: headers, body: body
                 ).withContentMD5,
                 credentials, region: region, service: "s3", now: shell.clocks.wall)

@@ -36,7 +36,7 @@ package enum ConnectionFailure {
 
     /// Names the proxy if there is one, since the failure may be its own.
     package static func reason(
-        _ error: any Error, reaching endpoint: CloudEndpoint
+        _ error: any Error, reaching endpoint: HTTPEndpoint
     ) -> String {
         guard case .success(let proxy)? = ProxySettings.current.server(for: endpoint) else {
             return reason(error)

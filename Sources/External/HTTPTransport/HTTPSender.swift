@@ -3,7 +3,7 @@ import NIOCore
 import NIOHTTP1
 import NIOSSL
 
-/// Sends a ``CloudRequest`` over a connection pool, and reads the response up to its size limit.
+/// Sends a ``OutboundRequest`` over a connection pool, and reads the response up to its size limit.
 package struct HTTPSender: Sendable {
     /// Takes a response body piece by piece. The next piece is read when it returns.
     package typealias Receiver = @Sendable (ByteBuffer) async throws -> Void
@@ -26,9 +26,9 @@ package struct HTTPSender: Sendable {
     ///   - receive: Takes the body of a 2xx, which is then neither kept nor limited in size.
     ///   - mapError: For the errors of the HTTP client, not those of `receive`.
     package func exchange(
-        _ request: CloudRequest, within limit: Duration, receive: Receiver? = nil,
+        _ request: OutboundRequest, within limit: Duration, receive: Receiver? = nil,
         mapError: (any Error) -> any Error = { $0 }
-    ) async throws -> CloudReply {
+    ) async throws -> OutboundResponse {
         var outgoing = HTTPClientRequest(url: "\(request.endpoint)\(request.target)")
         outgoing.method = HTTPMethod(rawValue: request.method)
         // Exactly as it was signed.
@@ -42,7 +42,7 @@ package struct HTTPSender: Sendable {
         do {
             let response = try await clients.client(for: request.endpoint, tls: tls).execute(
                 outgoing, timeout: TimeAmount(limit))
-            var reply = CloudReply(status: Int(response.status.code))
+            var reply = OutboundResponse(status: Int(response.status.code))
             for (name, value) in response.headers where reply.headers[name.lowercased()] == nil {
                 reply.headers[name.lowercased()] = value
             }
@@ -63,7 +63,7 @@ package struct HTTPSender: Sendable {
 
     /// Avoids a second copy of the body, because a page of a list may have megabytes.
     private static func body(
-        of response: HTTPClientResponse, _ request: CloudRequest
+        of response: HTTPClientResponse, _ request: OutboundRequest
     ) async throws -> [UInt8] {
         let bytesMax = request.replyBytesMax
         var body: [UInt8] = []
@@ -82,7 +82,8 @@ package struct HTTPSender: Sendable {
         return body
     }
 
-    package static func translated(_ error: any Error, _ request: CloudRequest) -> TransportError {
+    package static func translated(_ error: any Error, _ request: OutboundRequest) -> TransportError
+    {
         let timeouts: [HTTPClientError] = [
             .deadlineExceeded, .readTimeout, .connectTimeout, .getConnectionFromPoolTimeout,
         ]

@@ -34,7 +34,7 @@ package final class OutboundClient: Sendable {
 
     /// - Parameter tls: The request's own TLS configuration, if it has one.
     /// - Throws: If the proxy setting is invalid. The request never bypasses the proxy.
-    package func client(for endpoint: CloudEndpoint?, tls: TLSConfiguration? = nil)
+    package func client(for endpoint: HTTPEndpoint?, tls: TLSConfiguration? = nil)
         throws(ProxySettings.Invalid) -> HTTPClient
     {
         let verifiesName: Bool =

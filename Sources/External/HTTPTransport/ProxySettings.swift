@@ -49,7 +49,7 @@ package struct ProxySettings: Sendable {
     }
 
     /// - Returns: `nil` for a direct connection.
-    package func server(for endpoint: CloudEndpoint) -> Result<Server, Invalid>? {
+    package func server(for endpoint: HTTPEndpoint) -> Result<Server, Invalid>? {
         guard let server = endpoint.isSecure ? secure : plain else { return nil }
         let host = endpoint.host.trimmingCharacters(in: CharacterSet(charactersIn: "[]."))
         let (address, port) = (IPAddress(host), endpoint.port ?? (endpoint.isSecure ? 443 : 80))

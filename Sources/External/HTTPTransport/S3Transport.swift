@@ -1,7 +1,8 @@
 /// Makes one attempt at a request, and decides how long it may take.
 package protocol S3Transport: Sendable {
     /// - Throws: `TransportError` for a failure that the client may retry.
-    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws -> CloudReply
+    func send(_ request: OutboundRequest, receive: HTTPSender.Receiver?) async throws
+        -> OutboundResponse
 }
 
 /// Limits the time from connecting to the last byte of the response.
@@ -17,10 +18,10 @@ package struct TimedTransport: S3Transport {
     }
 
     /// The HTTP client's own deadline does not cover a response body that stalls.
-    package func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws
-        -> CloudReply
+    package func send(_ request: OutboundRequest, receive: HTTPSender.Receiver?) async throws
+        -> OutboundResponse
     {
-        try await withThrowingTaskGroup(of: CloudReply.self) { group in
+        try await withThrowingTaskGroup(of: OutboundResponse.self) { group in
             group.addTask {
                 try await http.exchange(request, within: limit, receive: receive) {
                     HTTPSender.translated($0, request)

@@ -48,7 +48,7 @@ package final class Download: Sendable {
         let request = try HTTPClient.Request(
             url: url, method: method == .get ? .GET : .HEAD,
             headers: HTTPHeaders(headers.map { ($0.name, $0.value) }), tlsConfiguration: tls)
-        let client = try Self.clients.client(for: CloudEndpoint.split(url)?.0)
+        let client = try Self.clients.client(for: HTTPEndpoint.split(url)?.0)
         let queue = DownloadQueue(idleLimit: idleLimit)
         queue.watch(client.execute(request: request, delegate: queue))
         guard case .head(let head) = try await queue.next() else {

@@ -6,7 +6,7 @@ import S3Base
 /// Where the requests of a client go, and the credentials that they carry.
 package enum S3Access: Sendable {
     /// Any S3 service.
-    case key(CloudEndpoint, SigV4Signer)
+    case key(HTTPEndpoint, SigV4Signer)
     case identity(StorageIdentity)
 
     /// For the metadata service, which is on this machine or does not exist.
@@ -14,10 +14,10 @@ package enum S3Access: Sendable {
 
     func request(
         _ method: String, _ target: String, headers: [(String, String)], body: [UInt8]
-    ) async throws(CloudError) -> CloudRequest {
+    ) async throws(CloudError) -> OutboundRequest {
         switch self {
         case .key(let endpoint, let signer):
-            return CloudRequest(method, endpoint, target, headers: headers, body: body)
+            return OutboundRequest(method, endpoint, target, headers: headers, body: body)
                 .withContentMD5.signed(by: signer, now: SystemClocks().wall)
         case .identity(let identity):
             return try await identity.request(

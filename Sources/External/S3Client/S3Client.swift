@@ -30,7 +30,7 @@ package struct S3Client: Sendable {
     package func send(
         _ method: String, _ target: String, headers: [(String, String)] = [], body: [UInt8] = [],
         replyBytesMax: Int = documentBytesMax, tolerating tolerated: Set<String> = []
-    ) async throws -> CloudReply {
+    ) async throws -> OutboundResponse {
         var client = self
         client.isRetried = { !tolerated.contains($0.code) && isRetried($0) }
         let reply = try await client.response(
@@ -49,7 +49,7 @@ package struct S3Client: Sendable {
     package func response(
         _ method: String, _ target: String, headers: [(String, String)] = [], body: [UInt8] = [],
         replyBytesMax: Int = documentBytesMax, receive: HTTPSender.Receiver? = nil
-    ) async throws -> CloudReply {
+    ) async throws -> OutboundResponse {
         var attempt = 0
         while true {
             let isLast = attempt == retryPauses.count
@@ -69,7 +69,7 @@ package struct S3Client: Sendable {
         }
     }
 
-    func document(of reply: CloudReply) throws -> XMLElement {
+    func document(of reply: OutboundResponse) throws -> XMLElement {
         let bounds = XMLReader.Bounds(bytesMax: Self.documentBytesMax, elementsMax: 100_000)
         do {
             return try XMLReader.read(reply.body, within: bounds)
@@ -80,7 +80,7 @@ package struct S3Client: Sendable {
 
     private func authorized(
         _ method: String, _ target: String, _ headers: [(String, String)], _ body: [UInt8]
-    ) async throws -> CloudRequest {
+    ) async throws -> OutboundRequest {
         do {
             return try await access.request(method, target, headers: headers, body: body)
         } catch {

@@ -31,7 +31,7 @@ package struct S3Fault: Equatable, Sendable {
     private static let expiredCodes: Set = ["ExpiredToken", "InvalidToken", "TokenRefreshRequired"]
 
     /// CompleteMultipartUpload may report an error in the body of a 200.
-    package init?(in reply: CloudReply, method: String) {
+    package init?(in reply: OutboundResponse, method: String) {
         if reply.isSuccess, method != "POST" { return nil }
         status = reply.status
         if let root = try? XMLReader.read(reply.body), root.name == "Error" {

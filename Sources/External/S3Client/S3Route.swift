@@ -3,10 +3,10 @@ import S3Base
 
 /// Where the requests for a bucket go, and the region that they are signed for.
 package struct S3Route: Equatable, Sendable {
-    package var endpoint: CloudEndpoint
+    package var endpoint: HTTPEndpoint
     package var region: String
 
-    package init(endpoint: CloudEndpoint, region: String) {
+    package init(endpoint: HTTPEndpoint, region: String) {
         self.endpoint = endpoint
         self.region = region
     }
@@ -23,7 +23,7 @@ package struct S3Route: Equatable, Sendable {
         guard Self.isRegion(region) else { return nil }
         var moved = S3Route(endpoint: endpoint, region: region)
         if let host = amazonHost(in: region) {
-            moved.endpoint = CloudEndpoint(
+            moved.endpoint = HTTPEndpoint(
                 isSecure: endpoint.isSecure, host: host, port: endpoint.port)
         }
         return moved == self ? nil : moved

@@ -44,7 +44,7 @@ final class VaultConnection: Sendable {
     ) async throws(VaultError) -> VaultReply {
         if let refusal = admit() { throw refusal }
         defer { state.withLock { $0.inFlight -= 1 } }
-        let response: CloudReply
+        let response: OutboundResponse
         do {
             response = try await exchange(try request(path, token: token, body: body))
         } catch {
@@ -82,18 +82,18 @@ final class VaultConnection: Sendable {
 
     private func request(
         _ path: String, token: String?, body: [String: String]?
-    ) throws -> CloudRequest {
+    ) throws -> OutboundRequest {
         var headers = [("x-vault-request", "true"), ("content-type", "application/json")]
         if let token { headers.append(("x-vault-token", token)) }
         if let namespace = settings.namespace { headers.append(("x-vault-namespace", namespace)) }
-        return CloudRequest(
+        return OutboundRequest(
             body == nil ? "GET" : "POST", settings.endpoint, "/v1/" + path, headers: headers,
             body: try body.map { Array(try JSONEncoder().encode($0)) } ?? [],
             replyBytesMax: VaultLimits.replyBytesMax)
     }
 
     /// Tries twice, because the server may just have closed an idle connection.
-    private func exchange(_ request: CloudRequest) async throws -> CloudReply {
+    private func exchange(_ request: OutboundRequest) async throws -> OutboundResponse {
         do {
             return try await transport.send(request, receive: nil)
         } catch TransportError.unreachable {

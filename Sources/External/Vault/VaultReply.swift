@@ -6,7 +6,7 @@ import HTTPTransport
 struct VaultReply: Sendable {
     private struct Errors: Decodable { let errors: [String] }
 
-    let http: CloudReply
+    let http: OutboundResponse
     let server: String
     /// After `/v1/`.
     let path: String

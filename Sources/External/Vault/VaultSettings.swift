@@ -8,7 +8,7 @@ package struct VaultSettings: Sendable, Equatable {
         case kubernetes(mount: String, role: String, jwt: VaultSecret)
     }
 
-    package var endpoint: CloudEndpoint
+    package var endpoint: HTTPEndpoint
     package var authentication: Authentication
     package var namespace: String?
     /// Of the transit engine.
@@ -25,7 +25,7 @@ package struct VaultSettings: Sendable, Equatable {
     /// How long a gateway caches a key of SSE-KMS.
     package var cacheLifetime = Duration.seconds(60)
 
-    package init(endpoint: CloudEndpoint, authentication: Authentication) {
+    package init(endpoint: HTTPEndpoint, authentication: Authentication) {
         self.endpoint = endpoint
         self.authentication = authentication
     }

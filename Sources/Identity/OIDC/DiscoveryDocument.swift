@@ -31,11 +31,11 @@ struct DiscoveryDocument: Decodable, Sendable {
             throw expected.unavailable(
                 "its discovery document names the issuer \(OIDCError.quoted(issuer))")
         }
-        let own = CloudEndpoint.split(expected.url)?.0
+        let own = HTTPEndpoint.split(expected.url)?.0
         var used: [String?] = expected.keysURL.isEmpty ? [keysURL] : []
         if expected.offersSignIn { used += [authorizationURL, tokenURL, userInfoURL] }
         for case let url? in used {
-            guard let (endpoint, _) = CloudEndpoint.split(url),
+            guard let (endpoint, _) = HTTPEndpoint.split(url),
                 endpoint.isSecure || own?.isSecure == false && endpoint.host == own?.host
             else {
                 throw expected.unavailable(

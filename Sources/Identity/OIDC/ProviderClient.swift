@@ -38,7 +38,9 @@ struct ProviderClient: Sendable {
         return ProviderMetadata(keys: set, discovery: discovery)
     }
 
-    func decode<Value: Decodable>(_ name: String, _ reply: CloudReply) throws(OIDCError) -> Value {
+    func decode<Value: Decodable>(_ name: String, _ reply: OutboundResponse) throws(OIDCError)
+        -> Value
+    {
         guard reply.isSuccess else {
             throw issuer.unavailable("the request for its \(name) got status \(reply.status)")
         }
@@ -51,9 +53,9 @@ struct ProviderClient: Sendable {
     /// A POST with `form`, or else a GET.
     func send(
         to url: String, form: String? = nil, authorization: String? = nil
-    ) async throws(OIDCError) -> CloudReply {
+    ) async throws(OIDCError) -> OutboundResponse {
         guard let transport else { throw issuer.unavailable("its CA certificates are not PEM") }
-        guard let (endpoint, rest) = CloudEndpoint.split(url) else {
+        guard let (endpoint, rest) = HTTPEndpoint.split(url) else {
             throw issuer.unavailable("\(OIDCError.quoted(url)) is not a URL")
         }
         // Requests are rare, and a code cannot be sent again if an idle connection turns out dead.
@@ -63,7 +65,7 @@ struct ProviderClient: Sendable {
         ]
         if form != nil { headers.append(("content-type", "application/x-www-form-urlencoded")) }
         if let authorization { headers.append(("authorization", authorization)) }
-        let request = CloudRequest(
+        let request = OutboundRequest(
             form == nil ? "GET" : "POST", endpoint, rest.hasPrefix("/") ? rest : "/" + rest,
             headers: headers, body: Array((form ?? "").utf8),
             replyBytesMax: OIDCLimits.responseBytesMax)

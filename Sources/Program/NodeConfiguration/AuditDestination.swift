@@ -32,7 +32,7 @@ package enum AuditDestination: Sendable, Equatable {
             reader.refuse(
                 .log.auditLog, "'\(text)' is not the path of a file",
                 "use a path such as /var/log/dstorage/audit.log")
-        } else if let (endpoint, rest) = CloudEndpoint.split(text) {
+        } else if let (endpoint, rest) = HTTPEndpoint.split(text) {
             if rest.contains("?"), let origin = reader.values[.log.auditLog]?.origin {
                 let shown = "\(endpoint)\(rest.prefix { $0 != "?" })?<redacted>"
                 reader.derive(.log.auditLog, shown, from: origin)

@@ -49,9 +49,9 @@ extension SettingReader {
         return hexKeys(.keys.encryptionKey, countMax: 8)
     }
 
-    private mutating func vaultEndpoint() -> CloudEndpoint? {
+    private mutating func vaultEndpoint() -> HTTPEndpoint? {
         guard let text = text(.keys.vaultURL) else { return nil }
-        guard let endpoint = CloudEndpoint(text) else {
+        guard let endpoint = HTTPEndpoint(text) else {
             // Not quoted: it may hold a password.
             refuse(
                 .keys.vaultURL, "is not the URL of a server",

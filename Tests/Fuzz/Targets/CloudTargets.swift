@@ -42,7 +42,7 @@ private let host = "cloud.example.com"
 private let now = WallTime(milliseconds: 1_700_000_000_000)
 
 /// The readers of the clouds' replies: what each makes of a body, or why not. By the first byte.
-private let readers: [@Sendable (CloudReply) throws -> Void] = [
+private let readers: [@Sendable (OutboundResponse) throws -> Void] = [
     { _ = try AWSInstances.page($0, host) },
     { _ = AWSFault.error($0, service: host, permission: "p") },
     { _ = try AWSMetadata.identity($0, host) },
@@ -56,8 +56,8 @@ private let readers: [@Sendable (CloudReply) throws -> Void] = [
         let interfaces = try? AzureMachines.page(of: AzureMachines.Interface.self, reply, host)
         let page = try AzureMachines.page(of: AzureMachines.Machine.self, reply, host)
         _ = AzureMachines.joined(page.value, interfaces?.value ?? [], cluster: "c")
-        let endpoint = CloudEndpoint(isSecure: true, host: "management.azure.com")
-        let first = CloudRequest("GET", endpoint, "/first")
+        let endpoint = HTTPEndpoint(isSecure: true, host: "management.azure.com")
+        let first = OutboundRequest("GET", endpoint, "/first")
         let next = try AzureMachines.next(page.nextLink, of: first)
         check(next == nil || next?.endpoint == endpoint, "a token goes elsewhere")
     },
@@ -70,7 +70,7 @@ private let readers: [@Sendable (CloudReply) throws -> Void] = [
         check(events.count <= CloudLimits.eventsMax, "\(events.count) events")
         guard let notice = AzureLifecycle.notice(events, name: "vm") else { return }
         _ = try AzureLifecycle.acknowledgement(
-            CloudEndpoint(isSecure: false, host: host), of: notice, among: events, name: "vm")
+            HTTPEndpoint(isSecure: false, host: host), of: notice, among: events, name: "vm")
     },
     { _ = try GCPInstances.page($0, host) },
     { _ = GCPFault.error($0, service: host, permission: "p") },
@@ -91,7 +91,7 @@ private func feedReply(_ input: [UInt8]) {
     let statuses = [200, 400, 401, 403, 404, 429, 500, 503]
     let status = statuses[Int(script.byte()) % statuses.count]
     let headers = ["retry-after": script.line()]
-    let reply = CloudReply(status: status, headers: headers, body: script.all())
+    let reply = OutboundResponse(status: status, headers: headers, body: script.all())
     do {
         try reader(reply)
     } catch let error as CloudError {

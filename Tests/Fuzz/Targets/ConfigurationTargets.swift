@@ -96,8 +96,8 @@ private func feedSettingValues(_ input: [UInt8]) {
         guard let reference = try? SecretReference(text) else { return }
         check(Cloud.allCases.contains(reference.cloud), "a secret of no cloud")
     case 5:
-        if let (endpoint, rest) = CloudEndpoint.split(text) {
-            check(CloudEndpoint(endpoint.description) == endpoint, "\(endpoint) is another")
+        if let (endpoint, rest) = HTTPEndpoint.split(text) {
+            check(HTTPEndpoint(endpoint.description) == endpoint, "\(endpoint) is another")
             check(text.hasSuffix(rest), "the rest is not of the URL")
         }
     default:

@@ -56,7 +56,7 @@ private func feedServiceReply(_ input: [UInt8]) {
     _ = KeySet.decoded(json: input)
     for status in [200, 400, 403, 503] {
         let reply = VaultReply(
-            http: CloudReply(status: status, body: input), server: "vault", path: "p",
+            http: OutboundResponse(status: status, body: input), server: "vault", path: "p",
             secrets: ["hush"])
         _ = reply.outage
         _ = try? reply.decode([String: [String: String]].self)
@@ -66,7 +66,7 @@ private func feedServiceReply(_ input: [UInt8]) {
     _ = NATSMessages.decode(NATSMessages.PubAck.self, input)
     _ = NATSMessages.decode(NATSMessages.StreamInfo.self, input)?.reachedLimit
     _ = try? NATSCredentials(String(decoding: input, as: UTF8.self))
-    _ = try? PodIdentity.credentials(fromSTS: CloudReply(status: 200, body: input), "sts")
+    _ = try? PodIdentity.credentials(fromSTS: OutboundResponse(status: 200, body: input), "sts")
 }
 
 @Sendable private func provisionSeeds() -> [[UInt8]] {
@@ -112,8 +112,8 @@ private func feedForeign(_ input: [UInt8]) {
     let (proxy, exempt, url) = (script.line(), script.line(), script.line())
     let settings = ProxySettings(
         environment: ["HTTP_PROXY": proxy, "HTTPS_PROXY": proxy, "NO_PROXY": exempt])
-    if let endpoint = CloudEndpoint(url) { _ = settings.server(for: endpoint) }
-    let metadata = CloudEndpoint(isSecure: false, host: "169.254.169.254")
+    if let endpoint = HTTPEndpoint(url) { _ = settings.server(for: endpoint) }
+    let metadata = HTTPEndpoint(isSecure: false, host: "169.254.169.254")
     check(settings.server(for: metadata) == nil, "the metadata service is behind a proxy")
     _ = MinIOArguments([proxy, exempt, url] + script.lines())
 }

@@ -8,16 +8,18 @@ import Testing
 
 /// Answers each request by a closure, and records it.
 private final class ScriptedTransport: S3Transport {
-    typealias Script = @Sendable (CloudRequest, _ number: Int) -> Result<CloudReply, TransportError>
+    typealias Script =
+        @Sendable (OutboundRequest, _ number: Int) -> Result<OutboundResponse, TransportError>
 
-    let requests = Mutex<[CloudRequest]>([])
+    let requests = Mutex<[OutboundRequest]>([])
     private let script: Script
 
     init(_ script: @escaping Script) { self.script = script }
 
     var lines: [String] { requests.withLock { $0.map { "\($0.method) \($0.target)" } } }
 
-    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) throws -> CloudReply {
+    func send(_ request: OutboundRequest, receive: HTTPSender.Receiver?) throws -> OutboundResponse
+    {
         let number = requests.withLock {
             $0.append(request)
             return $0.count
@@ -36,11 +38,11 @@ private final class ScriptedTransport: S3Transport {
     }
 }
 
-private func reply(_ status: Int, _ body: String = "") -> Result<CloudReply, TransportError> {
-    .success(CloudReply(status: status, headers: ["etag": "\"e\""], body: Array(body.utf8)))
+private func reply(_ status: Int, _ body: String = "") -> Result<OutboundResponse, TransportError> {
+    .success(OutboundResponse(status: status, headers: ["etag": "\"e\""], body: Array(body.utf8)))
 }
 
-private func fault(_ status: Int, _ code: String) -> Result<CloudReply, TransportError> {
+private func fault(_ status: Int, _ code: String) -> Result<OutboundResponse, TransportError> {
     reply(status, "<Error><Code>\(code)</Code><Message>text</Message></Error>")
 }
 

@@ -6,7 +6,7 @@ import Testing
 
 /// EC2 as a scripted transport: the metadata service always answers, `ec2` the rest.
 private func world(
-    _ ec2: @escaping @Sendable (CloudRequest, Int) -> CloudReply
+    _ ec2: @escaping @Sendable (OutboundRequest, Int) -> OutboundResponse
 ) -> CloudWorld {
     CloudWorld { request, index in
         switch request.target {
@@ -27,7 +27,7 @@ private func world(
     }
 }
 
-private func page(_ ids: [String], token: String = "") -> CloudReply {
+private func page(_ ids: [String], token: String = "") -> OutboundResponse {
     let items = ids.map {
         "<item><instancesSet><item><instanceId>\($0)</instanceId><instanceState><name>running</name>"
             + "</instanceState><privateIpAddress>10.0.0.9</privateIpAddress></item></instancesSet>"
@@ -38,14 +38,14 @@ private func page(_ ids: [String], token: String = "") -> CloudReply {
             + "<nextToken>\(token)</nextToken></DescribeInstancesResponse>")
 }
 
-private func fault(_ status: Int, _ code: String, _ message: String = "m") -> CloudReply {
+private func fault(_ status: Int, _ code: String, _ message: String = "m") -> OutboundResponse {
     .text(
         "<Response><Errors><Error><Code>\(code)</Code><Message>\(message)</Message></Error></Errors>"
             + "</Response>", status: status)
 }
 
 @Suite struct AWSTests {
-    private let endpoint = CloudEndpoint(isSecure: true, host: "ec2.eu-west-1.amazonaws.com")
+    private let endpoint = HTTPEndpoint(isSecure: true, host: "ec2.eu-west-1.amazonaws.com")
 
     @Test func `a list request matches the one that botocore sends`() {
         let request = AWSInstances.list(endpoint, cluster: "c1", token: nil)
@@ -164,7 +164,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
                 "ec2.eu-west-1.amazonaws.com", status: 400, detail: "InvalidParameterValue: m")
         ),
         (.text("<html>"), .malformed("ec2.eu-west-1.amazonaws.com", what: "invalid XML")),
-    ]) func `errors state the remedy`(reply: CloudReply, expected: CloudError) async {
+    ]) func `errors state the remedy`(reply: OutboundResponse, expected: CloudError) async {
         let world = world { _, _ in reply }
         let failure = await error {
             _ = try await AWSClient(shell: world.shell).instances(
@@ -237,9 +237,9 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
             body[Int.random(in: 0..<body.count, using: &random)] = UInt8.random(
                 in: 0...255, using: &random)
         }
-        let reply = CloudReply(status: 200, body: body)
+        let reply = OutboundResponse(status: 200, body: body)
         _ = try? AWSInstances.page(reply, "h")
         _ = AWSFault.error(
-            CloudReply(status: 400, body: body), service: "s", permission: "p")
+            OutboundResponse(status: 400, body: body), service: "s", permission: "p")
     }
 }

@@ -9,7 +9,7 @@ private let identity = CloudIdentity(
     zone: "westeurope-1", address: nil, account: "s-1", resourceGroup: "g 1")
 
 private func world(
-    _ manager: @escaping @Sendable (CloudRequest, Int) -> CloudReply
+    _ manager: @escaping @Sendable (OutboundRequest, Int) -> OutboundResponse
 ) -> CloudWorld {
     CloudWorld { request, index in
         if request.target.hasPrefix("/metadata/instance?") {
@@ -27,7 +27,7 @@ private func world(
 }
 
 @Suite struct AzureTests {
-    private let endpoint = CloudEndpoint(isSecure: true, host: "management.azure.com")
+    private let endpoint = HTTPEndpoint(isSecure: true, host: "management.azure.com")
 
     @Test func `lists are limited to one resource group`() {
         #expect(

@@ -8,18 +8,19 @@ import Testing
 
 /// Answers requests from a closure and records them.
 final class ScriptedTransport: CloudTransport {
-    typealias Answer = @Sendable (CloudRequest, _ index: Int) -> Result<CloudReply, CloudError>
+    typealias Answer =
+        @Sendable (OutboundRequest, _ index: Int) -> Result<OutboundResponse, CloudError>
 
     private let answer: Answer
-    private let sent = Mutex<[CloudRequest]>([])
+    private let sent = Mutex<[OutboundRequest]>([])
 
     init(_ answer: @escaping Answer) { self.answer = answer }
 
-    var requests: [CloudRequest] { sent.withLock { $0 } }
+    var requests: [OutboundRequest] { sent.withLock { $0 } }
 
     func send(
-        _ request: CloudRequest, within limit: Duration
-    ) async throws(CloudError) -> CloudReply {
+        _ request: OutboundRequest, within limit: Duration
+    ) async throws(CloudError) -> OutboundResponse {
         let index = sent.withLock { sent in
             sent.append(request)
             return sent.count - 1
@@ -69,11 +70,11 @@ struct CloudWorld {
     var paths: [String] { transport.requests.map { "\($0.method) \($0.name)" } }
 }
 
-extension CloudReply {
+extension OutboundResponse {
     static func text(_ text: String, status: Int = 200, _ headers: [String: String] = [:])
-        -> CloudReply
+        -> OutboundResponse
     {
-        CloudReply(status: status, headers: headers, body: Array(text.utf8))
+        OutboundResponse(status: status, headers: headers, body: Array(text.utf8))
     }
 }
 
@@ -118,15 +119,15 @@ final class FakeCloud: Sendable {
 
     /// Replaces parts of its state.
     func set(_ state: String) async throws {
-        guard let base = CloudEndpoint(endpoint) else { return }
-        let request = CloudRequest("PUT", base, "/-/state", body: Array(state.utf8))
+        guard let base = HTTPEndpoint(endpoint) else { return }
+        let request = OutboundRequest("PUT", base, "/-/state", body: Array(state.utf8))
         _ = try await HTTPSender.shared.send(request, within: .seconds(5))
     }
 
     /// The bodies and queries of everything that was asked, as JSON.
     func requests() async throws -> [Recorded] {
-        guard let base = CloudEndpoint(endpoint) else { return [] }
-        let request = CloudRequest("GET", base, "/-/requests", replyBytesMax: 16 << 20)
+        guard let base = HTTPEndpoint(endpoint) else { return [] }
+        let request = OutboundRequest("GET", base, "/-/requests", replyBytesMax: 16 << 20)
         let reply = try await HTTPSender.shared.send(request, within: .seconds(5))
         return try JSONDecoder().decode([Recorded].self, from: Data(reply.body))
     }

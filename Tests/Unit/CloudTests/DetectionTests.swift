@@ -10,10 +10,10 @@ import Testing
         #"{"compute":{"subscriptionId":"s","resourceGroupName":"g","name":"v","location":"l"}}"#
 
     private func detected(
-        aws: CloudReply? = nil, gcp: CloudReply? = nil, azure: CloudReply? = nil
+        aws: OutboundResponse? = nil, gcp: OutboundResponse? = nil, azure: OutboundResponse? = nil
     ) async -> Result<Cloud, CloudError> {
         let world = CloudWorld { request, _ in
-            let reply: CloudReply? =
+            let reply: OutboundResponse? =
                 switch request.target {
                 case "/latest/api/token": aws
                 case "/computeMetadata/v1/project/project-id": gcp
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test func `each cloud is detected by its metadata response`() async {
-        let google = CloudReply.text("p", status: 200, ["metadata-flavor": "Google"])
+        let google = OutboundResponse.text("p", status: 200, ["metadata-flavor": "Google"])
         #expect(await detected(aws: .text("AQAEAFAKE==")) == .success(.aws))
         #expect(await detected(gcp: google) == .success(.gcp))
         #expect(await detected(azure: .text(Self.azureDocument)) == .success(.azure))
@@ -40,9 +40,9 @@ import Testing
     }
 
     @Test func `an unrelated server is not detected as a cloud`() async {
-        let page = CloudReply.text("<html><body>welcome to this network</body></html>")
+        let page = OutboundResponse.text("<html><body>welcome to this network</body></html>")
         #expect(await detected(aws: page, gcp: page, azure: page) == .failure(.noCloud))
-        let refusal = CloudReply.text("no", status: 404)
+        let refusal = OutboundResponse.text("no", status: 404)
         #expect(await detected(aws: refusal, gcp: refusal, azure: refusal) == .failure(.noCloud))
     }
 }

@@ -194,19 +194,19 @@ import Testing
     {
         let fake = try FakeCloud(
             "aws", state: #"{"role": "\#(String(repeating: "r", count: 9000))"}"#)
-        let base = try #require(CloudEndpoint(fake.endpoint))
-        let long = CloudRequest("GET", base, "/-/state", replyBytesMax: 1000)
+        let base = try #require(HTTPEndpoint(fake.endpoint))
+        let long = OutboundRequest("GET", base, "/-/state", replyBytesMax: 1000)
         let tooLong = await error {
             _ = try await HTTPSender.shared.send(long, within: .seconds(5))
         }
         #expect(tooLong == .tooLong(long.name, bytesMax: 1000))
         try await fake.set(#"{"delay_seconds": 2}"#)
-        let slow = CloudRequest("PUT", base, "/latest/api/token")
+        let slow = OutboundRequest("PUT", base, "/latest/api/token")
         let late = await error {
             _ = try await HTTPSender.shared.send(slow, within: .milliseconds(200))
         }
         #expect(late == .late(slow.name))
-        let nobody = CloudRequest("GET", CloudEndpoint("http://127.0.0.1:9")!, "/")
+        let nobody = OutboundRequest("GET", HTTPEndpoint("http://127.0.0.1:9")!, "/")
         let refused = await error {
             _ = try await HTTPSender.shared.send(nobody, within: .seconds(5))
         }
@@ -221,9 +221,9 @@ import Testing
         try await fake.set(
             #"{"failures": [{"path": "/latest/api/token", "status": 302, "#
                 + #""headers": {"Location": "/-/state"}}]}"#)
-        let base = try #require(CloudEndpoint(fake.endpoint))
+        let base = try #require(HTTPEndpoint(fake.endpoint))
         let reply = try await HTTPSender.shared.send(
-            CloudRequest("GET", base, "/latest/api/token"), within: .seconds(5))
+            OutboundRequest("GET", base, "/latest/api/token"), within: .seconds(5))
         #expect(reply.status == 302)
     }
 }

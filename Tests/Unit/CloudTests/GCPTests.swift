@@ -8,7 +8,7 @@ private let google = ["metadata-flavor": "Google"]
 
 private func world(
     flavor: [String: String] = google,
-    _ compute: @escaping @Sendable (CloudRequest, Int) -> CloudReply
+    _ compute: @escaping @Sendable (OutboundRequest, Int) -> OutboundResponse
 ) -> CloudWorld {
     CloudWorld { request, index in
         switch request.target {
@@ -21,8 +21,8 @@ private func world(
     }
 }
 
-extension CloudReply {
-    fileprivate static func text(_ text: String, _ headers: [String: String]) -> CloudReply {
+extension OutboundResponse {
+    fileprivate static func text(_ text: String, _ headers: [String: String]) -> OutboundResponse {
         .text(text, status: 200, headers)
     }
 }

@@ -5,7 +5,7 @@ import Testing
 @testable import Cloud
 
 @Suite struct LifecycleTests {
-    private let endpoint = CloudEndpoint(isSecure: false, host: "169.254.169.254")
+    private let endpoint = HTTPEndpoint(isSecure: false, host: "169.254.169.254")
 
     @Test(arguments: [
         (404, "", false), (200, "InService", false), (200, "Terminated", true),
@@ -115,8 +115,8 @@ import Testing
     }
 }
 
-extension CloudReply {
-    fileprivate static func text(_ text: String, _ headers: [String: String]) -> CloudReply {
+extension OutboundResponse {
+    fileprivate static func text(_ text: String, _ headers: [String: String]) -> OutboundResponse {
         .text(text, status: 200, headers)
     }
 }

@@ -11,7 +11,7 @@ import Testing
     private static let grownMax = 20 << 20
 
     /// One page of EC2 as long as it really is: a tenth of it matters.
-    private static func ec2Page() -> CloudReply {
+    private static func ec2Page() -> OutboundResponse {
         let filler = (0..<40).map { "<field\($0)>value-\($0)-of-something</field\($0)>" }.joined()
         let items = (0..<count).map { index in
             "<item><reservationId>r</reservationId><instancesSet><item><instanceId>i-\(index)"
@@ -25,7 +25,7 @@ import Testing
                 + "</DescribeInstancesResponse>")
     }
 
-    private static func gcpPage(_ count: Int) -> CloudReply {
+    private static func gcpPage(_ count: Int) -> OutboundResponse {
         let filler = (0..<40).map { "\"field\($0)\":\"value-\($0)-of-something\"" }
             .joined(separator: ",")
         let items = (0..<count).map { index in
@@ -36,7 +36,7 @@ import Testing
     }
 
     /// A page of machines and one of their interfaces.
-    private static func azurePages(_ count: Int) -> (CloudReply, CloudReply) {
+    private static func azurePages(_ count: Int) -> (OutboundResponse, OutboundResponse) {
         let filler = (0..<40).map { "\"field\($0)\":\"value-\($0)-of-something\"" }
             .joined(separator: ",")
         func id(_ index: Int) -> String {
@@ -57,7 +57,9 @@ import Testing
         )
     }
 
-    private static func azure(_ pages: (CloudReply, CloudReply)) throws -> [CloudInstance] {
+    private static func azure(_ pages: (OutboundResponse, OutboundResponse)) throws
+        -> [CloudInstance]
+    {
         AzureMachines.joined(
             try AzureMachines.page(of: AzureMachines.Machine.self, pages.0, "h").value,
             try AzureMachines.page(of: AzureMachines.Interface.self, pages.1, "h").value,

@@ -4,7 +4,7 @@ import Testing
 
 struct ProxySettingsTests {
     private func proxy(_ url: String, _ environment: [String: String]) throws -> String? {
-        try ProxySettings(environment: environment).server(for: try #require(CloudEndpoint(url)))?
+        try ProxySettings(environment: environment).server(for: try #require(HTTPEndpoint(url)))?
             .get().address.description
     }
 

@@ -130,7 +130,7 @@ import Testing
         ] as [(String, String, String?)])
     func aRegionChangesOnlyAnAmazonHost(host: String, region: String, expected: String?) {
         let route = S3Route(
-            endpoint: CloudEndpoint(isSecure: true, host: host), region: "first")
+            endpoint: HTTPEndpoint(isSecure: true, host: host), region: "first")
         #expect(route.moved(to: region)?.endpoint.host == expected)
     }
 

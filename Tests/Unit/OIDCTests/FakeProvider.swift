@@ -34,12 +34,12 @@ final class FakeProvider: S3Transport, Clocks {
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 
-    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) -> CloudReply {
+    func send(_ request: OutboundRequest, receive: HTTPSender.Receiver?) -> OutboundResponse {
         state.withLock {
             $0.targets.append(request.target)
             let keys = #"{"keys": [\#($0.keys.joined(separator: ","))]}"#
             let body = request.target == "/keys" ? keys : $0.discovery
-            return CloudReply(status: $0.isDown ? 503 : 200, body: Array(body.utf8))
+            return OutboundResponse(status: $0.isDown ? 503 : 200, body: Array(body.utf8))
         }
     }
 }

@@ -9,7 +9,7 @@ import Testing
     private static let large = ScriptedServer.Response(
         body: String(repeating: "x", count: 48 << 20))
 
-    private func get(_ endpoint: CloudEndpoint, _ path: String = "/", idle: Duration = .seconds(60))
+    private func get(_ endpoint: HTTPEndpoint, _ path: String = "/", idle: Duration = .seconds(60))
         async throws -> Download
     {
         try await Download(

@@ -38,7 +38,7 @@ final class ScriptedServer: ChannelInboundHandler, Sendable {
         }
     }
 
-    func listen(_ body: (CloudEndpoint) async throws -> Void) async throws {
+    func listen(_ body: (HTTPEndpoint) async throws -> Void) async throws {
         let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
@@ -49,7 +49,7 @@ final class ScriptedServer: ChannelInboundHandler, Sendable {
             }
             .bind(host: "127.0.0.1", port: 0).get()
         defer { listener.close(promise: nil) }
-        let endpoint = CloudEndpoint(
+        let endpoint = HTTPEndpoint(
             isSecure: false, host: "127.0.0.1", port: listener.localAddress?.port)
         try await body(endpoint)
     }

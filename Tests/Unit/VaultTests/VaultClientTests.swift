@@ -8,7 +8,7 @@ import Testing
 
 /// A server that responds as it is told, and a clock that stands still.
 private final class FakeVault: S3Transport, Clocks {
-    typealias Handler = @Sendable (CloudRequest) async throws -> (Int, String)
+    typealias Handler = @Sendable (OutboundRequest) async throws -> (Int, String)
 
     static let key = Data(repeating: 7, count: 32).base64EncodedString()
     static let dataKey = #"{"data": {"plaintext": "\#(key)", "ciphertext": "vault:v3:AA=="}}"#
@@ -16,7 +16,7 @@ private final class FakeVault: S3Transport, Clocks {
     static let appRole = VaultSettings.Authentication.appRole(
         mount: "approle", roleID: "role", secretID: VaultSecret("hush"))
 
-    let requests = Mutex<[CloudRequest]>([])
+    let requests = Mutex<[OutboundRequest]>([])
     let now = Mutex<UInt64>(0)
     private let handler: Handler
 
@@ -29,17 +29,19 @@ private final class FakeVault: S3Transport, Clocks {
         requests.withLock { $0.count { $0.target.hasSuffix(suffix) } }
     }
 
-    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws -> CloudReply {
+    func send(_ request: OutboundRequest, receive: HTTPSender.Receiver?) async throws
+        -> OutboundResponse
+    {
         requests.withLock { $0.append(request) }
         let (status, body) = try await handler(request)
-        return CloudReply(status: status, body: Array(body.utf8))
+        return OutboundResponse(status: status, body: Array(body.utf8))
     }
 
     func client(_ method: VaultSettings.Authentication = .token(VaultSecret("hush"))) throws
         -> VaultClient
     {
         var settings = VaultSettings(
-            endpoint: CloudEndpoint(isSecure: true, host: "127.0.0.1"), authentication: method)
+            endpoint: HTTPEndpoint(isSecure: true, host: "127.0.0.1"), authentication: method)
         settings.namespace = "team/a"
         return try VaultClient(settings, transport: self, clocks: self)
     }

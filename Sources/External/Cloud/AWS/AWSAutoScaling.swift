@@ -21,14 +21,14 @@ enum AWSAutoScaling {
     }
 
     static func complete(
-        _ endpoint: CloudEndpoint, _ hook: Hook, _ result: LifecycleResult
-    ) -> CloudRequest {
+        _ endpoint: HTTPEndpoint, _ hook: Hook, _ result: LifecycleResult
+    ) -> OutboundRequest {
         request(
             endpoint, "CompleteLifecycleAction", hook,
             [("LifecycleActionResult", result == .safe ? "CONTINUE" : "ABANDON")])
     }
 
-    static func heartbeat(_ endpoint: CloudEndpoint, _ hook: Hook) -> CloudRequest {
+    static func heartbeat(_ endpoint: HTTPEndpoint, _ hook: Hook) -> OutboundRequest {
         request(endpoint, "RecordLifecycleActionHeartbeat", hook, [])
     }
 
@@ -39,7 +39,7 @@ enum AWSAutoScaling {
         var lifecycleState: String
     }
 
-    static func describe(_ endpoint: CloudEndpoint, instanceID: String) -> CloudRequest {
+    static func describe(_ endpoint: HTTPEndpoint, instanceID: String) -> OutboundRequest {
         let parameters = [
             ("Action", "DescribeAutoScalingInstances"), ("Version", "2011-01-01"),
             ("InstanceIds.member.1", instanceID),
@@ -48,7 +48,7 @@ enum AWSAutoScaling {
     }
 
     /// - Returns: `nil` if no group lists the instance.
-    static func member(_ reply: CloudReply, _ host: String) throws(CloudError) -> Member? {
+    static func member(_ reply: OutboundResponse, _ host: String) throws(CloudError) -> Member? {
         guard let root = try? XMLReader.read(reply.body),
             let result = root.child("DescribeAutoScalingInstancesResult")
         else { throw .malformed(host, what: "no DescribeAutoScalingInstancesResult") }
@@ -60,8 +60,8 @@ enum AWSAutoScaling {
     }
 
     private static func request(
-        _ endpoint: CloudEndpoint, _ action: String, _ hook: Hook, _ more: [(String, String)]
-    ) -> CloudRequest {
+        _ endpoint: HTTPEndpoint, _ action: String, _ hook: Hook, _ more: [(String, String)]
+    ) -> OutboundRequest {
         let parameters = [
             ("Action", action), ("Version", "2011-01-01"), ("LifecycleHookName", hook.name),
             ("AutoScalingGroupName", hook.group), ("InstanceId", hook.instanceID),

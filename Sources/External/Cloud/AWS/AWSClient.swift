@@ -24,7 +24,7 @@ package final class AWSClient: Sendable {
         return try AWSMetadata.identity(reply, metadataHost)
     }
 
-    private func requireSuccess(_ reply: CloudReply, _ path: String) throws(CloudError) {
+    private func requireSuccess(_ reply: OutboundResponse, _ path: String) throws(CloudError) {
         if reply.isSuccess { return }
         if reply.status >= 500 || reply.status == 429 {
             throw .unavailable(
@@ -37,7 +37,7 @@ package final class AWSClient: Sendable {
     /// replaced once.
     func metadata(
         _ path: String, _ deadline: CloudDeadline
-    ) async throws(CloudError) -> CloudReply {
+    ) async throws(CloudError) -> OutboundResponse {
         let token = try await sessionToken(deadline)
         let reply = try await sendMetadataRequest(path, token, deadline)
         guard reply.status == 401 else { return reply }
@@ -51,7 +51,7 @@ package final class AWSClient: Sendable {
 
     private func sendMetadataRequest(
         _ path: String, _ token: String, _ deadline: CloudDeadline
-    ) async throws(CloudError) -> CloudReply {
+    ) async throws(CloudError) -> OutboundResponse {
         let request = AWSMetadata.get(shell.endpoints.awsMetadata, path, session: token)
         return try await shell.metadata(request, deadline)
     }
@@ -134,9 +134,9 @@ package final class AWSClient: Sendable {
     /// - Parameter permission: The IAM permission that the request needs, for error messages.
     /// - Returns: The 2xx response, and the number of API calls made.
     func signed(
-        _ request: CloudRequest, service: String, region: String, permission: String,
+        _ request: OutboundRequest, service: String, region: String, permission: String,
         _ deadline: CloudDeadline
-    ) async throws(CloudError) -> (reply: CloudReply, callCount: Int) {
+    ) async throws(CloudError) -> (reply: OutboundResponse, callCount: Int) {
         for attempt in 1...2 {
             let credentials = try await roleCredentials(deadline)
             let signed = AWSSigning.sign(

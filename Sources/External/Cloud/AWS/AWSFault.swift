@@ -16,7 +16,8 @@ enum AWSFault {
         }
     }
 
-    static func error(_ reply: CloudReply, service: String, permission: String) -> CloudError {
+    static func error(_ reply: OutboundResponse, service: String, permission: String) -> CloudError
+    {
         let (code, message) = fault(reply)
         let detail = ErrorText.sanitized(message.isEmpty ? code : "\(code): \(message)")
         switch code {
@@ -46,7 +47,7 @@ enum AWSFault {
         return .refused(service, status: reply.status, detail: detail)
     }
 
-    private static func fault(_ reply: CloudReply) -> (code: String, message: String) {
+    private static func fault(_ reply: OutboundResponse) -> (code: String, message: String) {
         guard reply.body.count <= CloudLimits.metadataBytesMax else { return ("", "") }
         if reply.body.first == UInt8(ascii: "{") {
             guard let fault = try? JSONReply.decode(JSONFault.self, reply, from: "") else {

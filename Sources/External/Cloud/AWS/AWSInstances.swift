@@ -11,8 +11,8 @@ enum AWSInstances {
     ///
     /// - Parameter cluster: Must not contain `*`, `?` or `\`, because filter values are patterns.
     static func list(
-        _ endpoint: CloudEndpoint, cluster: String, token: String?
-    ) -> CloudRequest {
+        _ endpoint: HTTPEndpoint, cluster: String, token: String?
+    ) -> OutboundRequest {
         var parameters = [
             ("Action", "DescribeInstances"), ("Version", version),
             ("Filter.1.Name", "tag:\(CloudTag.cluster)"), ("Filter.1.Value.1", cluster),
@@ -25,7 +25,7 @@ enum AWSInstances {
     }
 
     /// One instance with its tags.
-    static func one(_ endpoint: CloudEndpoint, id: String) -> CloudRequest {
+    static func one(_ endpoint: HTTPEndpoint, id: String) -> OutboundRequest {
         let parameters = [
             ("Action", "DescribeInstances"), ("Version", version), ("InstanceId.1", id),
         ]
@@ -46,7 +46,7 @@ enum AWSInstances {
         "networkInterfaceSet", "ipv6AddressesSet", "ipv6Address",
     ]
 
-    static func page(_ reply: CloudReply, _ host: String) throws(CloudError) -> Page {
+    static func page(_ reply: OutboundResponse, _ host: String) throws(CloudError) -> Page {
         let root: XMLElement
         do throws(S3Error) {
             root = try XMLReader.read(

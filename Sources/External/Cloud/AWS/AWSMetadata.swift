@@ -4,16 +4,16 @@ import HTTPTransport
 /// Builds requests to the instance metadata service and parses its responses. Version 2 only ("Use
 /// the Instance Metadata Service to access instance metadata", Amazon EC2 User Guide).
 enum AWSMetadata {
-    static func session(_ endpoint: CloudEndpoint) -> CloudRequest {
-        CloudRequest(
+    static func session(_ endpoint: HTTPEndpoint) -> OutboundRequest {
+        OutboundRequest(
             "PUT", endpoint, "/latest/api/token",
             headers: [
                 ("x-aws-ec2-metadata-token-ttl-seconds", "\(CloudLimits.awsSessionSeconds)")
             ])
     }
 
-    static func get(_ endpoint: CloudEndpoint, _ path: String, session: String) -> CloudRequest {
-        CloudRequest(
+    static func get(_ endpoint: HTTPEndpoint, _ path: String, session: String) -> OutboundRequest {
+        OutboundRequest(
             "GET", endpoint, "/latest/" + path,
             headers: [("x-aws-ec2-metadata-token", session)])
     }
@@ -31,7 +31,9 @@ enum AWSMetadata {
         let accountId: String
     }
 
-    static func identity(_ reply: CloudReply, _ host: String) throws(CloudError) -> CloudIdentity {
+    static func identity(_ reply: OutboundResponse, _ host: String) throws(CloudError)
+        -> CloudIdentity
+    {
         let document = try JSONReply.decode(Document.self, reply, from: host)
         guard isRegion(document.region) else { throw .malformed(host, what: "no region") }
         return CloudIdentity(
@@ -68,7 +70,7 @@ enum AWSMetadata {
     }
 
     static func credentials(
-        _ reply: CloudReply, _ host: String
+        _ reply: OutboundResponse, _ host: String
     ) throws(CloudError) -> AWSCredentials {
         let grant = try JSONReply.decode(Grant.self, reply, from: host)
         if let code = grant.code, code != "Success" {

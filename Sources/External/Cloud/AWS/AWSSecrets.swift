@@ -6,23 +6,23 @@ import HTTPTransport
 enum AWSSecrets {
     static let permission = "secretsmanager:GetSecretValue"
 
-    static func get(_ endpoint: CloudEndpoint, arn: String) throws(CloudError) -> CloudRequest {
+    static func get(_ endpoint: HTTPEndpoint, arn: String) throws(CloudError) -> OutboundRequest {
         try request(endpoint, "GetSecretValue", ["SecretId": arn])
     }
 
     /// - Parameter version: The id of the new version. The API requires it; SDKs generate it.
     static func put(
-        _ endpoint: CloudEndpoint, arn: String, text: String, version: UUID
-    ) throws(CloudError) -> CloudRequest {
+        _ endpoint: HTTPEndpoint, arn: String, text: String, version: UUID
+    ) throws(CloudError) -> OutboundRequest {
         try request(
             endpoint, "PutSecretValue",
             ["SecretId": arn, "SecretString": text, "ClientRequestToken": version.uuidString])
     }
 
     private static func request(
-        _ endpoint: CloudEndpoint, _ action: String, _ fields: [String: String]
-    ) throws(CloudError) -> CloudRequest {
-        CloudRequest(
+        _ endpoint: HTTPEndpoint, _ action: String, _ fields: [String: String]
+    ) throws(CloudError) -> OutboundRequest {
+        OutboundRequest(
             "POST", endpoint, "/",
             headers: [
                 ("content-type", "application/x-amz-json-1.1"),
@@ -36,7 +36,7 @@ enum AWSSecrets {
         enum CodingKeys: String, CodingKey { case text = "SecretString" }
     }
 
-    static func value(_ reply: CloudReply, _ host: String) throws(CloudError) -> [UInt8] {
+    static func value(_ reply: OutboundResponse, _ host: String) throws(CloudError) -> [UInt8] {
         guard let text = try JSONReply.decode(Value.self, reply, from: host).text else {
             throw .malformed(host, what: "a binary secret; store it as text")
         }

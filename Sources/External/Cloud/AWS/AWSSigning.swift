@@ -5,9 +5,9 @@ import S3Base
 /// Signs requests to AWS with the credentials of the instance's role.
 enum AWSSigning {
     static func sign(
-        _ request: CloudRequest, _ credentials: AWSCredentials, region: String, service: String,
+        _ request: OutboundRequest, _ credentials: AWSCredentials, region: String, service: String,
         now: WallTime
-    ) -> CloudRequest {
+    ) -> OutboundRequest {
         var request = request
         request.headers.append(.init(name: "x-amz-security-token", value: credentials.token))
         let signer = SigV4Signer(
@@ -24,18 +24,18 @@ enum AWSSigning {
 
     /// A request of the query protocol.
     static func query(
-        _ endpoint: CloudEndpoint, _ parameters: [(String, String)], replyBytesMax: Int
-    ) -> CloudRequest {
-        CloudRequest(
+        _ endpoint: HTTPEndpoint, _ parameters: [(String, String)], replyBytesMax: Int
+    ) -> OutboundRequest {
+        OutboundRequest(
             "POST", endpoint, "/",
             headers: [("content-type", "application/x-www-form-urlencoded; charset=utf-8")],
             body: form(parameters), replyBytesMax: replyBytesMax)
     }
 }
 
-extension CloudRequest {
+extension OutboundRequest {
     /// The signature covers the host, all headers and the body.
-    package func signed(by signer: SigV4Signer, now: WallTime) -> CloudRequest {
+    package func signed(by signer: SigV4Signer, now: WallTime) -> OutboundRequest {
         let own = headers.map { ($0.name, $0.value) }
         var head = S3RequestHead(
             method: method, target: target, headers: S3Headers([("host", endpoint.authority)] + own)

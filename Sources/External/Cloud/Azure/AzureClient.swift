@@ -34,7 +34,7 @@ package final class AzureClient: Sendable {
     /// Reads one value from the metadata service, and throws unless the status is 2xx.
     func metadata(
         _ target: String, _ deadline: CloudDeadline
-    ) async throws(CloudError) -> CloudReply {
+    ) async throws(CloudError) -> OutboundResponse {
         let reply = try await shell.metadata(
             AzureMetadata.get(shell.endpoints.azureMetadata, target), deadline, retryStatuses: [410]
         )
@@ -68,8 +68,8 @@ package final class AzureClient: Sendable {
     /// - Parameter permission: The permission that the request needs, for error messages.
     /// - Returns: The 2xx response, and the number of API calls made.
     func authorized(
-        _ request: CloudRequest, audience: String, permission: String, _ deadline: CloudDeadline
-    ) async throws(CloudError) -> (reply: CloudReply, callCount: Int) {
+        _ request: OutboundRequest, audience: String, permission: String, _ deadline: CloudDeadline
+    ) async throws(CloudError) -> (reply: OutboundResponse, callCount: Int) {
         for attempt in 1...2 {
             let token = try await token(audience, deadline)
             var outgoing = request

@@ -17,7 +17,7 @@ enum AzureFault {
         let error_description: String?
     }
 
-    private static func fault(_ reply: CloudReply) -> (code: String, message: String) {
+    private static func fault(_ reply: OutboundResponse) -> (code: String, message: String) {
         if let document = try? JSONReply.decode(Document.self, reply, from: "") {
             return (document.error.code ?? "", document.error.message ?? "")
         }
@@ -27,12 +27,13 @@ enum AzureFault {
         return ("", "")
     }
 
-    static func detail(_ reply: CloudReply) -> String {
+    static func detail(_ reply: OutboundResponse) -> String {
         let (code, message) = fault(reply)
         return ErrorText.sanitized([code, message].filter { !$0.isEmpty }.joined(separator: ": "))
     }
 
-    static func error(_ reply: CloudReply, service: String, permission: String) -> CloudError {
+    static func error(_ reply: OutboundResponse, service: String, permission: String) -> CloudError
+    {
         let (code, detail) = (fault(reply).code, detail(reply))
         switch reply.status {
         case 401: return .credentialsRefused(service, detail: detail)
@@ -49,7 +50,7 @@ enum AzureFault {
     }
 
     /// An error of the metadata service, which needs no permission.
-    static func metadata(_ reply: CloudReply, _ host: String) -> CloudError {
+    static func metadata(_ reply: OutboundResponse, _ host: String) -> CloudError {
         switch reply.status {
         case 429: .throttled(host, after: reply.retryAfter)
         case 404, 410, 500...:

@@ -20,32 +20,33 @@ enum AzureMachines {
         return "/subscriptions/\(PercentCoding.encoded(identity.account))/resourceGroups/\(group)"
     }
 
-    static func machines(_ endpoint: CloudEndpoint, _ identity: CloudIdentity) -> CloudRequest {
+    static func machines(_ endpoint: HTTPEndpoint, _ identity: CloudIdentity) -> OutboundRequest {
         page(
             endpoint,
             groupPath(identity)
                 + "/providers/Microsoft.Compute/virtualMachines?api-version=2024-07-01")
     }
 
-    static func interfaces(_ endpoint: CloudEndpoint, _ identity: CloudIdentity) -> CloudRequest {
+    static func interfaces(_ endpoint: HTTPEndpoint, _ identity: CloudIdentity) -> OutboundRequest {
         page(
             endpoint,
             groupPath(identity)
                 + "/providers/Microsoft.Network/networkInterfaces?api-version=2024-05-01")
     }
 
-    private static func page(_ endpoint: CloudEndpoint, _ target: String) -> CloudRequest {
-        CloudRequest("GET", endpoint, target, replyBytesMax: CloudLimits.pageBytesMax)
+    private static func page(_ endpoint: HTTPEndpoint, _ target: String) -> OutboundRequest {
+        OutboundRequest("GET", endpoint, target, replyBytesMax: CloudLimits.pageBytesMax)
     }
 
     /// The request for the next page. The link must have the host and scheme of the first page,
     /// because the request carries the token.
     ///
     /// - Returns: `nil` if there is no next page.
-    static func next(_ link: String?, of request: CloudRequest) throws(CloudError) -> CloudRequest?
+    static func next(_ link: String?, of request: OutboundRequest) throws(CloudError)
+        -> OutboundRequest?
     {
         guard let link, !link.isEmpty else { return nil }
-        guard let (endpoint, target) = CloudEndpoint.split(link) else {
+        guard let (endpoint, target) = HTTPEndpoint.split(link) else {
             throw .foreignLink(ErrorText.sanitized(String(link.prefix(100))))
         }
         guard endpoint == request.endpoint, target.hasPrefix("/") else {
@@ -90,7 +91,7 @@ enum AzureMachines {
     }
 
     static func page<Item: Decodable>(
-        of type: Item.Type, _ reply: CloudReply, _ host: String
+        of type: Item.Type, _ reply: OutboundResponse, _ host: String
     ) throws(CloudError) -> Page<Item> {
         try JSONReply.decode(Page<Item>.self, reply, from: host)
     }
@@ -156,7 +157,7 @@ extension AzureClient {
     }
 
     private func machines(
-        _ endpoint: CloudEndpoint, _ identity: CloudIdentity, _ list: inout CloudInstanceList,
+        _ endpoint: HTTPEndpoint, _ identity: CloudIdentity, _ list: inout CloudInstanceList,
         _ deadline: CloudDeadline
     ) async throws(CloudError) -> [AzureMachines.Machine] {
         let now = shell.clocks.monotonic
@@ -178,7 +179,7 @@ extension AzureClient {
 
     /// All pages of one list, as far as limits allow. An empty page may have a next one.
     private func pages<Item: Decodable & Sendable>(
-        of type: Item.Type, _ first: CloudRequest, permission: String,
+        of type: Item.Type, _ first: OutboundRequest, permission: String,
         _ list: inout CloudInstanceList, _ deadline: CloudDeadline
     ) async throws(CloudError) -> [Item] {
         var items: [Item] = []

@@ -5,8 +5,8 @@ import S3Base
 /// Builds requests to Azure's instance metadata service and parses its responses ("Azure Instance
 /// Metadata Service", Azure documentation).
 enum AzureMetadata {
-    static func get(_ endpoint: CloudEndpoint, _ target: String) -> CloudRequest {
-        CloudRequest("GET", endpoint, "/metadata/" + target, headers: [("metadata", "true")])
+    static func get(_ endpoint: HTTPEndpoint, _ target: String) -> OutboundRequest {
+        OutboundRequest("GET", endpoint, "/metadata/" + target, headers: [("metadata", "true")])
     }
 
     static let instanceTarget = "instance?api-version=2021-02-01"
@@ -19,8 +19,8 @@ enum AzureMetadata {
     ///   - audience: The service that the token is for: ``manager``, ``vault`` or ``storage``.
     ///   - clientID: Selects one of several identities of the VM.
     static func token(
-        _ endpoint: CloudEndpoint, audience: String, clientID: String?
-    ) -> CloudRequest {
+        _ endpoint: HTTPEndpoint, audience: String, clientID: String?
+    ) -> OutboundRequest {
         var target = "identity/oauth2/token?api-version=2018-02-01"
         target += "&resource=\(PercentCoding.encoded(audience))"
         if let clientID { target += "&client_id=\(PercentCoding.encoded(clientID))" }
@@ -49,7 +49,9 @@ enum AzureMetadata {
         let network: Network?
     }
 
-    static func identity(_ reply: CloudReply, _ host: String) throws(CloudError) -> CloudIdentity {
+    static func identity(_ reply: OutboundResponse, _ host: String) throws(CloudError)
+        -> CloudIdentity
+    {
         let document = try JSONReply.decode(Document.self, reply, from: host)
         let compute = document.compute
         guard !compute.subscriptionId.isEmpty, !compute.name.isEmpty else {
@@ -105,7 +107,7 @@ enum AzureMetadata {
     }
 
     static func bearer(
-        _ reply: CloudReply, _ host: String, now: WallTime
+        _ reply: OutboundResponse, _ host: String, now: WallTime
     ) throws(CloudError) -> BearerToken {
         let token = try JSONReply.decode(Token.self, reply, from: host)
         let left = token.expires_on.value.subtractingReportingOverflow(now.milliseconds / 1000)

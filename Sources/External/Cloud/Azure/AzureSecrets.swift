@@ -7,17 +7,17 @@ enum AzureSecrets {
     static let permission = "Microsoft.KeyVault/vaults/secrets/getSecret/action"
 
     /// - Parameter path: `/secrets/NAME` or `/secrets/NAME/VERSION`, checked.
-    static func get(_ endpoint: CloudEndpoint, path: String) -> CloudRequest {
-        CloudRequest(
+    static func get(_ endpoint: HTTPEndpoint, path: String) -> OutboundRequest {
+        OutboundRequest(
             "GET", endpoint, "\(path)?api-version=7.4",
             replyBytesMax: CloudLimits.secretBytesMax * 8)
     }
 
     /// - Parameter path: `/secrets/NAME`, checked.
     static func set(
-        _ endpoint: CloudEndpoint, path: String, text: String
-    ) throws(CloudError) -> CloudRequest {
-        CloudRequest(
+        _ endpoint: HTTPEndpoint, path: String, text: String
+    ) throws(CloudError) -> OutboundRequest {
+        OutboundRequest(
             "PUT", endpoint, "\(path)?api-version=7.4",
             headers: [("content-type", "application/json")],
             body: try JSONReply.encode(["value": text]))
@@ -25,7 +25,7 @@ enum AzureSecrets {
 
     private struct Value: Decodable { let value: String }
 
-    static func value(_ reply: CloudReply, _ host: String) throws(CloudError) -> [UInt8] {
+    static func value(_ reply: OutboundResponse, _ host: String) throws(CloudError) -> [UInt8] {
         Array(try JSONReply.decode(Value.self, reply, from: host).value.utf8)
     }
 }

@@ -41,14 +41,15 @@ package final class GCPClient: Sendable {
     }
 
     /// Reads one value from the metadata server, and throws unless the status is 2xx or 404.
-    func metadata(_ path: String, _ deadline: CloudDeadline) async throws(CloudError) -> CloudReply
+    func metadata(_ path: String, _ deadline: CloudDeadline) async throws(CloudError)
+        -> OutboundResponse
     {
         let reply = try await shell.metadata(
             GCPMetadata.get(shell.endpoints.gcpMetadata, path), deadline)
         return try checked(reply, path)
     }
 
-    func checked(_ reply: CloudReply, _ path: String) throws(CloudError) -> CloudReply {
+    func checked(_ reply: OutboundResponse, _ path: String) throws(CloudError) -> OutboundResponse {
         guard GCPMetadata.isGoogle(reply) else { throw .notThisCloud(.gcp) }
         if reply.isSuccess || reply.status == 404 { return reply }
         if reply.status >= 500 || reply.status == 429 {
@@ -74,8 +75,8 @@ package final class GCPClient: Sendable {
     /// - Parameter permission: The permission that the request needs, for error messages.
     /// - Returns: The 2xx response, and the number of API calls made.
     func authorized(
-        _ request: CloudRequest, permission: String, _ deadline: CloudDeadline
-    ) async throws(CloudError) -> (reply: CloudReply, callCount: Int) {
+        _ request: OutboundRequest, permission: String, _ deadline: CloudDeadline
+    ) async throws(CloudError) -> (reply: OutboundResponse, callCount: Int) {
         for attempt in 1...2 {
             let token = try await token(deadline)
             var outgoing = request

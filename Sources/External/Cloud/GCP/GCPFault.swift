@@ -19,7 +19,8 @@ enum GCPFault {
         "rateLimitExceeded", "userRateLimitExceeded", "quotaExceeded",
     ]
 
-    static func error(_ reply: CloudReply, service: String, permission: String) -> CloudError {
+    static func error(_ reply: OutboundResponse, service: String, permission: String) -> CloudError
+    {
         let fault = (try? JSONReply.decode(Document.self, reply, from: ""))?.error
         let reasons = fault?.errors?.compactMap(\.reason) ?? []
         let word = reasons.first ?? fault?.status ?? ""

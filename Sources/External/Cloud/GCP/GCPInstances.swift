@@ -12,14 +12,14 @@ enum GCPInstances {
     ///   - cluster: Must be a valid label value, because the filter quotes it.
     ///   - allowsPartial: Without it, one unreachable zone fails the whole list.
     static func list(
-        _ endpoint: CloudEndpoint, project: String, cluster: String, token: String?,
+        _ endpoint: HTTPEndpoint, project: String, cluster: String, token: String?,
         allowsPartial: Bool = true
-    ) -> CloudRequest {
+    ) -> OutboundRequest {
         let filter = "(labels.\(CloudTag.cluster)=\"\(cluster)\") AND (status=\"RUNNING\")"
         var query = "filter=\(PercentCoding.encoded(filter))&maxResults=\(CloudLimits.gcpPageSize)"
         if allowsPartial { query += "&returnPartialSuccess=true" }
         if let token { query += "&pageToken=\(PercentCoding.encoded(token))" }
-        return CloudRequest(
+        return OutboundRequest(
             "GET", endpoint,
             "/compute/v1/projects/\(PercentCoding.encoded(project))/aggregated/instances?\(query)",
             replyBytesMax: CloudLimits.pageBytesMax)
@@ -59,7 +59,7 @@ enum GCPInstances {
         let unreachables: [String]?
     }
 
-    static func page(_ reply: CloudReply, _ host: String) throws(CloudError) -> Page {
+    static func page(_ reply: OutboundResponse, _ host: String) throws(CloudError) -> Page {
         let document = try JSONReply.decode(Document.self, reply, from: host)
         var page = Page(
             instances: [], nextToken: document.nextPageToken,

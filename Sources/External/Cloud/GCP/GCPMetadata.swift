@@ -4,8 +4,8 @@ import HTTPTransport
 /// Builds requests to Google's metadata server and parses its responses ("About VM metadata",
 /// Compute Engine documentation).
 enum GCPMetadata {
-    static func get(_ endpoint: CloudEndpoint, _ path: String) -> CloudRequest {
-        CloudRequest(
+    static func get(_ endpoint: HTTPEndpoint, _ path: String) -> OutboundRequest {
+        OutboundRequest(
             "GET", endpoint, "/computeMetadata/v1/\(path)",
             headers: [("metadata-flavor", "Google")])
     }
@@ -16,7 +16,7 @@ enum GCPMetadata {
 
     /// Whether the response has Google's marker header. Any server could respond at the metadata
     /// server's name or link-local address.
-    static func isGoogle(_ reply: CloudReply) -> Bool {
+    static func isGoogle(_ reply: OutboundResponse) -> Bool {
         reply.headers["metadata-flavor"] == "Google"
     }
 
@@ -26,7 +26,7 @@ enum GCPMetadata {
     }
 
     static func token(
-        _ reply: CloudReply, _ host: String, now: WallTime
+        _ reply: OutboundResponse, _ host: String, now: WallTime
     ) throws(CloudError) -> BearerToken {
         let token = try JSONReply.decode(Token.self, reply, from: host)
         let life = Duration.seconds(max(0, min(token.expires_in, 86400)))

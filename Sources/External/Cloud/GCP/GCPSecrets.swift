@@ -7,8 +7,8 @@ enum GCPSecrets {
     static let permission = "secretmanager.versions.access"
 
     /// - Parameter name: `projects/P/secrets/S/versions/V`, checked.
-    static func access(_ endpoint: CloudEndpoint, name: String) -> CloudRequest {
-        CloudRequest(
+    static func access(_ endpoint: HTTPEndpoint, name: String) -> OutboundRequest {
+        OutboundRequest(
             "GET", endpoint, "/v1/\(name):access", replyBytesMax: CloudLimits.secretBytesMax * 4)
     }
 
@@ -21,7 +21,7 @@ enum GCPSecrets {
         let payload: Payload
     }
 
-    static func value(_ reply: CloudReply, _ host: String) throws(CloudError) -> [UInt8] {
+    static func value(_ reply: OutboundResponse, _ host: String) throws(CloudError) -> [UInt8] {
         let payload = try JSONReply.decode(Document.self, reply, from: host).payload
         guard let bytes = Base64.decode(payload.data) else {
             throw .malformed(host, what: "invalid base64")
@@ -40,26 +40,27 @@ enum GCPSecrets {
     }
 
     static func add(
-        _ endpoint: CloudEndpoint, secret: String, _ bytes: [UInt8]
-    ) throws(CloudError) -> CloudRequest {
+        _ endpoint: HTTPEndpoint, secret: String, _ bytes: [UInt8]
+    ) throws(CloudError) -> OutboundRequest {
         let payload = Document.Payload(
             data: Base64.encode(bytes), dataCrc32c: "\(CRC32C.of(bytes))")
         return post(
             endpoint, "\(secret):addVersion", try JSONReply.encode(Document(payload: payload)))
     }
 
-    static func list(_ endpoint: CloudEndpoint, secret: String) -> CloudRequest {
-        CloudRequest("GET", endpoint, "/v1/\(secret)/versions?pageSize=100&filter=state%3AENABLED")
+    static func list(_ endpoint: HTTPEndpoint, secret: String) -> OutboundRequest {
+        OutboundRequest(
+            "GET", endpoint, "/v1/\(secret)/versions?pageSize=100&filter=state%3AENABLED")
     }
 
-    static func destroy(_ endpoint: CloudEndpoint, secret: String, version: Int) -> CloudRequest {
+    static func destroy(_ endpoint: HTTPEndpoint, secret: String, version: Int) -> OutboundRequest {
         post(endpoint, "\(secret)/versions/\(version):destroy", Array("{}".utf8))
     }
 
-    private static func post(_ endpoint: CloudEndpoint, _ path: String, _ body: [UInt8])
-        -> CloudRequest
+    private static func post(_ endpoint: HTTPEndpoint, _ path: String, _ body: [UInt8])
+        -> OutboundRequest
     {
-        CloudRequest(
+        OutboundRequest(
             "POST", endpoint, "/v1/\(path)", headers: [("content-type", "application/json")],
             body: body)
     }
@@ -71,7 +72,9 @@ enum GCPSecrets {
     }
 
     /// The numbers of the listed versions that are not among the newest.
-    static func obsoleteVersions(_ reply: CloudReply, _ host: String) throws(CloudError) -> [Int] {
+    static func obsoleteVersions(_ reply: OutboundResponse, _ host: String) throws(CloudError)
+        -> [Int]
+    {
         let versions = try JSONReply.decode(VersionList.self, reply, from: host).versions ?? []
         let numbers = versions.compactMap { Int(GCPMetadata.lastPart($0.name)) }.sorted()
         return Array(

@@ -47,7 +47,7 @@ package final class AWSLifecycle: LifecycleWatch {
 
     /// 404: the instance is in no group, or its state is not known yet.
     static func notice(
-        state reply: CloudReply, _ host: String
+        state reply: OutboundResponse, _ host: String
     ) throws(CloudError) -> LifecycleNotice? {
         if reply.status == 404 { return nil }
         guard reply.isSuccess, let word = reply.textLine(max: 100) else {
@@ -64,7 +64,7 @@ package final class AWSLifecycle: LifecycleWatch {
 
     /// 404: no interruption is planned.
     static func notice(
-        spot reply: CloudReply, _ host: String
+        spot reply: OutboundResponse, _ host: String
     ) throws(CloudError) -> LifecycleNotice? {
         if reply.status == 404 { return nil }
         guard reply.isSuccess else {

@@ -38,7 +38,7 @@ package final class AzureLifecycle: LifecycleWatch {
         enum CodingKeys: String, CodingKey { case events = "Events" }
     }
 
-    static func events(_ reply: CloudReply, _ host: String) throws(CloudError) -> [Event] {
+    static func events(_ reply: OutboundResponse, _ host: String) throws(CloudError) -> [Event] {
         Array(
             try JSONReply.decode(Document.self, reply, from: host).events
                 .prefix(CloudLimits.eventsMax))
@@ -74,8 +74,8 @@ package final class AzureLifecycle: LifecycleWatch {
     /// The request that lets the event of `notice` begin; `nil` unless this VM is the event's only
     /// resource.
     static func acknowledgement(
-        _ endpoint: CloudEndpoint, of notice: LifecycleNotice, among events: [Event], name: String
-    ) throws(CloudError) -> CloudRequest? {
+        _ endpoint: HTTPEndpoint, of notice: LifecycleNotice, among events: [Event], name: String
+    ) throws(CloudError) -> OutboundRequest? {
         guard let event = events.first(where: { $0.id == notice.eventID }),
             event.resources.count == 1, isSame(event.resources[0], name),
             event.status != "Started"
@@ -86,7 +86,7 @@ package final class AzureLifecycle: LifecycleWatch {
         } catch {
             throw .malformed(endpoint.authority, what: "an invalid event ID")
         }
-        return CloudRequest(
+        return OutboundRequest(
             "POST", endpoint, "/metadata/" + AzureMetadata.eventsTarget,
             headers: [("metadata", "true"), ("content-type", "application/json")],
             body: Array(body))

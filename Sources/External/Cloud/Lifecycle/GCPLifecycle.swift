@@ -22,7 +22,7 @@ package struct GCPLifecycle: LifecycleWatch {
     }
 
     /// The status is 404 unless the machine is being stopped.
-    static func notice(stopState reply: CloudReply) -> LifecycleNotice? {
+    static func notice(stopState reply: OutboundResponse) -> LifecycleNotice? {
         guard reply.isSuccess, let word = reply.textLine(max: 100), word.hasPrefix("PENDING_")
         else {
             return nil
@@ -30,7 +30,7 @@ package struct GCPLifecycle: LifecycleWatch {
         return LifecycleNotice(kind: .stopping, detail: "the stop state is \(word)")
     }
 
-    static func notice(preempted reply: CloudReply) -> LifecycleNotice? {
+    static func notice(preempted reply: OutboundResponse) -> LifecycleNotice? {
         guard reply.isSuccess, reply.textLine(max: 100) == "TRUE" else { return nil }
         return LifecycleNotice(kind: .interruption, detail: "the VM is preempted")
     }

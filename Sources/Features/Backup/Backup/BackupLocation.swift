@@ -176,7 +176,7 @@ package struct S3TargetSettings: Equatable, Sendable, CustomReflectable {
             && (instance.pod.hasAWSRole || !instance.isEC2MetadataDisabled)
     }
 
-    package static func isEndpoint(_ text: String) -> Bool { CloudEndpoint(text) != nil }
+    package static func isEndpoint(_ text: String) -> Bool { HTTPEndpoint(text) != nil }
 
     /// Keeps the secret out of logs and test output.
     package var customMirror: Mirror { Mirror(self, children: ["region": region ?? ""]) }

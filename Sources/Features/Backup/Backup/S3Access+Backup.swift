@@ -24,7 +24,7 @@ extension S3Access {
                     + "endpoint and credentials, and never uses the AWS_ variables. To use the "
                     + "instance's role, set none of the three, nor AWS_EC2_METADATA_DISABLED")
         }
-        guard let endpoint = CloudEndpoint(url) else {
+        guard let endpoint = HTTPEndpoint(url) else {
             throw .invalid("BACKUP_S3_ENDPOINT is not a URL; use http://host:port or https://host")
         }
         let region = settings.region ?? "us-east-1"
@@ -47,7 +47,7 @@ extension S3Access {
 
     // MARK: For error messages
 
-    var configuredEndpoint: CloudEndpoint? {
+    var configuredEndpoint: HTTPEndpoint? {
         if case .key(let endpoint, _) = self { endpoint } else { nil }
     }
 

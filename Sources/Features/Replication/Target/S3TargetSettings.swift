@@ -44,7 +44,7 @@ package struct S3TargetSettings: Sendable {
         let record = definition.record
         try Self.expect(record.options.map(\.name), among: Self.options.map(\.name), "option")
         try Self.expect(definition.secrets.keys.sorted(), among: Self.secrets, "secret")
-        guard !record.url.contains("@"), let (endpoint, rest) = CloudEndpoint.split(record.url),
+        guard !record.url.contains("@"), let (endpoint, rest) = HTTPEndpoint.split(record.url),
             rest.isEmpty || rest == "/"
         else {
             throw InvalidTarget(

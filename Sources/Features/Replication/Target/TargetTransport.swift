@@ -26,7 +26,7 @@ final class TargetTransport: Sendable {
 
     /// - Parameter sign: Called once the body is ready, which may have to wait for memory.
     func send(
-        _ request: TargetRequest, to endpoint: CloudEndpoint, sign: () -> S3Headers
+        _ request: TargetRequest, to endpoint: HTTPEndpoint, sign: () -> S3Headers
     ) async throws -> TargetResponse {
         var outgoing = HTTPClientRequest(url: "\(endpoint)\(request.target)")
         let activity = Activity()

@@ -36,20 +36,20 @@ struct EndpointConnection: S3Transport {
 
     /// `http://host:port` or `https://host:port`, without a slash at the end.
     let endpoint: String
-    let address: CloudEndpoint
+    let address: HTTPEndpoint
     private var http = Self.shared
 
     /// - Parameter tls: `nil` for plain HTTP.
     init(host name: String, port: Int?, tls: ClientTLS?) {
         let host = name.contains(":") && !name.hasPrefix("[") ? "[\(name)]" : name
         endpoint = "\(tls == nil ? "http" : "https")://\(host)" + (port.map { ":\($0)" } ?? "")
-        address = CloudEndpoint(isSecure: tls != nil, host: host, port: port)
+        address = HTTPEndpoint(isSecure: tls != nil, host: host, port: port)
         http.tls = tls?.configuration
     }
 
     /// One unsigned request, without a probe.
-    func get(_ path: String, within limit: Duration) async throws(Unreachable) -> CloudReply {
-        let request = CloudRequest("GET", address, path, replyBytesMax: Self.responseBytesMax)
+    func get(_ path: String, within limit: Duration) async throws(Unreachable) -> OutboundResponse {
+        let request = OutboundRequest("GET", address, path, replyBytesMax: Self.responseBytesMax)
         do {
             return try await http.exchange(request, within: limit)
         } catch {
@@ -58,7 +58,9 @@ struct EndpointConnection: S3Transport {
     }
 
     /// - Throws: ``Unreachable``, or what `receive` throws.
-    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws -> CloudReply {
+    func send(_ request: OutboundRequest, receive: HTTPSender.Receiver?) async throws
+        -> OutboundResponse
+    {
         guard let receive else { return try await execute(request) }
         return try await http.exchange(request, within: Self.requestTimeout, receive: receive) {
             guard $0 as? HTTPParserError == .invalidEOFState else { return unreachable($0) }
@@ -66,8 +68,8 @@ struct EndpointConnection: S3Transport {
         }
     }
 
-    private func execute(_ request: CloudRequest) async throws -> CloudReply {
-        try await withThrowingTaskGroup(of: CloudReply?.self) { group in
+    private func execute(_ request: OutboundRequest) async throws -> OutboundResponse {
+        try await withThrowingTaskGroup(of: OutboundResponse?.self) { group in
             group.addTask {
                 try await http.exchange(request, within: Self.requestTimeout, mapError: unreachable)
             }
@@ -101,7 +103,7 @@ struct EndpointConnection: S3Transport {
     private func probe(mayHaveChanged: Bool) async throws {
         do {
             _ = try await http.exchange(
-                CloudRequest("GET", address, "/health"),
+                OutboundRequest("GET", address, "/health"),
                 within: Self.unreachableAfter - Self.probeDelay)
         } catch let error as HTTPClientError where error == .deadlineExceeded {
             throw Unreachable(

@@ -7,7 +7,7 @@ import S3Client
 
 /// The commands' client for a gateway: sends signed requests, one at a time.
 struct SignedClient: Sendable {
-    typealias Response = CloudReply
+    typealias Response = OutboundResponse
 
     /// `http://host:port` or `https://host:port`, without a slash at the end.
     let endpoint: String
@@ -65,6 +65,6 @@ struct SignedClient: Sendable {
     }
 }
 
-extension CloudReply {
+extension OutboundResponse {
     var text: String { String(decoding: body, as: UTF8.self) }
 }

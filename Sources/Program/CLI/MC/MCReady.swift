@@ -33,7 +33,7 @@ struct MCReady: AsyncParsableCommand {
         let path = "/minio/health/cluster" + (clusterRead ? "/read" : "")
         let limit = EndpointConnection.unreachableAfter
         // Health checks run every few seconds, so plain HTTP does without an HTTP client.
-        if let endpoint = CloudEndpoint(server.url), !endpoint.isSecure,
+        if let endpoint = HTTPEndpoint(server.url), !endpoint.isSecure,
             let address = HostPort(endpoint.authority, defaultPort: 80)
         {
             switch await PlainGet.getOnThread(address, path, within: limit) {

@@ -17,7 +17,7 @@ final class MCSession {
     private var region = "us-east-1"
 
     init(_ alias: MCAlias, _ options: MCOptions) throws {
-        guard let endpoint = CloudEndpoint(alias.url) else {
+        guard let endpoint = HTTPEndpoint(alias.url) else {
             throw CommandFailure("Invalid URL. Use http://host[:port] or https://host[:port].")
         }
         self.alias = alias
@@ -53,8 +53,8 @@ final class MCSession {
     func send(
         _ method: String, _ target: String, headers: [(String, String)] = [], body: [UInt8] = [],
         tolerating tolerated: Set<String> = []
-    ) async throws -> CloudReply {
-        let request = CloudRequest(
+    ) async throws -> OutboundResponse {
+        let request = OutboundRequest(
             method, connection.address, target, headers: headers, body: body,
             replyBytesMax: S3Client.documentBytesMax)
         var reply = try await retrying(request)
@@ -75,7 +75,7 @@ final class MCSession {
         return try XMLReader.read(try await send("GET", target).body, within: bounds)
     }
 
-    private func retrying(_ request: CloudRequest) async throws -> CloudReply {
+    private func retrying(_ request: OutboundRequest) async throws -> OutboundResponse {
         var signer = SigV4Signer(
             accessKey: alias.accessKey, secret: alias.secretKey, region: region)
         signer.sessionToken = alias.sessionToken

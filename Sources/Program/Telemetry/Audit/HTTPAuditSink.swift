@@ -39,7 +39,7 @@ package struct HTTPAuditSink: AuditSink {
         request.body = .bytes(ByteBuffer(bytes: lines))
         let response: HTTPClientResponse
         do {
-            let client = try clients.client(for: CloudEndpoint.split(url)?.0)
+            let client = try clients.client(for: HTTPEndpoint.split(url)?.0)
             response = try await client.execute(request, deadline: .now() + Self.timeout)
         } catch {
             throw AuditSinkError("cannot reach the endpoint: \(ConnectionFailure.reason(error))")

@@ -52,7 +52,7 @@ struct SignInHandler: RequestHandler {
     private func start(_ request: SignIn.Start, _ exchange: Exchange) async throws -> SignIn.Started
     {
         // The origin is the browser's, which a proxy may hide. The provider checks it.
-        guard CloudEndpoint.split(request.redirectUri)?.rest == ConsoleSite.path + "/" else {
+        guard HTTPEndpoint.split(request.redirectUri)?.rest == ConsoleSite.path + "/" else {
             throw S3Error(
                 .invalidArgument, "redirectUri must be an origin and \(ConsoleSite.path)/.")
         }

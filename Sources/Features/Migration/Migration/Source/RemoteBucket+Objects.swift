@@ -204,10 +204,10 @@ extension RemoteBucket {
 private final class RemoteBody: SourceBody {
     private let download: Download?
     private let length: Int
-    private let endpoint: CloudEndpoint
+    private let endpoint: HTTPEndpoint
     private let received = Atomic(0)
 
-    init(_ download: Download?, length: Int, from endpoint: CloudEndpoint) {
+    init(_ download: Download?, length: Int, from endpoint: HTTPEndpoint) {
         self.download = download
         self.length = length
         self.endpoint = endpoint

@@ -43,7 +43,7 @@ extension RemoteFault {
             return "the source expects TLS: use https:// in its URL"
         }
         guard (300..<400).contains(status) else { return nil }
-        let target = headers["location"].flatMap(CloudEndpoint.split).map { " to \($0.0)" } ?? ""
+        let target = headers["location"].flatMap(HTTPEndpoint.split).map { " to \($0.0)" } ?? ""
         return "the source redirects\(target) (HTTP \(status)), and redirects are not followed: "
             + "use the URL of its S3 API"
     }
@@ -97,7 +97,7 @@ extension RemoteFault {
 
 extension SourceError {
     /// From an error of a `Download`.
-    init(connection error: any Error, to endpoint: CloudEndpoint) {
+    init(connection error: any Error, to endpoint: HTTPEndpoint) {
         switch error {
         case is CancellationError: self = .unavailable("the request to the source was cancelled")
         case is Download.Timeout: self = .unavailable("the source at \(endpoint) timed out")

@@ -41,7 +41,7 @@ package struct SourceConfiguration: Equatable, Sendable {
                 "the source's URL contains credentials: put them in SOURCE_ACCESS_KEY and "
                     + "SOURCE_SECRET_KEY")
         }
-        guard let (endpoint, rest) = CloudEndpoint.split(url) else {
+        guard let (endpoint, rest) = HTTPEndpoint.split(url) else {
             throw .refused("the source's URL must be http://HOST[:PORT] or https://HOST[:PORT]")
         }
         guard rest.isEmpty || rest == "/" else {

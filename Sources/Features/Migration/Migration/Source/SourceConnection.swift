@@ -89,7 +89,7 @@ final class SourceConnection: Sendable {
         firstRoute = route
     }
 
-    var endpoint: CloudEndpoint { firstRoute.endpoint }
+    var endpoint: HTTPEndpoint { firstRoute.endpoint }
     var product: SourceProduct? { recognized.withLock { $0 } }
 
     func recognize(owner: XMLElement?) {

@@ -19,12 +19,12 @@ struct WebhookSink: EventSink {
     let batchMax = 1
     let concurrencyMax: Int
     private let settings: SinkSettings
-    private let endpoint: CloudEndpoint
+    private let endpoint: HTTPEndpoint
     private let signature: WebhookSignature
     private let template: HTTPClientRequest
 
     init(_ settings: SinkSettings) throws(InvalidTarget) {
-        guard let (endpoint, rest) = CloudEndpoint.split(settings.url) else {
+        guard let (endpoint, rest) = HTTPEndpoint.split(settings.url) else {
             throw settings.invalidURL
         }
         var request = HTTPClientRequest(url: "\(endpoint)\(rest)")

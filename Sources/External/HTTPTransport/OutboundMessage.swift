@@ -2,7 +2,7 @@ import Core
 import S3Base
 
 /// Where a service is: `http://host:port` or `https://host`, without a path.
-package struct CloudEndpoint: Hashable, Sendable, CustomStringConvertible {
+package struct HTTPEndpoint: Hashable, Sendable, CustomStringConvertible {
     package let isSecure: Bool
     /// A name, an IPv4 address, or an IPv6 address in brackets.
     package let host: String
@@ -19,7 +19,7 @@ package struct CloudEndpoint: Hashable, Sendable, CustomStringConvertible {
     ///
     /// - Returns: The endpoint and the rest of the URL, empty or from the first `/` or `?`; `nil`
     ///   for anything with user, password or another scheme.
-    package static func split(_ url: String) -> (CloudEndpoint, rest: String)? {
+    package static func split(_ url: String) -> (HTTPEndpoint, rest: String)? {
         let isSecure: Bool
         let behind: Substring
         if url.lowercased().hasPrefix("https://") {
@@ -35,7 +35,7 @@ package struct CloudEndpoint: Hashable, Sendable, CustomStringConvertible {
             !rest.contains("#"), rest.utf8.allSatisfy({ $0 > 32 && $0 < 127 })
         else { return nil }
         let host = parsed.host.contains(":") ? "[\(parsed.host)]" : parsed.host
-        return (CloudEndpoint(isSecure: isSecure, host: host, port: parsed.port), String(rest))
+        return (HTTPEndpoint(isSecure: isSecure, host: host, port: parsed.port), String(rest))
     }
 
     package init?(_ text: String) {
@@ -52,7 +52,7 @@ package struct CloudEndpoint: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// One outbound HTTP request. It is a plain value, so that tests can compare what would be sent.
-package struct CloudRequest: Sendable, Equatable {
+package struct OutboundRequest: Sendable, Equatable {
     package struct Header: Sendable, Equatable {
         /// In lower case.
         package let name: String
@@ -62,7 +62,7 @@ package struct CloudRequest: Sendable, Equatable {
     }
 
     package var method: String
-    package var endpoint: CloudEndpoint
+    package var endpoint: HTTPEndpoint
     /// Percent-encoded, from the `/`; perhaps with `?query`.
     package var target: String
     /// Without `host`.
@@ -72,7 +72,7 @@ package struct CloudRequest: Sendable, Equatable {
     package var replyBytesMax: Int
 
     package init(
-        _ method: String, _ endpoint: CloudEndpoint, _ target: String,
+        _ method: String, _ endpoint: HTTPEndpoint, _ target: String,
         headers: [(String, String)] = [], body: [UInt8] = [],
         replyBytesMax: Int = TransportLimits.replyBytesMax
     ) {
@@ -91,7 +91,7 @@ package struct CloudRequest: Sendable, Equatable {
 
     /// A token does not cover the body, and a bucket with object lock refuses a PUT without a
     /// digest even if a signature does.
-    package var withContentMD5: CloudRequest {
+    package var withContentMD5: OutboundRequest {
         guard method == "PUT", self[header: "content-md5"] == nil else { return self }
         var request = self
         request.headers.append(
@@ -105,7 +105,7 @@ package struct CloudRequest: Sendable, Equatable {
 }
 
 /// An HTTP response, with its whole body in memory.
-package struct CloudReply: Sendable, Equatable {
+package struct OutboundResponse: Sendable, Equatable {
     package var status: Int
     /// By name in lower case. Of a repeated header, only the first value is kept.
     package var headers: [String: String]
