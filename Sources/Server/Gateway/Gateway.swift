@@ -335,7 +335,7 @@ package final class Gateway: Service {
                 self.status.stop()
                 async let released: Void = self.jobs.workers.stop()
                 await self.heartbeats.sendShutdownNotice()
-                await self.service.waitForNotice()
+                await self.service.waitForLoadBalancers()
                 self.listeners.stop()
                 self.traffic.tracer.stop()
                 await self.finishRequests()
@@ -353,7 +353,7 @@ package final class Gateway: Service {
 
     private func finishRequests() async {
         let timeout = configuration.stopTimeout
-        let unfinished = await service.shutdown(atMost: timeout - HTTPLimits.noticeTime)
+        let unfinished = await service.shutdown(atMost: timeout - HTTPLimits.shutdownNoticeTime)
         guard unfinished > 0 else { return }
         dependencies.logger.warning(
             "shutdown timed out with requests in flight: their clients must retry",

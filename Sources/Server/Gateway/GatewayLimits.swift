@@ -37,7 +37,7 @@ package enum GatewayLimits {
     static let slowNodesNamedMax = 4
     /// The interval of keep-alive bytes during a long copy or completion: many clients time out
     /// after a minute. An operation that fails within the first interval gets its own status.
-    static let silenceMax = Duration.seconds(15)
+    static let keepAliveInterval = Duration.seconds(15)
     /// At most one in this many request slots may hold a form or an STS request whose signature has
     /// not arrived yet, and for at most this long.
     static let unauthenticatedShare = 4
@@ -56,10 +56,11 @@ package enum GatewayLimits {
         precondition(
             6 * PolicyLimits.keyBytesMax < AdminOperation.defaultBodyBytesMax,
             "any key policy can be sent")
-        precondition(HTTPLimits.stallCheck < HTTPLimits.stallTimeout)
-        precondition(silenceMax * 3 < HTTPLimits.stallTimeout, "we do as we expect of clients")
+        precondition(HTTPLimits.stallCheckInterval < HTTPLimits.stallTimeout)
         precondition(
-            silenceMax > .milliseconds(ObjectStoreLimits.catalogue) + .seconds(2),
+            keepAliveInterval * 3 < HTTPLimits.stallTimeout, "we do as we expect of clients")
+        precondition(
+            keepAliveInterval > .milliseconds(ObjectStoreLimits.catalogue) + .seconds(2),
             "an outage of the catalogue is known before an answer begins")
     }
 }

@@ -11,7 +11,7 @@ import Synchronization
 /// `@unchecked Sendable`: its state is confined to the connection's task, which awaits every call
 /// made with it, so a handler and the source of the request's body never run at the same time.
 /// There are two exceptions: other tasks read ``waitingSince``, and
-/// ``breakingSilence(every:failingBy:_:)`` writes from a child task while the connection's task
+/// ``sendingKeepAlives(every:failingBy:_:)`` writes from a child task while the connection's task
 /// does other work.
 package final class Exchange: @unchecked Sendable {
     package let head: S3RequestHead
@@ -28,15 +28,15 @@ package final class Exchange: @unchecked Sendable {
     /// Whether the decoder parses nothing after this request (RFC 9110, 7.8 and 9.3.6).
     private let isLast: Bool
     /// Whether the head of a 200 was sent before the outcome was known.
-    private var hasBegun = false
+    private var hasSentEarlyHead = false
     private var lateFailure = LateFailure.document
-    private var isAnswered = false
+    private var hasResponded = false
     private let connection: HTTPConnection
     /// When the server began to wait for the client to send or read, in monotonic milliseconds; 0
     /// while it is not waiting.
     let waitingSince = Atomic<UInt64>(0)
-    /// The unsent bytes at the last call of ``isStuck()``; -1 before the first call.
-    private let bytesLeft = Atomic<Int>(-1)
+    /// The unsent bytes at the last call of ``isStalled()``; -1 before the first call.
+    private let lastUnsentBytes = Atomic<Int>(-1)
     private let clocks: any Clocks
     /// Memory reserved for the request's or the response's document, until the response is sent.
     package var reservation: MemoryBudget.Reservation?
@@ -144,7 +144,7 @@ package final class Exchange: @unchecked Sendable {
     /// before the root element. ``send(_:)`` then sends the document.
     ///
     /// - Parameter lateFailure: How to report an error that occurs after the head was sent.
-    package func breakingSilence<Value: Sendable>(
+    package func sendingKeepAlives<Value: Sendable>(
         every pause: Duration, failingBy lateFailure: LateFailure,
         _ work: () async throws -> Value
     ) async throws -> Value {
@@ -153,7 +153,7 @@ package final class Exchange: @unchecked Sendable {
             group.addTask {
                 while true {
                     try await self.clocks.sleep(for: pause)
-                    self.breakSilence()
+                    self.sendKeepAlive()
                 }
             }
             let value = try await work()
@@ -162,10 +162,10 @@ package final class Exchange: @unchecked Sendable {
         }
     }
 
-    private func breakSilence() {
+    private func sendKeepAlive() {
         var text = " "
-        if !hasBegun {
-            hasBegun = true
+        if !hasSentEarlyHead {
+            hasSentEarlyHead = true
             let fields: HTTPFields = [.contentType: "application/xml"]
             channel.write(responseHead(200, fields, length: nil), promise: nil)
             text = XMLWriter.declaration
@@ -182,18 +182,18 @@ package final class Exchange: @unchecked Sendable {
     /// Sends the response. Call it once.
     ///
     /// - Throws: If the connection broke, the object's bytes could not be read to the end, or the
-    ///   operation failed after its 200 began (``AnswerBegunInVain``). The caller must then close
+    ///   operation failed after its 200 began (``FailedAfterResponseBegan``). The caller must then close
     ///   the connection.
     package func send(_ reply: Reply) async throws {
-        precondition(!isAnswered, "a request has one answer")
-        isAnswered = true
+        precondition(!hasResponded, "a request has one answer")
+        hasResponded = true
         defer { reservation = nil }
         stopReadingIfLast()
         guard channel.isActive else { throw ChannelError.ioOnClosedChannel }
-        if hasBegun, reply.status >= 300, lateFailure == .brokenConnection {
-            throw AnswerBegunInVain()
+        if hasSentEarlyHead, reply.status >= 300, lateFailure == .brokenConnection {
+            throw FailedAfterResponseBegan()
         }
-        if expectsContinue, !hasUnreadBody, reply.status < 300, !hasBegun {
+        if expectsContinue, !hasUnreadBody, reply.status < 300, !hasSentEarlyHead {
             // botocore expects `100 Continue` for an empty body too. Without it, it treats the
             // final response as a refusal, and misreads the next response on the connection.
             expectsContinue = false
@@ -201,7 +201,7 @@ package final class Exchange: @unchecked Sendable {
         }
         startWaiting()
         defer { stopWaiting() }
-        if hasBegun {
+        if hasSentEarlyHead {
             try await sendRest(of: reply.body)
         } else if let body = wholeBody(of: reply) {
             if let sent = sendWhole(reply, body) { try await sent.get() }
@@ -235,7 +235,7 @@ package final class Exchange: @unchecked Sendable {
             guard let name = HTTPField.Name(name) else { preconditionFailure("\(name) is a token") }
             head.append(HTTPField(name: name, value: value))
         }
-        if closesAfterAnswer || asksToClose { head.append("Connection", trusted: "close") }
+        if closesAfterResponse || asksToClose { head.append("Connection", trusted: "close") }
         if status != 204, status != 304 {
             let name = length == nil ? "Transfer-Encoding" : "Content-Length"
             head.append(name, trusted: length.map(String.init) ?? "chunked")
@@ -323,13 +323,13 @@ package final class Exchange: @unchecked Sendable {
     }
 
     private func startWaiting() {
-        bytesLeft.store(-1, ordering: .relaxed)
+        lastUnsentBytes.store(-1, ordering: .relaxed)
         waitingSince.store(clocks.monotonic.milliseconds, ordering: .relaxed)
     }
 
     /// Whether the count of unsent bytes is unchanged since the last call. Call it once the stall
     /// timeout has passed. The first call, and a call that finds progress, restart that timeout.
-    func isStuck() async -> Bool {
+    func isStalled() async -> Bool {
         let since = waitingSince.load(ordering: .relaxed)
         let unsent = channel.eventLoop.submit { [channel] in
             // With HTTPS, most of it waits in the pipeline.
@@ -337,7 +337,7 @@ package final class Exchange: @unchecked Sendable {
                 + channel.pipeline.syncOperations.outboundBufferedBytes()
         }
         guard let left = try? await unsent.get() else { return true }
-        let isSame = bytesLeft.exchange(left, ordering: .relaxed) == left
+        let isSame = lastUnsentBytes.exchange(left, ordering: .relaxed) == left
         if isSame { return waitingSince.load(ordering: .relaxed) == since }
         _ = waitingSince.compareExchange(
             expected: since, desired: clocks.monotonic.milliseconds, ordering: .relaxed)
@@ -348,7 +348,7 @@ package final class Exchange: @unchecked Sendable {
 
     /// True if the client may still send a body that will not be read, or if the bytes after this
     /// request are not parsed as HTTP.
-    var closesAfterAnswer: Bool { hasUnreadBody || expectsContinue || isLast }
+    var closesAfterResponse: Bool { hasUnreadBody || expectsContinue || isLast }
 
     /// After a request that offers a protocol upgrade, the decoder buffers all further bytes
     /// without limit. So this stops reading from the connection.
@@ -389,7 +389,7 @@ package enum LateFailure {
 }
 
 /// An operation failed after its 200 began; see ``LateFailure/brokenConnection``.
-package struct AnswerBegunInVain: Error, CustomStringConvertible {
+package struct FailedAfterResponseBegan: Error, CustomStringConvertible {
     package var description: String {
         "the response had begun, so the connection was closed to signal the failure"
     }

@@ -23,7 +23,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
         /// Thrown once all of `parts` have been taken.
         var failure: (any Error)?
         var waiter: UnsafeContinuation<Void, Never>?
-        var isReadHeld = false
+        var isReadPaused = false
     }
 
     let channel: any Channel
@@ -36,7 +36,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     private let loop: any EventLoop
     private let inbox = Mutex(Inbox())
     private var context: ChannelHandlerContext?
-    private var unansweredCount: Int = 0
+    private var pendingResponseCount: Int = 0
     private var isReadingRequest = false
     private var closesAfterResponses = false
     /// Whether this read has brought a part. A head that trickles in does not count as activity.
@@ -98,9 +98,9 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     /// Call it after the last bytes of a response have been passed to the channel.
     func noteResponseEnded() {
         guard loop.inEventLoop else { return loop.execute { self.noteResponseEnded() } }
-        unansweredCount -= 1
+        pendingResponseCount -= 1
         lastActivity = loop.now
-        if unansweredCount <= 0, closesAfterResponses { context?.close(promise: nil) }
+        if pendingResponseCount <= 0, closesAfterResponses { context?.close(promise: nil) }
     }
 
     /// Delivers nothing to a cancelled task: a request that no client waits for must not run.
@@ -110,7 +110,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
             let part = inbox.parts.popFirst()
             if part == nil, let failure = inbox.failure { throw failure }
             let isLow = inbox.parts.count <= HTTPLimits.queuedPartsLow
-            return (part, isLow && exchange(&inbox.isReadHeld, with: false))
+            return (part, isLow && exchange(&inbox.isReadPaused, with: false))
         }
         if resumesReading { loop.execute { self.context?.read() } }
         return part
@@ -143,13 +143,13 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let part: Part
         switch unwrapInboundIn(data) {
-        case .head where unansweredCount >= HTTPLimits.pipelinedRequestsMax:
+        case .head where pendingResponseCount >= HTTPLimits.pipelinedRequestsMax:
             // One read can contain hundreds of requests. The client retries those that get no
             // response.
             return fail(ChannelError.eof)
         case .head(let head):
             part = .head(S3RequestHead(head), asksToClose: !head.isKeepAlive)
-            unansweredCount += 1
+            pendingResponseCount += 1
             isReadingRequest = true
         case .body(let bytes): part = .body(bytes)
         case .end:
@@ -167,11 +167,11 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func read(context: ChannelHandlerContext) {
-        let isHeld = inbox.withLock { inbox in
-            if inbox.parts.count >= HTTPLimits.queuedPartsHigh { inbox.isReadHeld = true }
-            return inbox.isReadHeld
+        let isPaused = inbox.withLock { inbox in
+            if inbox.parts.count >= HTTPLimits.queuedPartsHigh { inbox.isReadPaused = true }
+            return inbox.isReadPaused
         }
-        if !isHeld { context.read() }
+        if !isPaused { context.read() }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { fail(error) }
@@ -180,7 +180,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
         if case ChannelEvent.inputClosed = event { return fail(ChannelError.eof) }
         guard event is ChannelShouldQuiesceEvent else { return }
         closesAfterResponses = true
-        if unansweredCount <= 0 { context.close(promise: nil) }
+        if pendingResponseCount <= 0 { context.close(promise: nil) }
     }
 
     private func fail(_ error: any Error) {
@@ -191,7 +191,7 @@ final class HTTPConnection: ChannelDuplexHandler, @unchecked Sendable {
     /// A connection is not idle while a fully received request is being handled.
     private func scheduleIdleCheck(at time: NIODeadline) {
         idleTimer = loop.scheduleTask(deadline: time) { [self] in
-            if unansweredCount > 0, !isReadingRequest { lastActivity = loop.now }
+            if pendingResponseCount > 0, !isReadingRequest { lastActivity = loop.now }
             let end = lastActivity + HTTPLimits.idleTimeout
             if end > loop.now { scheduleIdleCheck(at: end) } else { context?.close(promise: nil) }
         }

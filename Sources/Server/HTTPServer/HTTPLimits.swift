@@ -5,12 +5,12 @@ import NIOCore
 package enum HTTPLimits {
     /// How long a stopping gateway keeps serving while it reports that it is not ready. Load
     /// balancers poll about once a second.
-    package static let noticeTime = Duration.seconds(2)
+    package static let shutdownNoticeTime = Duration.seconds(2)
     /// How often a stopping gateway checks whether all responses have been delivered.
-    static let stopCheck = Duration.milliseconds(20)
+    static let shutdownPollInterval = Duration.milliseconds(20)
     /// How long after start-up ``StartupHold`` may delay requests. Below S3 clients' timeouts.
     static let startupHold = Duration.seconds(20)
-    static let startupCheck = Duration.milliseconds(20)
+    static let startupPollInterval = Duration.milliseconds(20)
     /// A connection that is idle for this long is closed.
     package static let idleTimeout = TimeAmount.seconds(75)
     /// A paced response is sent in pieces of this size.
@@ -43,7 +43,7 @@ package enum HTTPLimits {
     /// socket's kernel buffer with a margin.
     static let unawaitedBytesMax = 16 << 10
     /// How often connections are checked for stalls.
-    package static let stallCheck = Duration.seconds(5)
+    package static let stallCheckInterval = Duration.seconds(5)
     /// The HTTP decoder's limit on headers. S3's lower limit is checked later, with S3's own error.
     package static let decoderHeaderBytesMax = 64 << 10
 }

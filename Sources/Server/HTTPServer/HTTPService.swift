@@ -184,7 +184,7 @@ package final class HTTPService: Sendable {
         } else {
             try await exchange.send(.text(404, "This node serves no clients; gateways do.\n"))
         }
-        guard exchange.closesAfterAnswer else { return true }
+        guard exchange.closesAfterResponse else { return true }
         await exchange.drain()
         return false
     }
@@ -194,7 +194,7 @@ package final class HTTPService: Sendable {
     package func run() async {
         await startup.run(until: endpoints.isReady)
         while !Task.isCancelled {
-            try? await SystemClocks().tick(every: HTTPLimits.stallCheck)
+            try? await SystemClocks().tick(every: HTTPLimits.stallCheckInterval)
             let now = clocks.monotonic.milliseconds
             let limit = UInt64(HTTPLimits.stallTimeout.components.seconds) * 1000
             let stalled = state.withLock { state in
@@ -203,7 +203,7 @@ package final class HTTPService: Sendable {
                     return since > 0 && since + limit < now
                 }
             }
-            for exchange in stalled where await exchange.isStuck() {
+            for exchange in stalled where await exchange.isStalled() {
                 logger.info(
                     "connection closed: the client stopped sending or reading",
                     metadata: ["request.id": "\(exchange.id)"])
@@ -214,8 +214,8 @@ package final class HTTPService: Sendable {
 
     /// Gives load balancers time to see that the node is not ready. Returns once no client is
     /// connected.
-    package func waitForNotice() async {
-        await wait(until: .now + HTTPLimits.noticeTime) { isConnected }
+    package func waitForLoadBalancers() async {
+        await wait(until: .now + HTTPLimits.shutdownNoticeTime) { isConnected }
     }
 
     /// Refuses new requests, waits until those in flight have ended and their responses are
@@ -261,7 +261,7 @@ package final class HTTPService: Sendable {
         until deadline: ContinuousClock.Instant, while condition: () throws -> Bool
     ) async rethrows {
         while !Task.isCancelled, ContinuousClock.now < deadline, try condition() {
-            try? await Task.sleep(for: HTTPLimits.stopCheck)
+            try? await Task.sleep(for: HTTPLimits.shutdownPollInterval)
         }
     }
 }

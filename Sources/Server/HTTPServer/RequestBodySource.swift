@@ -63,14 +63,14 @@ package final class RequestBodySource: ByteSource {
 extension Exchange {
     /// Reads and verifies a whole small body, such as an XML or JSON document.
     ///
-    /// - Parameter isSummed: Whether a checksum header covers this body, and not the object that
+    /// - Parameter checksumCoversBody: Whether a checksum header covers this body, and not the object that
     ///   the request completes.
     /// - Parameter reserve: Called with the body's maximum size, before any of it is read.
     package func collect(
-        _ proof: SigV4Proof, bytesMax: Int, isSummed: Bool = true,
+        _ proof: SigV4Proof, bytesMax: Int, checksumCoversBody: Bool = true,
         tooLarge: S3ErrorCode = .malformedXML, reserve: (Int) async throws -> Void = { _ in }
     ) async throws -> [UInt8] {
-        let headers = isSummed ? head.headers : head.headers.withoutChecksums
+        let headers = checksumCoversBody ? head.headers : head.headers.withoutChecksums
         let protection = try BodyProtection(headers, payload: proof.payload)
         guard protection.bytes ?? 0 <= bytesMax else { throw S3Error(tooLarge) }
         try await reserve(protection.bytes ?? bytesMax)

@@ -66,7 +66,7 @@ package final class RequestMetrics: Sendable {
         let key = Key(operation: operation, status: status, code: code)
         let (counter, timer) = state.withLock { state -> (Counter, Timer) in
             if let known = state.series[key] { return known }
-            let counter = made(key)
+            let counter = makeCounter(key)
             let timer =
                 state.timers[operation]
                 ?? Timer(
@@ -97,7 +97,7 @@ package final class RequestMetrics: Sendable {
         }
     }
 
-    private func made(_ key: Key) -> Counter {
+    private func makeCounter(_ key: Key) -> Counter {
         Counter(
             label: "dst_s3_requests",
             dimensions: [

@@ -20,5 +20,5 @@ final class StartupHold: Sendable {
         while isActive, !Task.isCancelled { await pause() }
     }
 
-    private func pause() async { try? await Task.sleep(for: HTTPLimits.startupCheck) }
+    private func pause() async { try? await Task.sleep(for: HTTPLimits.startupPollInterval) }
 }

@@ -16,13 +16,13 @@ final class UnreadableRequest: ChannelDuplexHandler, RemovableChannelHandler {
     /// Bytes discarded, counted from zero again after the last response; `nil` before a parse
     /// error.
     private var dropped: Int?
-    private var isAnswered = false
+    private var hasResponded = false
     private var isFull: Bool { (dropped ?? 0) > HTTPLimits.drainedBytesMax }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if case ByteToMessageDecoderError.dataReceivedInErrorState(_, let bytes) = error {
             dropped = (dropped ?? 0) + bytes.readableBytes
-            if isFull, isAnswered { context.close(promise: nil) }
+            if isFull, hasResponded { context.close(promise: nil) }
         } else {
             if error is HTTPParserError { dropped = 0 }
             context.fireErrorCaught(error)
@@ -41,7 +41,7 @@ final class UnreadableRequest: ChannelDuplexHandler, RemovableChannelHandler {
     /// The server closes its output after the last response.
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case ChannelEvent.outputClosed = event {
-            isAnswered = true
+            hasResponded = true
             if dropped != nil {
                 dropped = 0
                 context.read()

@@ -40,14 +40,16 @@ final class GatewayWorld: Sendable {
     /// Runs `body` against a gateway of its own.
     static func with(
         region: String? = "eu-test-1", domain: String = "", inFlightMax: Int = 64,
-        silenceMax: Duration = GatewayLimits.silenceMax,
+        silenceMax: Duration = GatewayLimits.keepAliveInterval,
         _ body: (GatewayWorld) async throws -> Void
     ) async throws {
         var settings = NodeSettings()
         settings[.s3.region] = region
         settings[.s3.domain] = domain
         var configuration = GatewayContext.Configuration(settings)
-        (configuration.requestsInFlightMax, configuration.silenceMax) = (inFlightMax, silenceMax)
+        (configuration.requestsInFlightMax, configuration.keepAliveInterval) = (
+            inFlightMax, silenceMax
+        )
         let world = try await GatewayWorld(configuration)
         do { try await body(world) } catch {
             await world.stop()

@@ -149,7 +149,7 @@ package struct NodeBase: Sendable {
                 // on another gateway, but rarely a request that it has already sent.
                 tasks.addTask {
                     try? await gracefulShutdown()
-                    try? await Task.sleep(for: HTTPLimits.noticeTime)
+                    try? await Task.sleep(for: HTTPLimits.shutdownNoticeTime)
                     await listener?.stopAccepting()
                     shared?.stopAcceptingClients()
                 }

@@ -87,7 +87,7 @@ final class AdminHandler: RequestHandler {
         }
         // An overloaded gateway still reports its status.
         if !mayRevoke, exchange.head.method == "GET", !request.matches(adminAPI.cluster.status) {
-            try context.count(reply.bufferedBytes, for: exchange)
+            try context.reserveResponseMemory(reply.bufferedBytes, for: exchange)
         }
         return reply
     }

@@ -28,10 +28,10 @@ extension GatewayContext {
     }
 
     private func reply(toStoreError error: ObjectStoreError, _ exchange: Exchange) -> Reply {
-        if let complaint = error.complaint {
+        if let logEntry = error.complaint {
             logger.log(
-                level: complaint.isDamage ? .error : .info, "S3 operation failed",
-                metadata: ["request.id": "\(exchange.id)", "reason": "\(complaint.text)"])
+                level: logEntry.isDamage ? .error : .info, "S3 operation failed",
+                metadata: ["request.id": "\(exchange.id)", "reason": "\(logEntry.text)"])
         }
         recordRefusal(error, of: exchange)
         var reply: Reply = .error(S3Error(answering: error), to: exchange)

@@ -26,7 +26,7 @@ final class GatewayContext: Sendable {
         /// `DEFAULTS_PROFILE=minio`; see `MinIOLeniency`.
         let isLenient: Bool
         var requestsInFlightMax: Int = GatewayLimits.requestsInFlight
-        var silenceMax: Duration = GatewayLimits.silenceMax
+        var keepAliveInterval: Duration = GatewayLimits.keepAliveInterval
 
         init(_ settings: NodeSettings) {
             self.settings = settings
@@ -148,7 +148,7 @@ final class GatewayContext: Sendable {
     /// it.
     ///
     /// - Throws: `SlowDown`, which drops the response.
-    func count(_ bytes: Int, for exchange: Exchange) throws(ObjectStoreError) {
+    func reserveResponseMemory(_ bytes: Int, for exchange: Exchange) throws(ObjectStoreError) {
         guard
             bytes > max(GatewayLimits.uncountedResponseBytesMax, exchange.reservation?.bytes ?? 0),
             exchange.grant?.authorizer.mayRevoke != true || bytes > 2 * PolicyLimits.bucketBytesMax

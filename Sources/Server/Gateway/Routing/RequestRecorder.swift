@@ -55,7 +55,8 @@ final class RequestRecorder: RequestHandler {
         // An endless response, such as an event stream, is timed up to its first byte.
         let end: ContinuousClock.Instant = (reply.isEndless ? record.firstByte : nil) ?? .now
         let nanoseconds: Int64 = (end - record.start).wholeNanoseconds
-        let isBroken: Bool = failure != nil && !(failure is AnswerBegunInVain) && !reply.isEndless
+        let isBroken: Bool =
+            failure != nil && !(failure is FailedAfterResponseBegan) && !reply.isEndless
         let code: String = isBroken ? "ConnectionBroken" : reply.code
         metrics.record(
             operation: record.operation, status: reply.status, code: code, nanoseconds: nanoseconds,

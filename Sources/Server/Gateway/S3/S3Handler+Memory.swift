@@ -6,14 +6,16 @@ import S3
 extension S3Handler {
     /// Reads the request's document. Its memory reservation also covers the response.
     ///
-    /// - Parameter isSummed: Whether a checksum header covers this body.
+    /// - Parameter checksumCoversBody: Whether a checksum header covers this body.
     func document(
-        of request: S3Request, isSummed: Bool = true, bytesMax: Int = S3Limits.xmlBytesMax,
+        of request: S3Request, checksumCoversBody: Bool = true,
+        bytesMax: Int = S3Limits.xmlBytesMax,
         tooLarge: S3ErrorCode = .malformedXML
     ) async throws -> [UInt8] {
         let exchange = request.exchange
         return try await exchange.collect(
-            request.proof, bytesMax: bytesMax, isSummed: isSummed, tooLarge: tooLarge
+            request.proof, bytesMax: bytesMax, checksumCoversBody: checksumCoversBody,
+            tooLarge: tooLarge
         ) { bytes in
             // A revocation must not wait for memory, because other users can hold all of it.
             if bytes <= PolicyLimits.bucketBytesMax, request.grant.isRevocation(request.query) {

@@ -80,8 +80,8 @@ extension S3Handler {
             copy.sourceRange = first...last
         }
         copy.checkAccess = { [grant = request.grant] in try await grant.checkBeforeCommit() }
-        let part = try await request.exchange.breakingSilence(
-            every: configuration.silenceMax, failingBy: .brokenConnection
+        let part = try await request.exchange.sendingKeepAlives(
+            every: configuration.keepAliveInterval, failingBy: .brokenConnection
         ) {
             try await request.objects.copyPart(copy)
         }
@@ -100,7 +100,8 @@ extension S3Handler {
         let conditions = try await conditions(ofCompletion: request)
         let declared = try request.declaredChecksum()
         let type = try request.checksumType()
-        let document = try CompleteDocument(try await document(of: request, isSummed: false))
+        let document = try CompleteDocument(
+            try await document(of: request, checksumCoversBody: false))
         if let declared, declared.isComposite, declared.compositePartCount != document.parts.count {
             throw ObjectStoreError.badDigest(declared: declared.algorithm.rawValue)
         }
@@ -118,8 +119,8 @@ extension S3Handler {
         complete.declaredChecksum = declared.map { ObjectChecksum($0) }
         complete.declaredType = type
         complete.declaredSize = try request.declaredObjectSize()
-        let info = try await request.exchange.breakingSilence(
-            every: configuration.silenceMax, failingBy: .document
+        let info = try await request.exchange.sendingKeepAlives(
+            every: configuration.keepAliveInterval, failingBy: .document
         ) {
             try await request.objects.completeUpload(complete)
         }

@@ -47,9 +47,9 @@ extension S3Handler {
         partNumber: Int?, partChecksum: ObjectChecksum?, body: Reply.Body
     ) -> Reply {
         // A 206 needs a Content-Range, which cannot be empty. So an empty part gets a 200.
-        let namesRange = isPartial && !range.isEmpty
+        let hasContentRange = isPartial && !range.isEmpty
         var reply = Reply(
-            namesRange ? 206 : 200,
+            hasContentRange ? 206 : 200,
             fields: ObjectFields.of(info, query: request.query),
             body: body)
         request.addExpiration(of: info, to: &reply.fields)
@@ -64,7 +64,7 @@ extension S3Handler {
                 ObjectFields.add(info.checksum, partCount: info.partCount, to: &reply.fields)
             }
         }
-        if namesRange {
+        if hasContentRange {
             let text = RangeHeader.contentRange(range, size: info.size)
             reply.fields.append(HTTPField(name: .contentRange, value: text))
         }
@@ -167,8 +167,8 @@ extension S3Handler {
             request.headers.has(StorageClass.headerName)
             || request.headers.has("x-amz-server-side-encryption")
         copy.checkAccess = { [grant = request.grant] in try await grant.checkBeforeCommit() }
-        let info = try await request.exchange.breakingSilence(
-            every: configuration.silenceMax, failingBy: .brokenConnection
+        let info = try await request.exchange.sendingKeepAlives(
+            every: configuration.keepAliveInterval, failingBy: .brokenConnection
         ) {
             try await request.objects.copy(copy)
         }

@@ -68,15 +68,15 @@ extension S3Handler {
             var versions =
                 withheld + page.versions.filter { !isKey || $0.object.key.bytes == prefix }
             withheld = []
-            let goesOn = page.isTruncated && (!isKey || page.nextKeyMarker == prefix)
-            if goesOn,
+            let hasMore = page.isTruncated && (!isKey || page.nextKeyMarker == prefix)
+            if hasMore,
                 let index = versions.firstIndex(where: { $0.object.key.bytes == page.nextKeyMarker }
                 )
             {
                 withheld = [versions.remove(at: index)]
             }
             try await visit(versions)
-            guard goesOn else { return }
+            guard hasMore else { return }
             (list.keyMarker, list.versionMarker) = (page.nextKeyMarker, page.nextVersionMarker)
         }
         throw Self.tooManyVersions

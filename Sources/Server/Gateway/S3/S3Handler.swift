@@ -57,7 +57,9 @@ final class S3Handler: RequestHandler {
         let reply: Reply = try await authorized(operation, call) {
             try await perform(operation, $0)
         }
-        if call.head.method == "GET" { try context.count(reply.bufferedBytes, for: call.exchange) }
+        if call.head.method == "GET" {
+            try context.reserveResponseMemory(reply.bufferedBytes, for: call.exchange)
+        }
         return reply
     }
 

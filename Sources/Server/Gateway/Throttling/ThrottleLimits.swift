@@ -24,7 +24,8 @@ enum ThrottleLimits {
 
     static func check() {
         precondition(
-            copyQueueTimeout < GatewayLimits.silenceMax, "a copy is refused before its 200 begins")
+            copyQueueTimeout < GatewayLimits.keepAliveInterval,
+            "a copy is refused before its 200 begins")
         let pause = HTTPLimits.bufferedBodyBytesMax / HTTPLimits.pacedBytesPerSecondMin
         precondition(.seconds(Int64(pause)) < HTTPLimits.idleTimeout, "a paced upload is not idle")
         precondition(HTTPLimits.pacedBytesPerSecondMin < streamBytesPerSecond)
