@@ -23,7 +23,7 @@ final class FragmentSampler: @unchecked Sendable {
     private func sampleAfterRepair() {
         guard let name = world.time.processor?.node,
             let storage = world.nodes.first(where: { $0.name == name })?.process?.storage,
-            storage.copiesUnderWay > 0, let count = storage.openStore?.counters.chunksWritten
+            storage.copiesInFlight > 0, let count = storage.openStore?.counters.chunksWritten
         else { return }
         if writtenCounts.updateValue(count, forKey: name) != count { sample() }
     }

@@ -191,8 +191,8 @@ extension SimulatedProcess {
             held.append(("writes that are watched", objects.chunkWritesInFlight))
         }
         if let storage {
-            held.append(("writes under way", storage.writesUnderWay))
-            held.append(("copies under way", storage.copiesUnderWay))
+            held.append(("writes under way", storage.writesInFlight))
+            held.append(("copies under way", storage.copiesInFlight))
             held.append(("small chunks that wait", storage.openStore?.waitingBytes ?? 0))
         }
         return held

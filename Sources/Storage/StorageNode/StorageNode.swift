@@ -228,10 +228,10 @@ package final class StorageNode: Service {
     package var map: ClusterState { gate.map }
 
     /// The number of chunk writes and stray drops in flight.
-    package var writesUnderWay: Int { gate.underWayCount }
+    package var writesInFlight: Int { gate.inFlightCount }
 
     /// The number of transfers in flight from other nodes to this one.
-    package var copiesUnderWay: Int { copySlots.takenCount }
+    package var copiesInFlight: Int { copySlots.takenCount }
 
     /// The store's usage and counters; `nil` while it is not open.
     package var figures: (usage: ChunkStoreUsage, counters: ChunkStoreCounters)? {

@@ -26,7 +26,7 @@ package final class WriteGate: Sendable {
 
     private struct State {
         var map = ClusterState()
-        var underWay: [PartitionID: Int] = [:]
+        var inFlight: [PartitionID: Int] = [:]
         var isStopping = false
         /// When this node sent the last heartbeat that the leader responded to.
         var heardAt: MonotonicTime
@@ -59,7 +59,7 @@ package final class WriteGate: Sendable {
 
     package var epoch: Epoch { state.withLock { $0.map.epoch } }
     package var map: ClusterState { state.withLock { $0.map } }
-    package var underWayCount: Int { state.withLock { $0.underWay.values.reduce(0, +) } }
+    package var inFlightCount: Int { state.withLock { $0.inFlight.values.reduce(0, +) } }
 
     /// Records that the leader has responded to a heartbeat that this node sent at `time`.
     package func heard(_ time: MonotonicTime) {
@@ -97,7 +97,7 @@ package final class WriteGate: Sendable {
                 place.profile == nil
                 ? state.map.oldestWriterEpoch(of: partition) : state.map.epoch(of: partition)
             guard writerEpoch >= oldest else { return .refused }
-            state.underWay[partition, default: 0] += 1
+            state.inFlight[partition, default: 0] += 1
             return .admitted
         }
     }
@@ -108,16 +108,16 @@ package final class WriteGate: Sendable {
     func beginDrop(_ partition: PartitionID, if isAway: (ClusterState) -> Bool) -> Bool {
         state.withLock { state in
             guard isAway(state.map) else { return false }
-            state.underWay[partition, default: 0] += 1
+            state.inFlight[partition, default: 0] += 1
             return true
         }
     }
 
     package func end(_ partition: PartitionID) {
         state.withLock { state in
-            let count = state.underWay[partition, default: 0]
+            let count = state.inFlight[partition, default: 0]
             precondition(count > 0, "a write ends once, after it was admitted")
-            state.underWay[partition] = count == 1 ? nil : count - 1
+            state.inFlight[partition] = count == 1 ? nil : count - 1
         }
     }
 
@@ -135,7 +135,7 @@ package final class WriteGate: Sendable {
         await wait(atMost: timeout) { state in
             let place = state.map[partition]
             let takesWrites = place.next.isEmpty && place.nodes.contains(self.me)
-            return state.map.epoch >= epoch && (takesWrites || state.underWay[partition] == nil)
+            return state.map.epoch >= epoch && (takesWrites || state.inFlight[partition] == nil)
         }
     }
 
@@ -146,7 +146,7 @@ package final class WriteGate: Sendable {
 
     /// Waits until no write is in flight. Returns `false` on timeout.
     package func drained(atMost timeout: Duration) async -> Bool {
-        await wait(atMost: timeout) { $0.underWay.isEmpty }
+        await wait(atMost: timeout) { $0.inFlight.isEmpty }
     }
 
     /// Polling is enough: moves are rare, and the waits take milliseconds.

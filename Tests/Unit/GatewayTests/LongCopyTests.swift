@@ -109,8 +109,8 @@ import Testing
             let part = try await world.ask(
                 "PUT", "/bucket/k?partNumber=1&uploadId=\(upload)", body: body)
             let tag = try #require(part["etag"])
-            let isUnderWay = Flag()
-            world.catalogue.beforeNext { try await eventually { !isUnderWay.isSet } }
+            let isInFlight = Flag()
+            world.catalogue.beforeNext { try await eventually { !isInFlight.isSet } }
             world.catalogue.failNext(.unavailable)
             let list = "<Part><PartNumber>1</PartNumber><ETag>\(tag)</ETag></Part>"
             let request = world.request(
@@ -118,7 +118,7 @@ import Testing
                 body: Array("<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>".utf8))
             let connection = try await RawConnection.open(world.port)
             let document = try await document(answering: request, on: connection) {
-                isUnderWay.clear()
+                isInFlight.clear()
             }
             let result = try document.read()
             #expect(document.isWhole && result.name == "Error")

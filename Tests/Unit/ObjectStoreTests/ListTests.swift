@@ -162,15 +162,15 @@ import Testing
             _ = try await world.service.createUpload(
                 CreateUploadRequest(try world.address("\(number)"), owner: "root"))
         }
-        let underWay = { world.catalogue.state.withLock { $0.uploads.count } }
+        let inFlight = { world.catalogue.state.withLock { $0.uploads.count } }
         try await world.put("k", [1])
         await #expect(throws: ObjectStoreError.bucketNotEmpty) {
             try await world.service.deleteBucket("b")
         }
-        #expect(underWay() == ObjectStoreLimits.uploadsPerFence + 1)
+        #expect(inFlight() == ObjectStoreLimits.uploadsPerFence + 1)
         try await world.service.delete(try world.address("k"))
         try await world.service.deleteBucket("b")
-        #expect(underWay() == 0)
+        #expect(inFlight() == 0)
         #expect(world.catalogue.bucket(named: "b") == nil)
     }
 

@@ -44,7 +44,7 @@ private final class HandClocks: Clocks {
         gate.take(map(epoch: 5, nodes: [other, me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 4)) == .admitted)
-        #expect(gate.underWayCount == 2)
+        #expect(gate.inFlightCount == 2)
     }
 
     @Test(arguments: [true, false])

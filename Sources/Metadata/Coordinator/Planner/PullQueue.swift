@@ -25,7 +25,7 @@ struct PullQueue {
     /// The pulls of the newest plan that have not started yet.
     private var waiting: [Pull] = []
     /// The pulls in flight, with their start times.
-    private var underWay: [Arrival: UInt64] = [:]
+    private var inFlight: [Arrival: UInt64] = [:]
     /// The pulls that have succeeded, until their moves are committed.
     private(set) var done: Set<Arrival> = []
     /// The subset of ``done`` that could not copy every chunk.
@@ -53,12 +53,12 @@ struct PullQueue {
         done.formIntersection(moves)
         incomplete.formIntersection(moves)
         turns = turns.filter { moves.contains($0.key) }
-        waiting = pulls.filter { !done.contains($0.arrival) && underWay[$0.arrival] == nil }
+        waiting = pulls.filter { !done.contains($0.arrival) && inFlight[$0.arrival] == nil }
         failures.keep(moves, now: now)
         // The destinations of these moves are known to be down. Count the move as failing, but do
         // not report the node as unreachable.
         for arrival in moves.subtracting(pulls.map(\.arrival)).subtracting(done)
-        where underWay[arrival] == nil {
+        where inFlight[arrival] == nil {
             let reason = PullFailures.Reason(silent: [], text: "\(arrival.taker) is down")
             failures.failed(arrival, reason, begunAt: now, now: now)
             failures.heard([arrival.taker])
@@ -66,7 +66,7 @@ struct PullQueue {
     }
 
     /// Whether every pull of the newest plan has ended.
-    var isDrained: Bool { waiting.isEmpty && underWay.isEmpty }
+    var isDrained: Bool { waiting.isEmpty && inFlight.isEmpty }
 
     /// Records a round of planning and map changes, during which no pull could start.
     mutating func notePlanning(from start: UInt64, to end: UInt64) {
@@ -91,10 +91,10 @@ struct PullQueue {
             return isByNeed ? (spare, turn) : (turn, spare)
         }
         var busy: [NodeID: Int] = [:]
-        for arrival in underWay.keys { busy[arrival.taker, default: 0] += 1 }
+        for arrival in inFlight.keys { busy[arrival.taker, default: 0] += 1 }
         let free = waiting.indices.filter { index in
             let isLastCopy = waiting[index].lossesTolerated <= 0
-            guard isLastCopy || underWay.count < CoordinatorLimits.movesMax else { return false }
+            guard isLastCopy || inFlight.count < CoordinatorLimits.movesMax else { return false }
             return busy[waiting[index].taker, default: 0] < CoordinatorLimits.pullsPerTakerMax
                 + (isLastCopy ? CoordinatorLimits.lastCopyPullsPerTakerMax : 0)
         }
@@ -102,12 +102,12 @@ struct PullQueue {
         let pull = waiting.remove(at: index)
         beginCount += 1
         turns[pull.arrival] = beginCount
-        underWay[pull.arrival] = now
+        inFlight[pull.arrival] = now
         return pull
     }
 
     mutating func ended(_ pull: Pull, _ outcome: Outcome, now: UInt64) {
-        let begunAt = underWay.removeValue(forKey: pull.arrival) ?? now
+        let begunAt = inFlight.removeValue(forKey: pull.arrival) ?? now
         // Plan again at once when this destination has no more pulls of at least this urgency, so
         // that neither a fast destination nor an urgent repair waits for the other queued pulls.
         let hasMore: Bool = waiting.contains {
@@ -154,7 +154,7 @@ struct PullQueue {
     }
 
     /// The failing and the deferred moves, as input for the next plan.
-    func trials(now: UInt64) -> MoveTrials { failures.trials(except: underWay.keys, now: now) }
+    func trials(now: UInt64) -> MoveTrials { failures.trials(except: inFlight.keys, now: now) }
 
     /// - Parameter nodes: All nodes that are lost or removed.
     mutating func gaveUp(_ nodes: Set<NodeID>) { failures.gaveUp(nodes) }
