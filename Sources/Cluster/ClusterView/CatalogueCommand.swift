@@ -31,7 +31,7 @@ extension ProtoRangeResult: CatalogueResult {}
 extension ProtoSystemResult: CatalogueResult {}
 
 extension CatalogueCommand {
-    private static var renewalMilliseconds: Int64 { 600_000 }
+    private static var postdateSpreadMilliseconds: Int64 { 600_000 }
 
     /// Postdates a command that the ledger has refused as too old. The ledger is pruned by the
     /// times in commands. If a proposer whose clock is ahead was the only one for long, the
@@ -41,14 +41,14 @@ extension CatalogueCommand {
     ///   applied must not be proposed as a new one.
     /// - Returns: The command with a time that the ledger accepts; `nil` if it was not refused for
     ///   its age.
-    package func renewed(after result: some CatalogueResult) -> Self? {
+    package func postdated(after result: some CatalogueResult) -> Self? {
         guard result.failure == .commandTooOld, result.forgottenBeforeMs > timeMs else {
             return nil
         }
         var command = self
         // Spreads the new times, because the ledger prunes the commands with the earliest time
         // first.
-        command.postdate(to: result.forgottenBeforeMs + timeMs % Self.renewalMilliseconds)
+        command.postdate(to: result.forgottenBeforeMs + timeMs % Self.postdateSpreadMilliseconds)
         return command
     }
 }

@@ -88,7 +88,7 @@ package struct CertificateController: Sendable {
                 // at once too.
                 logger.warning(
                     "the new node certificate is already due for renewal: compare the clocks")
-                try? await clocks.sleep(for: ClusterViewLimits.clockPause)
+                try? await clocks.sleep(for: ClusterViewLimits.clockSkewPause)
                 continue
             }
             // A final refusal needs an operator, so an early retry would not help.

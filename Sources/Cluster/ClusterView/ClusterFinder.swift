@@ -12,21 +12,21 @@ package struct ClusterFinder: Sendable {
     private let clocks: any Clocks
     private let logger: Logger
     private let seeds: @Sendable () async -> [String]
-    private let waits: @Sendable (ContactProblem) -> Void
+    private let onWaiting: @Sendable (ContactProblem) -> Void
 
-    /// - Parameter waits: Called with the reason why no cluster has been found yet, whenever it
+    /// - Parameter onWaiting: Called with the reason why no cluster has been found yet, whenever it
     ///   changes.
     package init(
         pool: WirePool, addresses: AddressBook, clocks: any Clocks, logger: Logger,
         seeds: @escaping @Sendable () async -> [String],
-        waits: @escaping @Sendable (ContactProblem) -> Void
+        onWaiting: @escaping @Sendable (ContactProblem) -> Void
     ) {
         self.pool = pool
         self.addresses = addresses
         self.clocks = clocks
         self.logger = logger
         self.seeds = seeds
-        self.waits = waits
+        self.onWaiting = onWaiting
     }
 
     /// - Throws: `CancellationError`.
@@ -35,12 +35,12 @@ package struct ClusterFinder: Sendable {
         let began = clocks.monotonic.milliseconds
         while true {
             try Task.checkCancellation()
-            let (cluster, reason) = await ask(await seeds())
+            let (cluster, reason) = await probe(await seeds())
             if let cluster { return cluster }
             if reason != lastReason {
                 let prefix: String = "waiting for a cluster to join: "
                 logger.info("\(prefix + reason.text)")
-                waits(ContactProblem(text: prefix + reason.text, brief: prefix + reason.brief))
+                onWaiting(ContactProblem(text: prefix + reason.text, brief: prefix + reason.brief))
                 lastReason = reason
             }
             let waited = clocks.monotonic.milliseconds - began
@@ -48,12 +48,12 @@ package struct ClusterFinder: Sendable {
         }
     }
 
-    private func ask(_ seeds: [String]) async -> (ClusterID?, ContactProblem) {
+    private func probe(_ seeds: [String]) async -> (ClusterID?, ContactProblem) {
         if seeds.isEmpty {
             return (nil, "discovery finds no coordinator; `dstnode discover` shows why")
         }
         return await withTaskGroup(of: (ClusterID?, ContactProblem).self) { group in
-            for address in seeds { group.addTask { await ask(address) } }
+            for address in seeds { group.addTask { await probe(address) } }
             var reasons: [ContactProblem] = []
             for await (cluster, reason) in group {
                 if let cluster {
@@ -66,7 +66,7 @@ package struct ClusterFinder: Sendable {
         }
     }
 
-    private func ask(_ address: String) async -> (ClusterID?, ContactProblem) {
+    private func probe(_ address: String) async -> (ClusterID?, ContactProblem) {
         do {
             let answer = try await pool.call(
                 .formationProbe, address: address, ProtoProbeRequest(),

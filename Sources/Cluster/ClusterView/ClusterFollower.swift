@@ -17,7 +17,7 @@ package final class ClusterFollower: Sendable {
 
     private struct Shared {
         var state = ClusterState()
-        var heardAt: MonotonicTime?
+        var lastContact: MonotonicTime?
         var livenessVersion: UInt64 = 0
         var leaderTerm: UInt64 = 0
         /// The coordinator that answered the last watch.
@@ -26,7 +26,7 @@ package final class ClusterFollower: Sendable {
         var confirmations: [@Sendable (MonotonicTime) -> Void] = []
         var waiters: [UInt64: Waiter] = [:]
         var nextWaiter: UInt64 = 0
-        var troubles = Troubles()
+        var contactErrors = ContactErrorLog()
     }
 
     package let addresses: AddressBook
@@ -69,16 +69,16 @@ package final class ClusterFollower: Sendable {
     /// Whether the leader has confirmed the state recently. A decision based on a stale state may
     /// be wrong.
     package var isFresh: Bool {
-        let heardAt = shared.withLock { $0.heardAt }
-        guard let heardAt else { return false }
-        let age = clocks.monotonic.milliseconds - heardAt.milliseconds
+        let lastContact = shared.withLock { $0.lastContact }
+        guard let lastContact else { return false }
+        let age = clocks.monotonic.milliseconds - lastContact.milliseconds
         return age < ClusterViewLimits.staleAfterMilliseconds
     }
 
     /// Why there is no contact with the leader, for operators; `nil` while there is, and before the
     /// first attempt.
     package var contactProblem: ContactProblem? {
-        isFresh ? nil : shared.withLock { $0.troubles.problem }
+        isFresh ? nil : shared.withLock { $0.contactErrors.problem }
     }
 
     /// The full text of ``contactProblem``.
@@ -86,8 +86,8 @@ package final class ClusterFollower: Sendable {
 
     /// Records why there is no cluster to follow yet. It is the ``problem`` until the first round
     /// of attempts ends.
-    package func waits(_ reason: ContactProblem) {
-        shared.withLock { $0.troubles.problem = reason }
+    package func setWaitReason(_ reason: ContactProblem) {
+        shared.withLock { $0.contactErrors.problem = reason }
     }
 
     /// Calls `body` after each reply of the leader, with a time at or after which the state that
@@ -192,7 +192,7 @@ package final class ClusterFollower: Sendable {
             guard let node = search.next(among: coordinators) else {
                 let waited = clocks.monotonic.milliseconds - began
                 let isStarting = waited < ClusterViewLimits.firstContactMilliseconds
-                if await askSeeds() { reportTroubles(isStarting: isStarting) }
+                if await probeSeeds() { logContactErrors(isStarting: isStarting) }
                 var random = Randomness.system
                 let pause = Duration.milliseconds(search.roundEnded(using: &random))
                 try? await clocks.sleep(
@@ -210,21 +210,21 @@ package final class ClusterFollower: Sendable {
             case .timedOut(let problem):
                 (slow, slowSince) = (node, clocks.monotonic.milliseconds)
                 search.failed(node)
-                note(node, problem)
-            case .heard:
+                recordError(node, problem)
+            case .updated:
                 slow = nil
                 search = LeaderSearch(hint: node)
-                reportHearing()
+                logContactRestored()
             case .redirected(let leader):
                 search.redirected(from: node, to: leader)
-                if leader == nil { note(node, "knows no leader") }
+                if leader == nil { recordError(node, "knows no leader") }
             case .failed(let problem):
                 search.failed(node)
-                note(node, problem)
+                recordError(node, problem)
             case .callFailed(let error):
                 search.failed(node)
                 let problem: ContactProblem = ContactProblem(error, at: place(of: node))
-                shared.withLock { $0.troubles.add(problem) }
+                shared.withLock { $0.contactErrors.add(problem) }
             }
         }
         releaseAll()
@@ -232,33 +232,36 @@ package final class ClusterFollower: Sendable {
 
     private func place(of node: NodeID) -> String { addresses.address(of: node) ?? "\(node)" }
 
-    private func note(_ node: NodeID, _ problem: String) {
-        let place: String = place(of: node)
-        shared.withLock { $0.troubles.add("\(place): \(problem)") }
+    private func recordError(_ node: NodeID, _ problem: String) {
+        let address: String = place(of: node)
+        shared.withLock { $0.contactErrors.add("\(address): \(problem)") }
     }
 
     /// Logs the errors of a round in which no leader was reached, so that the last log line gives
     /// the current reason.
-    private func reportTroubles(isStarting: Bool) {
+    private func logContactErrors(isStarting: Bool) {
         guard !isFresh else { return }
         let now = clocks.monotonic
-        guard let text = shared.withLock({ $0.troubles.roundEnded(now: now, isQuiet: isStarting) })
+        guard
+            let text = shared.withLock({
+                $0.contactErrors.roundEnded(now: now, isQuiet: isStarting)
+            })
         else { return }
         logger.warning("no contact with the cluster leader", metadata: ["reason": "\(text)"])
     }
 
     /// Logs that contact is restored. Otherwise the outdated warning would remain the last log
     /// line.
-    private func reportHearing() {
-        let wasSaid = shared.withLock { shared in
-            defer { shared.troubles = Troubles() }
-            return shared.troubles.saidText != nil
+    private func logContactRestored() {
+        let wasLogged = shared.withLock { shared in
+            defer { shared.contactErrors = ContactErrorLog() }
+            return shared.contactErrors.loggedText != nil
         }
-        if wasSaid { logger.notice("contact with the cluster leader restored") }
+        if wasLogged { logger.notice("contact with the cluster leader restored") }
     }
 
     private enum Outcome {
-        case heard
+        case updated
         case redirected(NodeID?)
         case timedOut(String)
         case failed(String)
@@ -269,7 +272,7 @@ package final class ClusterFollower: Sendable {
     ///   each response can take longer than the usual deadline, and retries would keep it so.
     private func watch(_ node: NodeID, isSlow: Bool, mayWait: Bool) async -> Outcome {
         let timeout = isSlow ? ClusterViewLimits.slowWatchDeadline : ClusterViewLimits.watchDeadline
-        let askedAt = clocks.monotonic
+        let requestedAt = clocks.monotonic
         let request = shared.withLock { shared in
             ProtoWatchRequest.with {
                 $0.revision = shared.state.revision
@@ -287,11 +290,13 @@ package final class ClusterFollower: Sendable {
                 as: ProtoWatchReply.self)
             switch reply.status {
             case .done:
-                if let refusal = mark?.advance(by: reply, at: askedAt) { return .failed(refusal) }
+                if let refusal = mark?.advance(by: reply, at: requestedAt) {
+                    return .failed(refusal)
+                }
                 if mark != nil { pool.incarnation.raise(to: reply.mark.incarnation) }
                 shared.withLock { $0.leader = node }
-                take(reply, askedAt: askedAt)
-                return .heard
+                apply(reply, requestedAt: requestedAt)
+                return .updated
             case .notLeader:
                 let leader = NodeID(bytes: reply.leader)
                 // Discovery may have found only this coordinator, so record the leader's address
@@ -309,7 +314,7 @@ package final class ClusterFollower: Sendable {
                 return .timedOut("\(error)")
             case .remote(let failure) where failure.code == .forbidden:
                 // A refusal makes the view stale at once: a write acknowledged now could be lost.
-                shared.withLock { $0.heardAt = nil }
+                shared.withLock { $0.lastContact = nil }
                 return .callFailed(error)
             case .refused:
                 // A seed's name may lead elsewhere by now. Its old connection would go on reporting
@@ -322,10 +327,10 @@ package final class ClusterFollower: Sendable {
     }
 
     /// Applies a watch reply. The view's age counts from the request, not from the reply: the reply
-    /// is only known to have been current at some moment after `askedAt`.
-    private func take(_ reply: ProtoWatchReply, askedAt: MonotonicTime) {
+    /// is only known to have been current at some moment after `requestedAt`.
+    private func apply(_ reply: ProtoWatchReply, requestedAt: MonotonicTime) {
         let (state, observers, confirmations, due) = shared.withLock { shared in
-            shared.heardAt = askedAt
+            shared.lastContact = requestedAt
             var isChanged = false
             if reply.hasChanges,
                 reply.changes.revision > shared.state.revision || reply.changes.isFull
@@ -346,7 +351,7 @@ package final class ClusterFollower: Sendable {
         }
         if !observers.isEmpty { addresses.set(state.nodes.values) }
         for observer in observers { observer(state) }
-        for body in confirmations { body(askedAt) }
+        for body in confirmations { body(requestedAt) }
         for waiter in due.values { waiter.continuation.resume(returning: true) }
     }
 
@@ -366,12 +371,13 @@ package final class ClusterFollower: Sendable {
     /// that they come last, because each attempt on a node that does not respond costs seconds.
     package var coordinators: [NodeID] {
         let nodes = shared.withLock { $0.state }.nodes(of: .coordinator)
-        let gone = Set(nodes.filter { $0.membership == .lost || $0.membership == .left }.map(\.id))
+        let lostOrLeft = Set(
+            nodes.filter { $0.membership == .lost || $0.membership == .left }.map(\.id))
         let found = self.found.withLock { $0 }
         let known =
             found + nodes.filter { $0.membership != .left && !found.contains($0.id) }.map(\.id)
-        let living = known.filter { !gone.contains($0) }
-        return isFresh && !living.isEmpty ? living : living + known.filter(gone.contains)
+        let live = known.filter { !lostOrLeft.contains($0) }
+        return isFresh && !live.isEmpty ? live : live + known.filter(lostOrLeft.contains)
     }
 
     private let found = Mutex<[NodeID]>([])
@@ -379,7 +385,7 @@ package final class ClusterFollower: Sendable {
     /// Probes the seeds for coordinators, after no known one has responded.
     ///
     /// - Returns: Whether the view is stale and the seeds gave no new coordinators to try.
-    private func askSeeds() async -> Bool {
+    private func probeSeeds() async -> Bool {
         guard !isFresh else { return false }
         var nodes: [NodeID] = []
         for address in await seeds() {
@@ -390,21 +396,21 @@ package final class ClusterFollower: Sendable {
                 guard answer.peer.role == .coordinator else {
                     let text: ContactProblem =
                         "\(address): is a \(answer.peer.role.rawValue), not a coordinator"
-                    shared.withLock { $0.troubles.add(text) }
+                    shared.withLock { $0.contactErrors.add(text) }
                     continue
                 }
                 addresses.set(address, of: answer.peer.node)
                 nodes.append(answer.peer.node)
             } catch {
-                shared.withLock { $0.troubles.add(ContactProblem(error, at: address)) }
+                shared.withLock { $0.contactErrors.add(ContactProblem(error, at: address)) }
             }
         }
         nodes += pool.localCoordinators.filter { !nodes.contains($0) }
         if nodes.isEmpty { return true }
-        let isNews = found.withLock { found in
+        let hasChanged = found.withLock { found in
             defer { found = nodes }
             return found != nodes
         }
-        return !isNews
+        return !hasChanged
     }
 }

@@ -247,7 +247,7 @@ package struct ClusterState: PartitionMap, Sendable {
         for entry in list {
             guard let node = NodeID(bytes: entry.node) else { continue }
             liveness[node] =
-                entry.isHeard ? Liveness(entry) : Liveness(unreported: entry, before[node])
+                entry.isReported ? Liveness(entry) : Liveness(unreported: entry, before[node])
         }
     }
 

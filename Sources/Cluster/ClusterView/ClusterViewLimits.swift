@@ -45,16 +45,16 @@ package enum ClusterViewLimits {
     static let enrolmentBackoff = Backoff(from: .milliseconds(250), to: .seconds(30))
     /// The pause after receiving a certificate that is already due for renewal, because the clocks
     /// differ.
-    static let clockPause = Duration.seconds(600)
+    static let clockSkewPause = Duration.seconds(600)
     /// Coordinators asked in one round.
     static let enrolmentAddressesMax = 64
     /// Tasks that may wait in ``ClusterFollower/wait(atMost:until:)`` at the same time.
     static let waitersMax = 4_096
 
     /// The errors of one round of attempts that are listed in its log line.
-    static let troublesMax = 8
+    static let contactErrorsMax = 8
     /// The least time between two such log lines, in milliseconds.
-    static let saidPause: UInt64 = 5_000
+    static let contactErrorLogMilliseconds: UInt64 = 5_000
 
     /// Between a starting node's attempts to join: a tenth of the time that it has waited.
     static func startingPause(after milliseconds: UInt64) -> Duration {

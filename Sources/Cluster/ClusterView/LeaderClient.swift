@@ -41,7 +41,7 @@ package final class LeaderClient: Sendable {
     ) async throws(LeaderClientError) -> Result {
         let (result, mayHaveRun): (Result, Bool) = try await proposeOnce(
             command, to: range, deadline: deadline)
-        guard !mayHaveRun, let renewed = command.renewed(after: result) else { return result }
+        guard !mayHaveRun, let renewed = command.postdated(after: result) else { return result }
         return try await proposeOnce(renewed, to: range, deadline: deadline).0
     }
 
@@ -60,7 +60,7 @@ package final class LeaderClient: Sendable {
         } catch {
             throw .malformed("cannot encode the command: \(error)")
         }
-        let (reply, mayHaveRun): (ProtoProposeReply, Bool) = try await ask(
+        let (reply, mayHaveRun): (ProtoProposeReply, Bool) = try await sendToLeader(
             .propose, bytes, range, deadline: deadline, isIdempotent: false, monitor: monitor)
         return (try decode(reply.result), mayHaveRun)
     }
@@ -81,7 +81,7 @@ package final class LeaderClient: Sendable {
         } catch {
             throw .malformed("cannot encode the query: \(error)")
         }
-        let (reply, _): (ProtoQueryReply, Bool) = try await ask(
+        let (reply, _): (ProtoQueryReply, Bool) = try await sendToLeader(
             isConfirmed ? .confirmedQuery : .query, request, range, deadline: deadline,
             isIdempotent: true, monitor: isLongPoll ? nil : monitor)
         return try decode(reply.answer)
@@ -120,7 +120,7 @@ package final class LeaderClient: Sendable {
         _ method: Method, _ request: some SwiftProtobuf.Message, leaderOf range: RangeID,
         deadline: NIODeadline
     ) async throws(LeaderClientError) -> Reply {
-        try await ask(method, request, range, deadline: deadline, isIdempotent: true).0
+        try await sendToLeader(method, request, range, deadline: deadline, isIdempotent: true).0
     }
 
     private func decode<Value: SwiftProtobuf.Message>(
@@ -136,7 +136,7 @@ package final class LeaderClient: Sendable {
     /// Tries one coordinator after another until the leader responds.
     ///
     /// - Returns: The reply, and whether an earlier attempt may have been applied.
-    private func ask<Reply: CatalogueReply>(
+    private func sendToLeader<Reply: CatalogueReply>(
         _ method: Method, _ request: some SwiftProtobuf.Message, _ range: RangeID,
         deadline: NIODeadline, isIdempotent: Bool, monitor: LeaderMonitor? = nil
     ) async throws(LeaderClientError) -> (Reply, mayHaveRun: Bool) {

@@ -76,10 +76,10 @@ extension RaftNode {
 
     /// Whether a leader's lease may still be valid: within the last election timeout, this node
     /// received a leader's message or, as leader, sent one that a majority acknowledged.
-    func hearsLeader(now: UInt64) -> Bool {
+    func hasRecentLeaderContact(now: UInt64) -> Bool {
         if role == .leader { return now < quorumAckedAt(now: now) + timeoutMilliseconds }
-        guard let leaderHeardAt else { return false }
-        return now < leaderHeardAt + timeoutMilliseconds
+        guard let lastLeaderContact else { return false }
+        return now < lastLeaderContact + timeoutMilliseconds
     }
 
     var timeoutMilliseconds: UInt64 { configuration.electionTimeoutMilliseconds }
@@ -154,7 +154,7 @@ extension RaftNode {
     ) -> Bool {
         // A candidate whose log is less up-to-date may lack a committed entry (Raft thesis §3.6.1).
         guard request.last >= log.last || Mutation.isOn(.voteForShorterLog) else { return false }
-        if !request.isForced, hearsLeader(now: now) { return false }
+        if !request.isForced, hasRecentLeaderContact(now: now) { return false }
         if request.isPreVote, message.term > term {
             // A new term would discard the votes that are still being persisted.
             return !isVotePending && !(isElectionSlow && now < electionDeadline)

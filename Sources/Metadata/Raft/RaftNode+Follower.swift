@@ -10,13 +10,13 @@ extension RaftNode {
         role = .follower
         leader = node
         lateVotes = nil
-        leaderHeardAt = now
+        lastLeaderContact = now
         resetElectionDeadline(now: now)
         return true
     }
 
     mutating func receive(_ heartbeat: RaftMessage.Heartbeat, from node: NodeID) {
-        heardOf(max(heartbeat.commit, heartbeat.leaderCommit))
+        recordReportedCommit(max(heartbeat.commit, heartbeat.leaderCommit))
         if installing == nil {
             // `heartbeat.commit` never exceeds what this node acknowledged as durable in this term,
             // so a shorter log has lost data.
@@ -29,7 +29,7 @@ extension RaftNode {
     /// Handles AppendEntries (Raft thesis §3.5). The entries enter the in-memory log at once, and
     /// the acknowledgement is held back until they are durable.
     mutating func receive(_ request: RaftMessage.AppendRequest, from node: NodeID) {
-        heardOf(request.commit)
+        recordReportedCommit(request.commit)
         if request.previous.index <= commit {
             if contradictsCommitted(request.previous) { return }
             for entry in request.entries where contradictsCommitted(entry.position) { return }
@@ -65,8 +65,8 @@ extension RaftNode {
         return !fits
     }
 
-    private mutating func heardOf(_ commit: LogIndex) {
-        toldCommit = max(toldCommit ?? .zero, commit)
+    private mutating func recordReportedCommit(_ commit: LogIndex) {
+        reportedCommit = max(reportedCommit ?? .zero, commit)
     }
 
     private mutating func answer(

@@ -40,7 +40,7 @@ extension RaftNode {
         case .vote(let request):
             // A node in contact with a leader ignores vote requests. This stops disruptive
             // candidates (Raft thesis §4.2.3) and protects the leader's lease (§6.4.1).
-            if !request.isForced, hearsLeader(now: now) { return false }
+            if !request.isForced, hasRecentLeaderContact(now: now) { return false }
             if !request.isPreVote { becomeFollower(term: message.term, leader: nil, now: now) }
         case .voteReply(let reply) where reply.isPreVote && reply.isGranted:
             break  // It carries the proposed term, which no node has entered yet.

@@ -48,7 +48,7 @@ package struct RaftNode: Hashable, Sendable {
     var electionDeadline: UInt64 = 0
     /// When the last message from a leader arrived. It is kept across terms, because that leader's
     /// lease relies on this node not voting for an election timeout afterwards.
-    package internal(set) var leaderHeardAt: UInt64?
+    package internal(set) var lastLeaderContact: UInt64?
     var votes = VoteTally()
     /// The tally of this node's candidacy in the current term, kept after the election timed out.
     /// Votes delayed by slow disks still count until a newer term or a leader is known.
@@ -62,7 +62,7 @@ package struct RaftNode: Hashable, Sendable {
 
     /// The highest commit index that a leader has reported since this node started; `nil` if none
     /// has.
-    package internal(set) var toldCommit: LogIndex?
+    package internal(set) var reportedCommit: LogIndex?
 
     /// An entry that this node once acknowledged but that is beyond the end of its log. The disk
     /// was restored from an older copy or lost synced data, so votes may be lost too. When this is
@@ -128,7 +128,7 @@ package struct RaftNode: Hashable, Sendable {
         precondition(hardState.term >= log.last.term, "a term is stored before its entries")
         // This node may have responded to a leader just before it restarted, so it must honour that
         // leader's lease (Raft thesis §6.4.1).
-        if hardState.term > .zero { leaderHeardAt = now.milliseconds }
+        if hardState.term > .zero { lastLeaderContact = now.milliseconds }
         outbox.softStateSent = softState
         log.evict(through: applied, bytesMax: configuration.tailBytesMax)
         resetElectionDeadline(now: now.milliseconds)

@@ -98,7 +98,7 @@ package struct DirectTokens: Sendable {
         let finder = ClusterFinder(
             pool: pool, addresses: addresses, clocks: clocks, logger: logger,
             seeds: { [seeds] in seeds },
-            waits: { [discovery] reason in discovery.reason.withLock { $0 = reason.text } })
+            onWaiting: { [discovery] reason in discovery.reason.withLock { $0 = reason.text } })
         let clocks = clocks
         let found: ClusterID? = try await withThrowingTaskGroup(of: ClusterID?.self) { group in
             group.addTask { try await finder.findCluster() }

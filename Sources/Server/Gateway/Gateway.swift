@@ -366,7 +366,7 @@ package final class Gateway: Service {
                 pool: dependencies.pool, addresses: dependencies.addresses,
                 clocks: dependencies.clocks,
                 logger: dependencies.logger,
-                seeds: dependencies.seeds, waits: follower.waits)
+                seeds: dependencies.seeds, onWaiting: follower.setWaitReason)
             try dependencies.onClusterKnown(try await finder.findCluster())
         }
         try await withThrowingTaskGroup(of: Void.self) { group in

@@ -164,7 +164,7 @@ extension SimulatedProcess {
         }
         let finder = ClusterFinder(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: { [network = node.network] in network.seeds }, waits: follower.waits)
+            seeds: { [network = node.network] in network.seeds }, onWaiting: follower.setWaitReason)
         let delivery = deliveryEngine(base, follower, catalogue)
         return {
             if directory.identity.cluster == nil {

@@ -287,7 +287,7 @@ package final class StorageNode: Service {
         let finder = ClusterFinder(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
             seeds: base.seeds,
-            waits: follower.waits)
+            onWaiting: follower.setWaitReason)
         let cluster = try await cancelWhenGracefulShutdown { try await finder.findCluster() }
         try base.clusterIsKnown(cluster)
     }
@@ -298,7 +298,7 @@ package final class StorageNode: Service {
         let heartbeats = Heartbeats(
             node: .of(configuration, base.disk), pool: base.pool, follower: follower,
             logger: base.logger,
-            report: { [self] in report() }, onAccepted: { [gate] in gate.heard($0) },
+            report: { [self] in report() }, onAccepted: { [gate] in gate.noteHeartbeatAck($0) },
             onReply: { [diskMark, census] request, reply in
                 diskMark.noteReply(reply.diskMark)
                 if request.wantsCensus, reply.isCensusRequested { census.noteAccepted() }
@@ -311,7 +311,7 @@ package final class StorageNode: Service {
             server.setExpelled(state.removedNodes)
         }
         follower.observe { [keyRing] in keyRing.take($0) }
-        follower.observeConfirmations { [gate] in gate.confirmed($0) }
+        follower.observeConfirmations { [gate] in gate.noteMapConfirmed($0) }
         let puller = setRoutes(for: store)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await self.follower.run() }

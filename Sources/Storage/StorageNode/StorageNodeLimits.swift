@@ -24,7 +24,7 @@ package enum StorageNodeLimits {
     static let failedNamesMax = 100
     /// The write lease, as a percentage of `REPAIR_DELAY`: how long a node accepts chunks without a
     /// response from the leader. The remainder allows for clock drift and writes in flight.
-    static let trustPercent: UInt64 = 90
+    static let writeLeasePercent: UInt64 = 90
     /// How long a write waits for this node's map to catch up with the writer's newer one.
     static let mapWait = Duration.seconds(1)
     /// How long a listing waits for the requested epoch, and for earlier writes to end.
@@ -107,7 +107,7 @@ package enum StorageNodeLimits {
         precondition(
             brakeThresholds[0].chunks > Limits.partBytesMax / Limits.chunkBytesMax,
             "one interrupted PUT does not engage the brake of a large node")
-        precondition(trustPercent < 100, "a node doubts its map before it is given up")
+        precondition(writeLeasePercent < 100, "a node doubts its map before it is given up")
         precondition(sweepPauseMin <= sweepPauseMax, "sweeps have a pause")
         precondition(scrubPauseMin <= scrubPauseMax, "scrubs have a pause")
         precondition(straysPerOffer <= chunksPerPull, "an offer is one pull")

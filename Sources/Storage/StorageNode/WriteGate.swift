@@ -29,19 +29,19 @@ package final class WriteGate: Sendable {
         var inFlight: [PartitionID: Int] = [:]
         var isStopping = false
         /// When this node sent the last heartbeat that the leader responded to.
-        var heardAt: MonotonicTime
+        var lastHeartbeatAckAt: MonotonicTime
         /// When this node sent the last request that confirmed its map as current.
-        var confirmedAt: MonotonicTime
+        var mapConfirmedAt: MonotonicTime
 
         /// Whether the write lease has expired. The leader, whose clock may run faster, may then
         /// have seen no heartbeat for `REPAIR_DELAY` and reassigned this node's partitions, without
         /// this node's map showing it. The lease is capped because the delay may have been
         /// shortened meanwhile (decision 16).
-        func mayBeGivenUp(_ now: MonotonicTime) -> Bool {
+        func isWriteLeaseExpired(_ now: MonotonicTime) -> Bool {
             let delay = UInt64(
                 clamping: min(map.repairDelayMilliseconds, RepairDelay.writeLeaseMillisecondsMax))
-            let trusted = delay * StorageNodeLimits.trustPercent / 100
-            let since = min(heardAt, confirmedAt).milliseconds
+            let trusted = delay * StorageNodeLimits.writeLeasePercent / 100
+            let since = min(lastHeartbeatAckAt, mapConfirmedAt).milliseconds
             return delay > 0 && now.milliseconds >= since + trusted
         }
     }
@@ -54,7 +54,7 @@ package final class WriteGate: Sendable {
         self.me = me
         self.clocks = clocks
         let now = clocks.monotonic
-        state = Mutex(State(heardAt: now, confirmedAt: now))
+        state = Mutex(State(lastHeartbeatAckAt: now, mapConfirmedAt: now))
     }
 
     package var epoch: Epoch { state.withLock { $0.map.epoch } }
@@ -62,13 +62,13 @@ package final class WriteGate: Sendable {
     package var inFlightCount: Int { state.withLock { $0.inFlight.values.reduce(0, +) } }
 
     /// Records that the leader has responded to a heartbeat that this node sent at `time`.
-    package func heard(_ time: MonotonicTime) {
-        state.withLock { $0.heardAt = max($0.heardAt, time) }
+    package func noteHeartbeatAck(_ time: MonotonicTime) {
+        state.withLock { $0.lastHeartbeatAckAt = max($0.lastHeartbeatAckAt, time) }
     }
 
     /// Records that the installed map was current at `time` or later.
-    package func confirmed(_ time: MonotonicTime) {
-        state.withLock { $0.confirmedAt = max($0.confirmedAt, time) }
+    package func noteMapConfirmed(_ time: MonotonicTime) {
+        state.withLock { $0.mapConfirmedAt = max($0.mapConfirmedAt, time) }
     }
 
     /// Installs a newer map.
@@ -83,7 +83,7 @@ package final class WriteGate: Sendable {
         let now = clocks.monotonic
         return state.withLock { state in
             if state.isStopping { return .stopping }
-            if state.mayBeGivenUp(now) { return .refused }
+            if state.isWriteLeaseExpired(now) { return .refused }
             let place = state.map[partition]
             let isAtRest = place.next.isEmpty || Mutation.isOn(.writeDuringMove)
             let isMine = place.nodes.contains(me) && (slot == nil || slot == place.slot(of: me))

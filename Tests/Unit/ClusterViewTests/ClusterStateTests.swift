@@ -17,7 +17,7 @@ import Testing
     /// The leader sends liveness only when it changes.
     @Test func `liveness survives a full state update`() {
         var state = ClusterState()
-        state.apply([.with { ($0.node, $0.state, $0.isHeard) = (node.data, .up, true) }])
+        state.apply([.with { ($0.node, $0.state, $0.isReported) = (node.data, .up, true) }])
         #expect(state.apply(changes(3) { $0.isFull = true }) == true)
         #expect(state.liveness[node]?.state == .up)
     }
@@ -59,32 +59,32 @@ import Testing
     }
 
     private func told(
-        _ state: ProtoNodeState, isHeard: Bool, free: UInt64 = 0, refuses: Bool = false
+        _ state: ProtoNodeState, isReported: Bool, free: UInt64 = 0, refuses: Bool = false
     ) -> ProtoNodeLiveness {
         .with {
             $0.node = node.data
             $0.state = state
             $0.freeBytes = free
             $0.refusesWrites = refuses
-            $0.isHeard = isHeard
+            $0.isReported = isReported
         }
     }
 
     /// A gap here would be a second of refused writes after every election.
     @Test func `a node's last report is kept until the new leader has its heartbeat`() {
         var state = ClusterState()
-        state.apply([told(.up, isHeard: false)])
+        state.apply([told(.up, isReported: false)])
         #expect(state.liveness[node]?.refusesWrites == true)
-        state.apply([told(.up, isHeard: true, free: 9)])
-        state.apply([told(.up, isHeard: false)])
+        state.apply([told(.up, isReported: true, free: 9)])
+        state.apply([told(.up, isReported: false)])
         #expect(state.liveness[node]?.refusesWrites == false)
         #expect(state.liveness[node]?.freeBytes == 9)
-        state.apply([told(.suspect, isHeard: false)])
+        state.apply([told(.suspect, isReported: false)])
         #expect(state.liveness[node]?.state == .suspect)
-        state.apply([told(.up, isHeard: true, free: 8, refuses: true)])
+        state.apply([told(.up, isReported: true, free: 8, refuses: true)])
         #expect(state.liveness[node]?.refusesWrites == true)
-        state.apply([told(.stopped, isHeard: true, free: 8)])
-        state.apply([told(.up, isHeard: false)])
+        state.apply([told(.stopped, isReported: true, free: 8)])
+        state.apply([told(.up, isReported: false)])
         #expect(state.liveness[node]?.state == .stopped)
         state.apply([])
         #expect(state.liveness[node] == nil)

@@ -24,7 +24,7 @@ struct LaunchBlockerTests {
         }
         fill(&changes)
         var liveness = [old, new].map { id in
-            ProtoNodeLiveness.with { ($0.node, $0.state, $0.isHeard) = (id.data, .up, true) }
+            ProtoNodeLiveness.with { ($0.node, $0.state, $0.isReported) = (id.data, .up, true) }
         }
         report(&liveness[0])
         var state = ClusterState()
@@ -61,7 +61,7 @@ struct LaunchBlockerTests {
         state.apply(
             zip(voters, letters).map { voter, letter in
                 ProtoNodeLiveness.with {
-                    ($0.node, $0.isHeard) = (voter.data, true)
+                    ($0.node, $0.isReported) = (voter.data, true)
                     $0.state = letter == "s" ? .stopped : .up
                     $0.refusesWrites = letter == "s" || letter == "l"
                     $0.isBehind = letter == "b"

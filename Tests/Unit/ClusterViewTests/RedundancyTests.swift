@@ -21,7 +21,9 @@ struct RedundancyTests {
         #expect(state.apply(changes) == true)
         state.apply(
             zip(ids, states).map { id, state in
-                ProtoNodeLiveness.with { ($0.node, $0.state, $0.isHeard) = (id.data, state, true) }
+                ProtoNodeLiveness.with {
+                    ($0.node, $0.state, $0.isReported) = (id.data, state, true)
+                }
             })
         return state
     }

@@ -24,7 +24,7 @@ import Testing
                     $0.state = .up
                     $0.refusesWrites = !up.contains(number)
                     $0.isBehind = behind.contains(number)
-                    $0.isHeard = true
+                    $0.isReported = true
                 }
             })
         let consensus = FakeConsensus()

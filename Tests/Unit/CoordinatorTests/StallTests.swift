@@ -40,10 +40,10 @@ struct StallTests {
     @Test func `a stalled node keeps leading until replaced, and campaigns as a last resort`() {
         var member = StalledMember(now: 0)
         let verdicts = [
-            member.mayLead(isLeader: true, leaderHeardAt: nil, now: 60_000),
-            member.mayLead(isLeader: false, leaderHeardAt: nil, now: 61_000),
-            member.mayLead(isLeader: false, leaderHeardAt: 90_000, now: 94_000),
-            member.mayLead(isLeader: false, leaderHeardAt: 90_000, now: 95_000),
+            member.mayLead(isLeader: true, lastLeaderContact: nil, now: 60_000),
+            member.mayLead(isLeader: false, lastLeaderContact: nil, now: 61_000),
+            member.mayLead(isLeader: false, lastLeaderContact: 90_000, now: 94_000),
+            member.mayLead(isLeader: false, lastLeaderContact: 90_000, now: 95_000),
         ]
         #expect(verdicts == [true, false, false, true])
     }

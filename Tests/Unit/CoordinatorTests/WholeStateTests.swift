@@ -105,7 +105,7 @@ struct WholeStateTests {
                 $0.usedBytes = 1 << 42
                 $0.freeBytes = 1 << 42
                 $0.refusesWrites = true
-                $0.isHeard = true
+                $0.isReported = true
             }
         }
     }

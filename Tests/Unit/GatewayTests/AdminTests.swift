@@ -164,7 +164,7 @@ import Testing
                 .with {
                     $0.node = NodeID(high: 0, low: UInt64(index + 1)).data
                     $0.state = .up
-                    $0.isHeard = true
+                    $0.isReported = true
                     $0.usedBytes = (100 - free) << 30
                     $0.freeBytes = free << 30
                 }

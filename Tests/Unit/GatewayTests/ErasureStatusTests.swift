@@ -46,7 +46,7 @@ import Testing
         state.apply(
             (0..<machines.count).map { number in
                 ProtoNodeLiveness.with {
-                    ($0.node, $0.isHeard, $0.freeBytes) = (id(number).data, true, free)
+                    ($0.node, $0.isReported, $0.freeBytes) = (id(number).data, true, free)
                     $0.state = down.contains(number) ? .down : .up
                 }
             })

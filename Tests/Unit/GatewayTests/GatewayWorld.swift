@@ -40,7 +40,7 @@ final class GatewayWorld: Sendable {
     /// Runs `body` against a gateway of its own.
     static func with(
         region: String? = "eu-test-1", domain: String = "", inFlightMax: Int = 64,
-        silenceMax: Duration = GatewayLimits.keepAliveInterval,
+        keepAliveInterval: Duration = GatewayLimits.keepAliveInterval,
         _ body: (GatewayWorld) async throws -> Void
     ) async throws {
         var settings = NodeSettings()
@@ -48,7 +48,7 @@ final class GatewayWorld: Sendable {
         settings[.s3.domain] = domain
         var configuration = GatewayContext.Configuration(settings)
         (configuration.requestsInFlightMax, configuration.keepAliveInterval) = (
-            inFlightMax, silenceMax
+            inFlightMax, keepAliveInterval
         )
         let world = try await GatewayWorld(configuration)
         do { try await body(world) } catch {

@@ -64,7 +64,7 @@ import Testing
     @Test func `a client receives the start of the response before a long copy is done`()
         async throws
     {
-        try await GatewayWorld.with(silenceMax: .milliseconds(10)) { world in
+        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
             let connection = try await RawConnection.open(world.port)
             let document = try await copy(world, to: "/bucket/b", on: connection)
             let result = try document.read()
@@ -78,7 +78,7 @@ import Testing
 
     /// minio-go takes any document for success, and `mc mv` then deletes the source.
     @Test func `a copy that fails late ends the connection and sends no document`() async throws {
-        try await GatewayWorld.with(silenceMax: .milliseconds(10)) { world in
+        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
             let connection = try await RawConnection.open(world.port)
             let document = try await copy(
                 world, to: "/bucket/b", on: connection, [("if-none-match", "*")]
@@ -92,7 +92,7 @@ import Testing
     }
 
     @Test func `a part copy that fails late also ends the connection`() async throws {
-        try await GatewayWorld.with(silenceMax: .milliseconds(10)) { world in
+        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
             let upload = "/bucket/k?uploadId=\(try await begin(world))"
             let connection = try await RawConnection.open(world.port)
             let document = try await copy(world, to: upload + "&partNumber=1", on: connection) {
@@ -104,7 +104,7 @@ import Testing
     }
 
     @Test func `a failed upload completion is reported in the response document`() async throws {
-        try await GatewayWorld.with(silenceMax: .milliseconds(10)) { world in
+        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
             let upload = try await begin(world)
             let part = try await world.ask(
                 "PUT", "/bucket/k?partNumber=1&uploadId=\(upload)", body: body)

@@ -77,7 +77,7 @@ import Testing
         state.apply(
             (1...UInt64(4)).map { number in
                 ProtoNodeLiveness.with {
-                    ($0.node, $0.state, $0.isHeard) = (Self.id(number), .up, true)
+                    ($0.node, $0.state, $0.isReported) = (Self.id(number), .up, true)
                 }
             })
         let report = StatusReport.make([], state: state, isFresh: false)

@@ -17,7 +17,7 @@ import Testing
             (node.label, node.role, node.membership) = ("s\(number)", .storage, .member)
             changes.nodes.append(node)
             var entry = ProtoNodeLiveness()
-            (entry.node, entry.isHeard) = (node.id, true)
+            (entry.node, entry.isReported) = (node.id, true)
             entry.state = free == nil ? .down : .up
             entry.usedBytes = number == 0 ? 4 << 30 : 0
             entry.freeBytes = (free ?? 0) << 30
@@ -49,7 +49,7 @@ import Testing
 
     /// Three nodes with three copies. The third has not reported a byte, used or free.
     private func three(
-        _ third: ProtoNodeState = .up, isHeard: Bool = true,
+        _ third: ProtoNodeState = .up, isReported: Bool = true,
         _ edit: (inout ProtoChanges) -> Void = { _ in }
     ) -> ClusterState {
         var changes = ProtoChanges.with { $0.settings.replicationFactor = 3 }
@@ -58,9 +58,11 @@ import Testing
             var node = ProtoNode.with { $0.id = NodeID(high: 1, low: number).data }
             (node.label, node.role, node.membership) = ("s\(number)", .storage, .member)
             changes.nodes.append(node)
-            liveness.append(.with { ($0.node, $0.state, $0.isHeard) = (node.id, .up, true) })
+            liveness.append(.with { ($0.node, $0.state, $0.isReported) = (node.id, .up, true) })
         }
-        (liveness[2].state, liveness[2].isHeard, liveness[2].refusesWrites) = (third, isHeard, true)
+        (liveness[2].state, liveness[2].isReported, liveness[2].refusesWrites) = (
+            third, isReported, true
+        )
         changes.partitions = [.with { $0.nodes = liveness.map(\.node) }]
         edit(&changes)
         var state = ClusterState()
@@ -89,8 +91,8 @@ import Testing
 
     @Test func `a full disk without chunks is a problem, and so is one that has not reported`() {
         let id = NodeID(high: 1, low: 3)
-        for (isHeard, text) in [(true, "it is full"), (false, "it has not reported")] {
-            let state: ClusterState = three(isHeard: isHeard)
+        for (isReported, text) in [(true, "it is full"), (false, "it has not reported")] {
+            let state: ClusterState = three(isReported: isReported)
             #expect(
                 SpaceReport.problem(of: state.nodes[id]!, state.liveness[id])?.hasPrefix(text)
                     == true)

@@ -101,7 +101,7 @@ import Testing
             })
         #expect(isApplied)
         for isLow in [false, true, false] {
-            state.apply([.with { ($0.node, $0.isHeard, $0.isLowOnSpace) = (id, true, isLow) }])
+            state.apply([.with { ($0.node, $0.isReported, $0.isLowOnSpace) = (id, true, isLow) }])
             view.update(state)
             #expect(view.inlineBytesMax == (isLow ? 0 : 1_000))
         }

@@ -32,7 +32,7 @@ import Testing
         edit(&changes)
         var liveness = ids.map { id in
             ProtoNodeLiveness.with {
-                ($0.node, $0.state, $0.isHeard, $0.freeBytes) = (id.data, .up, true, 1 << 30)
+                ($0.node, $0.state, $0.isReported, $0.freeBytes) = (id.data, .up, true, 1 << 30)
             }
         }
         last(&liveness[3])

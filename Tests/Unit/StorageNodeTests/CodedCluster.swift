@@ -117,7 +117,7 @@ final class CodedCluster {
         map.apply(
             ids.enumerated().map { index, id in
                 .with {
-                    ($0.node, $0.isHeard) = (id.data, true)
+                    ($0.node, $0.isReported) = (id.data, true)
                     $0.state = stopped.contains(index) ? .down : .up
                 }
             })

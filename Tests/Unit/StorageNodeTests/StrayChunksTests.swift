@@ -51,7 +51,7 @@ import Wire
                 .with {
                     $0.node = holder.data
                     $0.state = down.contains(holder) ? .down : .up
-                    $0.isHeard = true
+                    $0.isReported = true
                 }
             })
         let gate = WriteGate(me: me)

@@ -115,9 +115,9 @@ private final class HandClocks: Clocks {
         clocks.milliseconds.store(18_000, ordering: .relaxed)
         #expect(gate.begin(partition, writerEpoch: epoch) == .refused)
         // The leader acknowledges a heartbeat, but the node has not received its current map yet.
-        gate.heard(MonotonicTime(milliseconds: 18_000))
+        gate.noteHeartbeatAck(MonotonicTime(milliseconds: 18_000))
         #expect(gate.begin(partition, writerEpoch: epoch) == .refused)
-        gate.confirmed(MonotonicTime(milliseconds: 17_900))
+        gate.noteMapConfirmed(MonotonicTime(milliseconds: 17_900))
         #expect(gate.begin(partition, writerEpoch: epoch) == .admitted)
     }
 

@@ -37,8 +37,8 @@ extension GroupRunner {
         if suspendedAt != nil { return true }
         return look { node in
             if node.isLeader { return false }
-            guard let told = node.toldCommit else { return true }
-            return node.commitIndex + RaftHostLimits.caughtUpEntries < told
+            guard let leaderCommit = node.reportedCommit else { return true }
+            return node.commitIndex + RaftHostLimits.caughtUpEntries < leaderCommit
         }
     }
 
@@ -135,8 +135,9 @@ extension GroupRunner {
     func followStall(_ isStalled: Bool, now: MonotonicTime) {
         let time = now.milliseconds
         stalled = isStalled ? stalled ?? StalledMember(now: time) : nil
-        let (isLeader, heardAt) = look { ($0.isLeader, $0.leaderHeardAt) }
-        let mayLead = stalled?.mayLead(isLeader: isLeader, leaderHeardAt: heardAt, now: time)
+        let (isLeader, lastContact) = look { ($0.isLeader, $0.lastLeaderContact) }
+        let mayLead = stalled?.mayLead(
+            isLeader: isLeader, lastLeaderContact: lastContact, now: time)
         node.mayLead = suspendedAt == nil && mayLead != false
     }
 

@@ -407,8 +407,8 @@ actor NodeController {
         for node in liveness.unresponsive(for: UInt64(state.repairDelayMilliseconds), now: now) {
             guard let known = state.nodes[node],
                 known.membership == .member || known.membership == .draining,
-                let heardAt = liveness.entries[node]?.lastHeartbeatAt,
-                now >= heardAt + repairDelay.lostAfterMilliseconds(of: known.role, now: now)
+                let lastContact = liveness.entries[node]?.lastHeartbeatAt,
+                now >= lastContact + repairDelay.lostAfterMilliseconds(of: known.role, now: now)
             else { continue }
             if known.membership == .draining, state.partitionCount(of: node) == 0 {
                 logger.notice(

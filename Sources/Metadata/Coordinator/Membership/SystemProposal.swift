@@ -45,7 +45,7 @@ enum SystemProposal {
         _ logger: Logger
     ) async -> Result? {
         let result: Result? = await proposeOnce(command, to: range, consensus, logger)
-        guard let result, let renewed = command.renewed(after: result) else { return result }
+        guard let result, let renewed = command.postdated(after: result) else { return result }
         return await proposeOnce(renewed, to: range, consensus, logger)
     }
 

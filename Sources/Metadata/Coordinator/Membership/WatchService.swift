@@ -185,7 +185,7 @@ extension ProtoNodeLiveness {
             $0.isLowOnSpace = entry.report.isLowOnSpace
             $0.replicatedPercent = entry.report.sizeMix.replicatedPercent
             $0.paddingPercent = entry.report.sizeMix.paddingPercent
-            $0.isHeard = entry.isReported
+            $0.isReported = entry.isReported
         }
     }
 }

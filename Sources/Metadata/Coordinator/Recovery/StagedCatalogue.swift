@@ -137,7 +137,7 @@ struct StagedCatalogue {
         command.timeMs = now.milliseconds
         var result = try run(command)
         // Retry with a later timestamp if this clock is behind those that wrote the catalogue.
-        if let renewed = command.renewed(after: result) { result = try run(renewed) }
+        if let renewed = command.postdated(after: result) { result = try run(renewed) }
         guard result.failure == .none else {
             throw RebuildError.catalogueUnusable(result.failure.summary(result.detail))
         }

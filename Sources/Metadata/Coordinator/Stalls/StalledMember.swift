@@ -14,10 +14,10 @@ struct StalledMember {
     init(now: UInt64) { since = now }
 
     /// A leader may keep leading. Any other node may campaign only after a time without a leader.
-    mutating func mayLead(isLeader: Bool, leaderHeardAt: UInt64?, now: UInt64) -> Bool {
+    mutating func mayLead(isLeader: Bool, lastLeaderContact: UInt64?, now: UInt64) -> Bool {
         if isLeader { since = now }
         return isLeader
-            || now >= max(since, leaderHeardAt ?? 0) + StallLimits.leaderlessMilliseconds
+            || now >= max(since, lastLeaderContact ?? 0) + StallLimits.leaderlessMilliseconds
     }
 
     /// The next voter to try a transfer to. They are tried in turn, because a stalled one declines.

@@ -297,7 +297,7 @@ package nonisolated struct ProtoNodeLiveness: Sendable {
 
   /// This leader has received a heartbeat from the node. If not, as shortly after an election, it
   /// knows nothing of the node's disk, and the previous leader's values still apply.
-  package var isHeard: Bool = false
+  package var isReported: Bool = false
 
   /// a coordinator that is far behind the committed log
   package var isBehind: Bool = false
@@ -1367,7 +1367,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeLiveness"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_heard\0\u{3}is_behind\0\u{3}is_below_reserve\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_reported\0\u{3}is_behind\0\u{3}is_below_reserve\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1380,7 +1380,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.usedBytes) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.freeBytes) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.refusesWrites) }()
-      case 6: try { try decoder.decodeSingularBoolField(value: &self.isHeard) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.isReported) }()
       case 7: try { try decoder.decodeSingularBoolField(value: &self.isBehind) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.isBelowReserve) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.isLowOnSpace) }()
@@ -1407,8 +1407,8 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.refusesWrites != false {
       try visitor.visitSingularBoolField(value: self.refusesWrites, fieldNumber: 5)
     }
-    if self.isHeard != false {
-      try visitor.visitSingularBoolField(value: self.isHeard, fieldNumber: 6)
+    if self.isReported != false {
+      try visitor.visitSingularBoolField(value: self.isReported, fieldNumber: 6)
     }
     if self.isBehind != false {
       try visitor.visitSingularBoolField(value: self.isBehind, fieldNumber: 7)
@@ -1434,7 +1434,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.usedBytes != rhs.usedBytes {return false}
     if lhs.freeBytes != rhs.freeBytes {return false}
     if lhs.refusesWrites != rhs.refusesWrites {return false}
-    if lhs.isHeard != rhs.isHeard {return false}
+    if lhs.isReported != rhs.isReported {return false}
     if lhs.isBehind != rhs.isBehind {return false}
     if lhs.isBelowReserve != rhs.isBelowReserve {return false}
     if lhs.isLowOnSpace != rhs.isLowOnSpace {return false}

@@ -7,9 +7,9 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
     MonotonicTime(milliseconds: milliseconds)
 }
 
-@Suite struct TroublesTests {
+@Suite struct ContactErrorLogTests {
     @Test func `the brief form leaves out socket errors`() {
-        var troubles = Troubles()
+        var troubles = ContactErrorLog()
         troubles.add(ContactProblem(.unreachable("connection refused"), at: "b:9000"))
         troubles.add("a:9000: knows no leader")
         let text: String? = troubles.roundEnded(now: at(0))
@@ -18,7 +18,7 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
     }
 
     @Test func `a problem is logged once, and again when it changes`() {
-        var troubles = Troubles()
+        var troubles = ContactErrorLog()
         troubles.add("b:9000: no answer in time")
         troubles.add("a:9000: knows no leader")
         let first = "a:9000: knows no leader; b:9000: no answer in time"
@@ -35,7 +35,7 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
     }
 
     @Test func `a problem that keeps changing is logged at a limited rate`() {
-        var troubles = Troubles()
+        var troubles = ContactErrorLog()
         var said = 0
         for round in 0..<400 {
             troubles.add("a:9000: trouble \(round)")
@@ -47,7 +47,7 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
     }
 
     @Test func `a change that was rate limited is logged later`() {
-        var troubles = Troubles()
+        var troubles = ContactErrorLog()
         troubles.add("a")
         #expect(troubles.roundEnded(now: at(0)) == "a")
         for time in stride(from: UInt64(1_000), to: 5_000, by: 1_000) {
@@ -60,10 +60,10 @@ private func at(_ milliseconds: UInt64) -> MonotonicTime {
     }
 
     @Test func `the number of problems in one line is bounded`() {
-        var troubles = Troubles()
+        var troubles = ContactErrorLog()
         for number in 0..<100 { troubles.add("node \(number)") }
         let text = troubles.roundEnded(now: at(0)) ?? ""
-        #expect(text.split(separator: ";").count == ClusterViewLimits.troublesMax)
+        #expect(text.split(separator: ";").count == ClusterViewLimits.contactErrorsMax)
         #expect(troubles.roundEnded(now: at(9_000))?.contains("check discovery") == true)
     }
 }

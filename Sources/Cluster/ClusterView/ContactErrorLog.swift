@@ -2,19 +2,19 @@ import Core
 
 /// Collects the errors of one round of attempts to reach the leader, for ``ClusterFollower``.
 /// Decides when to log them: when they have changed, and not so often that they flood the log.
-struct Troubles {
+struct ContactErrorLog {
     private var current: Set<ContactProblem> = []
     /// The text that was last logged; `nil` if none was.
-    private(set) var saidText: String?
-    private var saidAt: MonotonicTime?
+    private(set) var loggedText: String?
+    private var loggedAt: MonotonicTime?
 
     /// The errors of the last complete round; before the first, the reason why no cluster is known
     /// yet.
     var problem: ContactProblem?
     var text: String? { problem?.text }
 
-    mutating func add(_ trouble: ContactProblem) {
-        if current.count < ClusterViewLimits.troublesMax { current.insert(trouble) }
+    mutating func add(_ error: ContactProblem) {
+        if current.count < ClusterViewLimits.contactErrorsMax { current.insert(error) }
     }
 
     /// - Returns: The text to log, if any.
@@ -23,12 +23,14 @@ struct Troubles {
             current.isEmpty
             ? "no coordinator is known; check discovery" : ContactProblem(joining: current)
         current = []
-        if let saidAt, now.milliseconds - saidAt.milliseconds < ClusterViewLimits.saidPause {
+        if let loggedAt,
+            now.milliseconds - loggedAt.milliseconds < ClusterViewLimits.contactErrorLogMilliseconds
+        {
             return nil
         }
-        guard !isQuiet, text != saidText else { return nil }
-        saidText = text
-        saidAt = now
+        guard !isQuiet, text != loggedText else { return nil }
+        loggedText = text
+        loggedAt = now
         return text
     }
 }
