@@ -203,7 +203,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
         }
         let system = AdminCatalogue(catalogue: catalogue, clocks: gateway.clocks)
         let busy = try await system.query(.listTargets(.init())).targets.targets.first {
-            !$0.lease.holder.isEmpty || !$0.health.failure.isEmpty
+            !$0.lease.owner.isEmpty || !$0.health.failure.isEmpty
         }
         return busy.map { "the idle target \($0.target.name) has a holder or a failure" }
     }

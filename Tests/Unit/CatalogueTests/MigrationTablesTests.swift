@@ -56,7 +56,7 @@ final class MigrationTablesTests {
         try run {
             $0.acquireMigration.migration = 1
             $0.acquireMigration.lease = .with {
-                ($0.holder, $0.token, $0.renewals) = (Data(count: 16), token, renewals)
+                ($0.owner, $0.token, $0.renewals) = (Data(count: 16), token, renewals)
             }
         }
     }

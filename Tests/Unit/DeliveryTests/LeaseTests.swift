@@ -12,21 +12,21 @@ import Testing
     @Test("a lease is taken when there is work and it is free or has expired")
     func claims() {
         func second(
-            holder: NodeID? = nil, renewsUntil: UInt64 = 0, hasWork: Bool = true,
+            owner: NodeID? = nil, renewsUntil: UInt64 = 0, hasWork: Bool = true,
             isPreferred: Bool = true, hasStalled: Bool = false
         ) -> UInt64? {
             var claim = LeaseClaim(gateway: me, hasStalled: hasStalled)
-            var lease = ProtoTargetLease.with { $0.holder = Data(holder?.bytes ?? []) }
+            var lease = ProtoTargetLease.with { $0.owner = Data(owner?.bytes ?? []) }
             return (0..<60).first {
                 lease.renewals = min($0, renewsUntil)
                 return claim.isDue(
                     lease, hasWork: hasWork, isPreferred: isPreferred, at: $0 * 1_000)
             }
         }
-        #expect(second() == 0 && second(holder: me) == 0)
+        #expect(second() == 0 && second(owner: me) == 0)
         #expect(second(hasWork: false) == nil)
         #expect(second(isPreferred: false) == 2 && second(hasStalled: true) == 6)
-        #expect(second(holder: other, renewsUntil: 20) == 27)
+        #expect(second(owner: other, renewsUntil: 20) == 27)
     }
 
     @Test("targets are spread over the gateways, in whatever order those are listed")

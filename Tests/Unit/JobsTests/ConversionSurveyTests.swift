@@ -95,7 +95,7 @@ import Testing
         var watch = LeaseExpiryTracker()
         func isAvailable(renewals: UInt64, at seconds: UInt64, to gateway: Int = 1) -> Bool {
             watch.isAvailable(
-                .with { ($0.holder, $0.renewals) = (ids[0].data, renewals) }, to: ids[gateway],
+                .with { ($0.owner, $0.renewals) = (ids[0].data, renewals) }, to: ids[gateway],
                 at: MonotonicTime(milliseconds: seconds * 1_000))
         }
         #expect(isAvailable(renewals: 1, at: 100, to: 0))

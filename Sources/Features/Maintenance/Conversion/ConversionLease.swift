@@ -39,7 +39,7 @@ struct ConversionCandidate: LeaseCandidate {
         service.publish(survey)
         // Without work, a run only releases the lease of a gateway that has stopped.
         guard watch.isAvailable(survey.control, to: service.gateway, at: clocks.monotonic),
-            survey.canRun && service.keyCheck.refusal == nil || !survey.control.holder.isEmpty
+            survey.canRun && service.keyCheck.refusal == nil || !survey.control.owner.isEmpty
         else { return nil }
         var lease = ProtoConversionLease()
         (lease.gateway, lease.expiredRenewals) = (service.gateway.data, survey.control.renewals)
@@ -134,6 +134,6 @@ extension LeaseExpiryTracker {
         _ control: ProtoConversionControl, to gateway: NodeID, at now: MonotonicTime
     ) -> Bool {
         isAvailable(
-            owner: NodeID(bytes: control.holder), renewals: control.renewals, to: gateway, at: now)
+            owner: NodeID(bytes: control.owner), renewals: control.renewals, to: gateway, at: now)
     }
 }

@@ -28,14 +28,14 @@ struct MigrationCandidate: LeaseCandidate {
         guard isActive else { return nil }
         let gateway = context.base.pool.identity.node
         let live = context.follower.state.liveGateways.map(\.id)
-        let leaseOwner = live.first { $0 == NodeID(bytes: state.lease.holder) }
+        let leaseOwner = live.first { $0 == NodeID(bytes: state.lease.owner) }
         let isAvailable = watch.isAvailable(
             owner: leaseOwner, renewals: state.lease.renewals, to: gateway,
             at: context.clocks.monotonic)
         guard isAvailable, live.contains(gateway), runner.canWork else { return nil }
         var command = ProtoAcquireMigration()
         (command.migration, command.lease) = (state.migration.id, state.lease)
-        command.lease.holder = gateway.data
+        command.lease.owner = gateway.data
         command.lease.token = max(1, Randomness.system.next())
         guard try await context.catalogue.system.changeLease(.acquireMigration(command)) else {
             return nil

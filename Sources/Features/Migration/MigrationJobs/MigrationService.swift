@@ -89,7 +89,7 @@ package struct MigrationService: Worker {
     private func status(of state: ProtoMigrationState) -> MigrationStatus {
         var status = MigrationStatus(state, now: context.clocks.wall)
         let nodes = context.follower.state.nodes
-        status.gateway = NodeID(bytes: state.lease.holder).flatMap { nodes[$0]?.label }
+        status.gateway = NodeID(bytes: state.lease.owner).flatMap { nodes[$0]?.label }
         if state.migration.id != 0, let record = context.sources.volume?.record, record.isUnmerged,
             record.source != state.migration.source.url
         {
@@ -101,7 +101,7 @@ package struct MigrationService: Worker {
         if state.migration.isTakeover, state.migration.isCopying, !runner.canWork {
             let others = context.follower.state.liveGateways.map(\.id)
                 .filter { $0 != context.base.pool.identity.node }
-            if !others.contains(where: { $0.data == state.lease.holder }) {
+            if !others.contains(where: { $0.data == state.lease.owner }) {
                 let reason = "no gateway can read MinIO's volume: start its node with all drives"
                 status.waitingReason = reason
                 status.problems.append(reason)

@@ -91,7 +91,7 @@ extension SystemChange {
         guard var state = try targets.read(command.name).first, state.lease.token == command.token
         else { return targetLeaseIsLost }
         state.lease.renewals += 1
-        if command.releases { (state.lease.holder, state.lease.token) = (Data(), 0) }
+        if command.releases { (state.lease.owner, state.lease.token) = (Data(), 0) }
         state.health = command.health
         try targets.write(state)
         return result(.none)
@@ -102,7 +102,7 @@ extension SystemChange {
         guard targets.revision != 0 else { return }
         let revision = nextTargetsRevision()
         for var state in try targets.read() {
-            (state.lease.holder, state.lease.token) = (Data(), 0)
+            (state.lease.owner, state.lease.token) = (Data(), 0)
             state.lease.renewals += 1
             state.target.revision = revision
             try targets.write(state)
@@ -127,7 +127,7 @@ extension SystemLimits {
     }
 
     static func target(_ command: ProtoAcquireTarget) -> String? {
-        command.lease.token != 0 && command.lease.holder.count == NodeID.byteCount
+        command.lease.token != 0 && command.lease.owner.count == NodeID.byteCount
             ? nil : "a lease has a holder and a token"
     }
 

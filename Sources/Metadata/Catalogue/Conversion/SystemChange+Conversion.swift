@@ -46,7 +46,7 @@ extension SystemReader {
         control.revision = UInt64(clamping: registers[.revision])
         let leaseOwner = NodeID(
             registers: registers[.conversionLeaseOwnerHigh], registers[.conversionLeaseOwnerLow])
-        if let leaseOwner { control.holder = Data(leaseOwner.bytes) }
+        if let leaseOwner { control.owner = Data(leaseOwner.bytes) }
         return control
     }
 }

@@ -77,7 +77,7 @@ extension SystemChange {
         var state = try tables.state()
         guard state.lease.token == command.token else { return leaseIsLost }
         state.lease.renewals += 1
-        if command.releases { (state.lease.holder, state.lease.token) = (Data(), 0) }
+        if command.releases { (state.lease.owner, state.lease.token) = (Data(), 0) }
         if command.hasProgress { state.progress = command.progress }
         try tables.add(command.failures)
         for bucket in command.buckets where try tables.hasBucket(bucket.name) {
@@ -131,7 +131,7 @@ extension SystemLimits {
     }
 
     static func migration(_ command: ProtoAcquireMigration) -> String? {
-        command.lease.token != 0 && command.lease.holder.count == NodeID.byteCount
+        command.lease.token != 0 && command.lease.owner.count == NodeID.byteCount
             ? nil : "a lease has a holder and a token"
     }
 

@@ -292,7 +292,7 @@ package nonisolated struct ProtoConversionControl: Sendable {
   package var bytesPerSecond: UInt64 = 0
 
   /// the NodeID of the gateway with the lease; empty: none
-  package var holder: Data = Data()
+  package var owner: Data = Data()
 
   /// of the lease, by all holders
   package var renewals: UInt64 = 0
@@ -842,7 +842,7 @@ nonisolated extension ProtoGetConversionControl: SwiftProtobuf.Message, SwiftPro
 
 nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionControl"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_paused\0\u{3}bytes_per_second\0\u{1}holder\0\u{1}renewals\0\u{3}resumed_ms\0\u{1}revision\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_paused\0\u{3}bytes_per_second\0\u{1}owner\0\u{1}renewals\0\u{3}resumed_ms\0\u{1}revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -852,7 +852,7 @@ nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, SwiftProtob
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBoolField(value: &self.isPaused) }()
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.bytesPerSecond) }()
-      case 3: try { try decoder.decodeSingularBytesField(value: &self.holder) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.owner) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.renewals) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.resumedMs) }()
       case 6: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
@@ -868,8 +868,8 @@ nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, SwiftProtob
     if self.bytesPerSecond != 0 {
       try visitor.visitSingularUInt64Field(value: self.bytesPerSecond, fieldNumber: 2)
     }
-    if !self.holder.isEmpty {
-      try visitor.visitSingularBytesField(value: self.holder, fieldNumber: 3)
+    if !self.owner.isEmpty {
+      try visitor.visitSingularBytesField(value: self.owner, fieldNumber: 3)
     }
     if self.renewals != 0 {
       try visitor.visitSingularUInt64Field(value: self.renewals, fieldNumber: 4)
@@ -886,7 +886,7 @@ nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, SwiftProtob
   package static func ==(lhs: ProtoConversionControl, rhs: ProtoConversionControl) -> Bool {
     if lhs.isPaused != rhs.isPaused {return false}
     if lhs.bytesPerSecond != rhs.bytesPerSecond {return false}
-    if lhs.holder != rhs.holder {return false}
+    if lhs.owner != rhs.owner {return false}
     if lhs.renewals != rhs.renewals {return false}
     if lhs.resumedMs != rhs.resumedMs {return false}
     if lhs.revision != rhs.revision {return false}

@@ -440,7 +440,7 @@ package nonisolated struct ProtoMigrationLease: Sendable {
   // methods supported on all messages.
 
   /// NodeID; empty: none
-  package var holder: Data = Data()
+  package var owner: Data = Data()
 
   /// random, and new with each acquisition
   package var token: UInt64 = 0
@@ -1504,7 +1504,7 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationLease"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}holder\0\u{1}token\0\u{1}renewals\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}owner\0\u{1}token\0\u{1}renewals\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1512,7 +1512,7 @@ nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf.
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.holder) }()
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.owner) }()
       case 2: try { try decoder.decodeSingularFixed64Field(value: &self.token) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.renewals) }()
       default: break
@@ -1521,8 +1521,8 @@ nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf.
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.holder.isEmpty {
-      try visitor.visitSingularBytesField(value: self.holder, fieldNumber: 1)
+    if !self.owner.isEmpty {
+      try visitor.visitSingularBytesField(value: self.owner, fieldNumber: 1)
     }
     if self.token != 0 {
       try visitor.visitSingularFixed64Field(value: self.token, fieldNumber: 2)
@@ -1534,7 +1534,7 @@ nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf.
   }
 
   package static func ==(lhs: ProtoMigrationLease, rhs: ProtoMigrationLease) -> Bool {
-    if lhs.holder != rhs.holder {return false}
+    if lhs.owner != rhs.owner {return false}
     if lhs.token != rhs.token {return false}
     if lhs.renewals != rhs.renewals {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

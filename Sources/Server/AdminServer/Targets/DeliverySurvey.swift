@@ -98,7 +98,7 @@ struct DeliverySurvey {
         var status = TargetStatus(
             name: name, kind: stored.target.deliveryKind, state: own.isEmpty ? .unused : .active)
         status.queueLimitBytes = stored.target.queueLimit
-        status.gateway = NodeID(bytes: stored.lease.holder).flatMap { gatewayNames[$0] }
+        status.gateway = NodeID(bytes: stored.lease.owner).flatMap { gatewayNames[$0] }
         // Only a delivery updates the health, so it is out of date once nothing waits.
         let isWaiting = own.contains { $0.backlog > 0 || $0.progress.hasScan }
         if stored.target.isPaused {

@@ -36,7 +36,7 @@ struct TargetController: LeaseCandidate, Sendable {
             guard let state = listing.targets[name], !Task.isCancelled else { return false }
             // Only a lease holder can clear what a former one has left: its name, or a failure.
             let hasWork =
-                !state.lease.holder.isEmpty || !state.health.failure.isEmpty
+                !state.lease.owner.isEmpty || !state.health.failure.isEmpty
                 || feed.hasWork(for: name)
             let mayWork = !state.target.isPaused && context.canWork && context.follower.isFresh
             let isDue = claim.isDue(
@@ -52,7 +52,7 @@ struct TargetController: LeaseCandidate, Sendable {
     func acquire() async throws -> TargetSession? {
         var command = ProtoAcquireTarget()
         (command.name, command.lease) = (name, due.lease)
-        command.lease.holder = context.gateway.data
+        command.lease.owner = context.gateway.data
         command.lease.token = max(1, Randomness.system.next())
         let requestedAt = context.clocks.now
         guard try await context.system.changeLease(.acquireTarget(command)) else { return nil }

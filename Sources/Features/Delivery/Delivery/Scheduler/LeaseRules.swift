@@ -23,7 +23,7 @@ struct LeaseClaim {
         _ lease: ProtoTargetLease, hasWork: Bool, isPreferred: Bool, at now: UInt64
     ) -> Bool {
         let isAvailable = watch.isAvailable(
-            owner: NodeID(bytes: lease.holder), renewals: lease.renewals, to: gateway,
+            owner: NodeID(bytes: lease.owner), renewals: lease.renewals, to: gateway,
             at: MonotonicTime(milliseconds: now))
         unclaimedSince = isAvailable && hasWork ? unclaimedSince ?? now : nil
         guard let unclaimedSince else { return false }
