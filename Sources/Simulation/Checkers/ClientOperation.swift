@@ -105,14 +105,14 @@ extension ClientOperation {
 
     /// - Parameter key: If given, a page shows only what it saw of this key.
     package func description(on key: String?) -> String {
-        "[\(times)] \(client) \(what(on: key)): \(answer)"
+        "[\(times)] \(client) \(summary(on: key)): \(answer)"
     }
 
     private var times: String {
         "\(Self.grouped(began))…\(ended.map(Self.grouped) ?? "")"
     }
 
-    private func what(on key: String?) -> String {
+    private func summary(on key: String?) -> String {
         switch kind {
         case .put(let key, let value, .always): "put \(key) = \(Self.short(value))"
         case .put(let key, let value, .absent): "put \(key) = \(Self.short(value)) if absent"
@@ -121,14 +121,14 @@ extension ClientOperation {
         case .delete(let key): "delete \(key)"
         case .read(let key, _) where answer != .ok: "read \(key)"
         case .read(let key, let value): "read \(key) -> \(Self.short(value))"
-        case .list(let page): Self.what(of: page, on: key, isTold: answer == .ok)
+        case .list(let page): Self.summary(of: page, on: key, hasResult: answer == .ok)
         }
     }
 
-    private static func what(of page: Page, on key: String?, isTold: Bool) -> String {
+    private static func summary(of page: Page, on key: String?, hasResult: Bool) -> String {
         let start = page.after.isEmpty ? "" : " after \(page.after)"
         let end = page.upto.map { " up to \($0)" } ?? ""
-        guard isTold else { return "list\(start)\(end)" }
+        guard hasResult else { return "list\(start)\(end)" }
         if let key { return "list\(start)\(end) -> \(key) is \(short(page.seen[key]))" }
         let shown = page.seen.sorted { Page.isInOrder($0.key, $1.key) }.prefix(4)
             .map { "\($0.key) = \(short($0.value))" }.joined(separator: ", ")

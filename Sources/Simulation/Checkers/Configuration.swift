@@ -33,23 +33,23 @@ struct SlotSet: Hashable {
 ///
 /// Those with an `If-Match` are not counted. Each needs a value that is written once, and replaces
 /// it, so no path can use one twice.
-struct Spent {
+struct UsedWrites {
     var deletes: Int32 = 0
     var puts: Int32 = 0
     var creations: Int32 = 0
     /// The writes whose value a condition refers to are tracked singly. Each appears at most once,
     /// and there are rarely any.
-    var named: [KeyState] = []
+    var tracked: [KeyState] = []
 
     /// Whether whatever can follow `other` can also follow this.
-    func isNoMore(than other: Spent) -> Bool {
+    func isNoMore(than other: UsedWrites) -> Bool {
         deletes <= other.deletes && puts <= other.puts && creations <= other.creations
-            && (named.isEmpty || named.allSatisfy { other.named.contains($0) })
+            && (tracked.isEmpty || tracked.allSatisfy { other.tracked.contains($0) })
     }
 
-    func adding(_ state: KeyState) -> Spent {
+    func adding(_ state: KeyState) -> UsedWrites {
         var result = self
-        result.named.append(state)
+        result.tracked.append(state)
         return result
     }
 }
@@ -64,7 +64,7 @@ struct Configuration {
     }
 
     var place: Place
-    var spent: Spent
+    var used: UsedWrites
 }
 
 /// A set of configurations that keeps, for each place, only those that have used the fewest
@@ -72,8 +72,8 @@ struct Configuration {
 struct ConfigurationSet {
     private struct Costs {
         /// Invariant: none of them dominates another by `isNoMore(than:)`.
-        var first: Spent
-        var others: [Spent] = []
+        var first: UsedWrites
+        var others: [UsedWrites] = []
     }
 
     private var places: [Configuration.Place] = []
@@ -86,8 +86,8 @@ struct ConfigurationSet {
 
     func forEach(_ body: (Configuration) -> Void) {
         for (place, cost) in zip(places, costs) {
-            body(Configuration(place: place, spent: cost.first))
-            for spent in cost.others { body(Configuration(place: place, spent: spent)) }
+            body(Configuration(place: place, used: cost.first))
+            for used in cost.others { body(Configuration(place: place, used: used)) }
         }
     }
 
@@ -97,13 +97,13 @@ struct ConfigurationSet {
             append(new)
             return true
         }
-        if costs[at].first.isNoMore(than: new.spent) { return false }
-        if costs[at].others.contains(where: { $0.isNoMore(than: new.spent) }) { return false }
-        costs[at].others.removeAll { new.spent.isNoMore(than: $0) }
-        if new.spent.isNoMore(than: costs[at].first) {
-            costs[at].first = new.spent
+        if costs[at].first.isNoMore(than: new.used) { return false }
+        if costs[at].others.contains(where: { $0.isNoMore(than: new.used) }) { return false }
+        costs[at].others.removeAll { new.used.isNoMore(than: $0) }
+        if new.used.isNoMore(than: costs[at].first) {
+            costs[at].first = new.used
         } else {
-            costs[at].others.append(new.spent)
+            costs[at].others.append(new.used)
         }
         return true
     }
@@ -114,7 +114,7 @@ struct ConfigurationSet {
 
     private mutating func append(_ new: Configuration) {
         places.append(new.place)
-        costs.append(Costs(first: new.spent))
+        costs.append(Costs(first: new.used))
         if places.count == Self.unindexedMax + 1 {
             for (at, place) in places.enumerated() { index[place] = at }
         } else if places.count > Self.unindexedMax {

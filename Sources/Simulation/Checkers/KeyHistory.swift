@@ -34,9 +34,9 @@ struct KeyHistory {
         for (number, operation) in history.operations.enumerated() {
             if case .list(let page) = operation.kind {
                 guard operation.answer == .ok else { continue }
-                let first = perKey.firstPlace { Page.isInOrder(page.after, $0.key) }
+                let first = perKey.partitionIndex { Page.isInOrder(page.after, $0.key) }
                 let end = page.upto.map { upto in
-                    perKey.firstPlace { Page.isInOrder(upto, $0.key) }
+                    perKey.partitionIndex { Page.isInOrder(upto, $0.key) }
                 }
                 // A span whose `upto` is not after `after` is empty and covers no key.
                 for place in first..<max(first, end ?? perKey.count) {
@@ -86,7 +86,7 @@ extension Array {
     /// elements must be at the end.
     ///
     /// - Complexity: O(log n)
-    fileprivate func firstPlace(where fits: (Element) -> Bool) -> Int {
+    fileprivate func partitionIndex(where fits: (Element) -> Bool) -> Int {
         var range = 0..<count
         while !range.isEmpty {
             let middle = range.lowerBound + range.count / 2

@@ -5,7 +5,7 @@ struct KeyValues {
         /// What it saw or wrote; `nil` for nothing.
         var own: Int?
         /// What its `If-Match` names.
-        var named: Int?
+        var matched: Int?
     }
 
     /// By number.
@@ -14,7 +14,7 @@ struct KeyValues {
     /// For each value, the end of the first response that proves its write; `nil` if none does.
     private(set) var firstSeen: [UInt64?] = []
     /// For each value, whether an `If-Match` names it.
-    private(set) var isNamed: [Bool] = []
+    private(set) var isMatched: [Bool] = []
 
     private var numbers: [String: Int] = [:]
     /// For each value, the entry that writes it.
@@ -28,8 +28,8 @@ struct KeyValues {
                 switch entry.event {
                 case .saw(let value): OfEntry(own: intern(value))
                 case .wrote(let value, let condition):
-                    OfEntry(own: intern(value), named: intern(condition))
-                case .refused(let condition): OfEntry(named: intern(condition))
+                    OfEntry(own: intern(value), matched: intern(condition))
+                case .refused(let condition): OfEntry(matched: intern(condition))
                 }
             ofEntries.append(values)
             note(values, of: entry, number: number, key: history.key)
@@ -40,7 +40,7 @@ struct KeyValues {
     private mutating func note(
         _ values: OfEntry, of entry: KeyHistory.Entry, number: Int, key: String
     ) {
-        if let named = values.named { isNamed[named] = true }
+        if let matched = values.matched { isMatched[matched] = true }
         if case .wrote = entry.event, let own = values.own {
             precondition(
                 writers[own] == nil, "\(key): two writes of \(names[own]) can't be told apart")
@@ -50,7 +50,7 @@ struct KeyValues {
         switch entry.event {
         case .saw: saw(values.own, ended)
         // Its condition held.
-        case .wrote: saw(values.named, ended)
+        case .wrote: saw(values.matched, ended)
         case .refused: break
         }
     }
@@ -65,12 +65,12 @@ struct KeyValues {
         for seen in names.indices where firstSeen[seen] != nil {
             var value = seen
             while let time = firstSeen[value], let writer = writers[value],
-                history.entries[writer].ended == nil, let named = ofEntries[writer].named,
-                firstSeen[named] == nil
+                history.entries[writer].ended == nil, let matched = ofEntries[writer].matched,
+                firstSeen[matched] == nil
             {
                 // Not before both writes had begun: the observation itself may be the violation.
-                firstSeen[named] = max(time, history.entries[writer].began)
-                value = named
+                firstSeen[matched] = max(time, history.entries[writer].began)
+                value = matched
             }
         }
     }
@@ -87,7 +87,7 @@ struct KeyValues {
         numbers[value] = number
         names.append(value)
         firstSeen.append(nil)
-        isNamed.append(false)
+        isMatched.append(false)
         writers.append(nil)
         return number
     }

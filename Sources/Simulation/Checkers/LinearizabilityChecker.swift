@@ -6,12 +6,12 @@
 /// absent at first. It shares no code with what it judges.
 ///
 /// ```
-/// ClientHistory ── split ──▶ KeyHistory ──▶ KeyPuzzle ──▶ LinearizabilitySearch ──▶ Violation
+/// ClientHistory ── split ──▶ KeyHistory ──▶ KeySearchInput ──▶ LinearizabilitySearch ──▶ Violation
 ///                  by key                   numbers       all that may have happened
 /// ```
 ///
 /// Writes of unknown outcome would make this exponential, since each may happen at any time or
-/// never. Three optimizations limit that: see ``KeyPuzzle``, ``Spent`` and
+/// never. Three optimizations limit that: see ``KeySearchInput``, ``UsedWrites`` and
 /// ``LinearizabilitySearch``.
 package struct LinearizabilityChecker: Sendable {
     /// The search exceeded its limit and has no verdict, because the history has too many
@@ -80,7 +80,7 @@ package struct LinearizabilityChecker: Sendable {
         _ key: KeyHistory, forMessage: Bool
     ) throws(TooHard) -> LinearizabilitySearch.Failure? {
         var search = LinearizabilitySearch(
-            KeyPuzzle(key, mergesUnseen: !forMessage), looksAhead: !forMessage,
+            KeySearchInput(key, mergesUnseen: !forMessage), looksAhead: !forMessage,
             configurationsMax: configurationsMax)
         return try search.run()
     }

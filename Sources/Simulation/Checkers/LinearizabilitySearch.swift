@@ -15,7 +15,7 @@ struct LinearizabilitySearch {
         let states: [String?]
     }
 
-    private let puzzle: KeyPuzzle
+    private let input: KeySearchInput
     /// Whether to drop configurations that overwrite a value which a later step needs. Values are
     /// written once, so these would fail anyway. It narrows the search, but attributes a violation
     /// to the write instead of the stale read.
@@ -25,14 +25,14 @@ struct LinearizabilitySearch {
 
     private var configurations = ConfigurationSet()
     private var pending: PendingSteps
-    private var doubts: DoubtsAtHand
+    private var indeterminateWrites: IndeterminateWrites
 
-    init(_ puzzle: KeyPuzzle, looksAhead: Bool, configurationsMax: Int) {
-        self.puzzle = puzzle
+    init(_ input: KeySearchInput, looksAhead: Bool, configurationsMax: Int) {
+        self.input = input
         self.looksAhead = looksAhead
         self.configurationsMax = configurationsMax
-        pending = PendingSteps(puzzle)
-        doubts = DoubtsAtHand(puzzle)
+        pending = PendingSteps(input)
+        indeterminateWrites = IndeterminateWrites(input)
     }
 
     /// - Returns: The first response that no order explains, if any.
@@ -40,11 +40,11 @@ struct LinearizabilitySearch {
     ///   worst exponential in how many do, and so bounded.
     mutating func run() throws(LinearizabilityChecker.TooHard) -> Failure? {
         let start = Configuration.Place(state: .absent, done: SlotSet())
-        _ = configurations.insert(Configuration(place: start, spent: Spent()))
-        for event in puzzle.events {
+        _ = configurations.insert(Configuration(place: start, used: UsedWrites()))
+        for event in input.events {
             switch event.kind {
-            case .doubt:
-                doubts.add(puzzle.doubts[event.number])
+            case .indeterminate:
+                indeterminateWrites.add(input.indeterminateWrites[event.number])
             case .begin:
                 guard pending.begin(event.number) else { throw tooHard }
             case .answer, .seen:
@@ -53,7 +53,7 @@ struct LinearizabilitySearch {
                 pending.end(event.number)
                 if configurations.isEmpty {
                     return Failure(
-                        operation: puzzle.operations[event.number], states: states(of: before))
+                        operation: input.operations[event.number], states: states(of: before))
                 }
             }
         }
@@ -62,7 +62,7 @@ struct LinearizabilitySearch {
 
     private var tooHard: LinearizabilityChecker.TooHard {
         LinearizabilityChecker.TooHard(
-            key: puzzle.key, configurationCount: configurationCount,
+            key: input.key, configurationCount: configurationCount,
             pendingCount: pending.all.count)
     }
 
@@ -70,7 +70,7 @@ struct LinearizabilitySearch {
         var states: Set<KeyState> = []
         configurations.forEach { states.insert($0.place.state) }
         return states.sorted { $0.rawValue < $1.rawValue }.map { state in
-            state == .unseen ? "(a value that nobody saw)" : puzzle.value(of: state)
+            state == .unseen ? "(a value that nobody saw)" : input.value(of: state)
         }
     }
 
@@ -86,7 +86,7 @@ struct LinearizabilitySearch {
             configurationCount += 1
             guard configurationCount <= configurationsMax else { throw tooHard }
             if !configuration.place.done.contains(slot) {
-                let pure = pending.pure(acceptedBy: configuration.place.state)
+                let pure = pending.readOnly(acceptedBy: configuration.place.state)
                 configuration.place.done = configuration.place.done.union(pure)
             }
             if configuration.place.done.contains(slot) {
@@ -111,7 +111,7 @@ struct LinearizabilitySearch {
             } else if !step.needs.isValue {
                 // No indeterminate write produces a value that a step must find.
                 if looksAhead, loses(state, to: nil, done: done) { continue }
-                addDoubtful(before: step, in: other, from: configuration, to: &work)
+                addViaIndeterminateWrites(before: step, in: other, from: configuration, to: &work)
             }
         }
     }
@@ -121,15 +121,15 @@ struct LinearizabilitySearch {
     /// Two such writes are enough. Absence takes a delete. "Any object but one" takes a put,
     /// preceded by a delete if the put needs absence, or by the put of the excluded object if it
     /// needs that.
-    private func addDoubtful(
+    private func addViaIndeterminateWrites(
         before step: Step, in slot: Int, from configuration: Configuration,
         to work: inout [Configuration]
     ) {
-        doubts.forEachNext(after: configuration) { first in
+        indeterminateWrites.forEachNext(after: configuration) { first in
             if step.accepts(first.place.state) {
                 work.append(first.after(step, in: slot))
             } else {
-                doubts.forEachNext(after: first) { second in
+                indeterminateWrites.forEachNext(after: first) { second in
                     guard step.accepts(second.place.state) else { return }
                     work.append(second.after(step, in: slot))
                 }
@@ -151,7 +151,7 @@ struct LinearizabilitySearch {
 extension Configuration {
     fileprivate func after(_ step: Step, in slot: Int) -> Configuration {
         var next = self
-        next.place.state = step.leaves ?? place.state
+        next.place.state = step.result ?? place.state
         next.place.done.insert(slot)
         return next
     }

@@ -14,12 +14,12 @@ struct PendingSteps {
     /// For each state, the number of pending and future steps that need it.
     private var wanted: [Int]
 
-    init(_ puzzle: KeyPuzzle) {
-        steps = puzzle.steps
-        slots = [Int](repeating: 0, count: puzzle.steps.count)
-        needing = [SlotSet](repeating: SlotSet(), count: puzzle.stateCount)
+    init(_ input: KeySearchInput) {
+        steps = input.steps
+        slots = [Int](repeating: 0, count: input.steps.count)
+        needing = [SlotSet](repeating: SlotSet(), count: input.stateCount)
         reading = needing
-        wanted = [Int](repeating: 0, count: puzzle.stateCount)
+        wanted = [Int](repeating: 0, count: input.stateCount)
         for step in steps {
             if case .state(let state) = step.needs { wanted[Int(state.rawValue)] += 1 }
         }
@@ -39,7 +39,7 @@ struct PendingSteps {
         case .anything: break
         case .state(let state):
             needing[Int(state.rawValue)].insert(slot)
-            if step.leaves == nil { reading[Int(state.rawValue)].insert(slot) }
+            if step.result == nil { reading[Int(state.rawValue)].insert(slot) }
         case .other:
             refused.insert(slot)
         }
@@ -57,7 +57,7 @@ struct PendingSteps {
     }
 
     /// The pending steps that change nothing and can take effect in this state.
-    func pure(acceptedBy state: KeyState) -> SlotSet {
+    func readOnly(acceptedBy state: KeyState) -> SlotSet {
         var accepted = reading[Int(state.rawValue)]
         var others = refused
         while let slot = others.popFirst() {

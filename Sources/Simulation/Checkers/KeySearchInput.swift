@@ -20,7 +20,7 @@ struct Step {
 
     let needs: Needs
     /// The resulting state; `nil` if the step changes nothing.
-    let leaves: KeyState?
+    let result: KeyState?
 
     func accepts(_ state: KeyState) -> Bool {
         switch needs {
@@ -33,7 +33,7 @@ struct Step {
 
 /// An indeterminate write: its outcome is unknown, so it may take effect at any time after it
 /// began, or never.
-enum Doubt {
+enum IndeterminateWrite {
     case delete
     case put(KeyState)
     case create(KeyState)
@@ -47,12 +47,12 @@ enum Doubt {
 /// A write of unknown outcome whose value was observed did happen, before the first such
 /// observation ended. So did the write that its `If-Match` refers to, and so on. Those become
 /// steps. The rest stay indeterminate, and no value that a step must find comes from one of them.
-struct KeyPuzzle {
+struct KeySearchInput {
     struct Event: Comparable {
         /// At equal times beginnings sort first, which permits more orders. An observed write of
         /// unknown outcome ends after its observation, so that a violation is attributed to the
         /// latter.
-        enum Kind: UInt8 { case doubt, begin, answer, seen }
+        enum Kind: UInt8 { case indeterminate, begin, answer, seen }
 
         let time: UInt64
         let kind: Kind
@@ -70,7 +70,7 @@ struct KeyPuzzle {
     private(set) var steps: [Step] = []
     /// For each step, its operation in the whole history.
     private(set) var operations: [Int] = []
-    private(set) var doubts: [Doubt] = []
+    private(set) var indeterminateWrites: [IndeterminateWrite] = []
     private(set) var events: [Event] = []
     /// The number of states. All raw values are below it.
     private(set) var stateCount = 2
@@ -101,14 +101,14 @@ struct KeyPuzzle {
 
     private mutating func nameStates(_ history: KeyHistory) {
         states = values.names.map { _ in .unseen }
-        var isTold = values.isNamed
+        var isDistinct = values.isMatched
         for (entry, value) in zip(history.entries, values.ofEntries) {
             guard let own = value.own else { continue }
             let isStep = entry.ended != nil || values.firstSeen[own] != nil
-            if case .saw = entry.event { isTold[own] = true }
-            if isStep, !mergesUnseen { isTold[own] = true }
+            if case .saw = entry.event { isDistinct[own] = true }
+            if isStep, !mergesUnseen { isDistinct[own] = true }
         }
-        for value in states.indices where isTold[value] {
+        for value in states.indices where isDistinct[value] {
             states[value] = KeyState(rawValue: Int32(stateCount))
             stateCount += 1
         }
@@ -116,26 +116,28 @@ struct KeyPuzzle {
 
     private mutating func add(_ entry: KeyHistory.Entry, _ value: KeyValues.OfEntry) {
         let own = value.own.map { states[$0] } ?? .absent
-        let named = value.named.map { states[$0] }
+        let matched = value.matched.map { states[$0] }
         switch entry.event {
         case .saw:
-            add(Step(needs: .state(own), leaves: nil), entry)
+            add(Step(needs: .state(own), result: nil), entry)
         case .refused:
-            add(Step(needs: .other(than: named), leaves: nil), entry)
+            add(Step(needs: .other(than: matched), result: nil), entry)
         case .wrote(_, let condition):
             let seen = value.own.flatMap { values.firstSeen[$0] }
             if entry.ended != nil || seen != nil {
                 let needs: Step.Needs =
-                    condition == .absent ? .state(.absent) : named.map { .state($0) } ?? .anything
-                add(Step(needs: needs, leaves: own), entry, seen: seen)
+                    condition == .absent ? .state(.absent) : matched.map { .state($0) } ?? .anything
+                add(Step(needs: needs, result: own), entry, seen: seen)
             } else {
-                events.append(Event(time: entry.began, kind: .doubt, number: doubts.count))
-                doubts.append(
+                events.append(
+                    Event(
+                        time: entry.began, kind: .indeterminate, number: indeterminateWrites.count))
+                indeterminateWrites.append(
                     value.own == nil
                         ? .delete
                         : condition == .absent
                             ? .create(own)
-                            : named.map { .replace(old: $0, then: own) } ?? .put(own))
+                            : matched.map { .replace(old: $0, then: own) } ?? .put(own))
             }
         }
     }
