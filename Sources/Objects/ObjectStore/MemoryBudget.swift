@@ -23,8 +23,8 @@ package final class MemoryBudget: Sendable {
         var usedBytes = 0
         /// The part of `usedBytes` that large requests hold.
         var largeBytes = 0
-        var smallLine = FairQueue<Waiter>()
-        var largeLine = FairQueue<Waiter>()
+        var smallQueue = FairQueue<Waiter>()
+        var largeQueue = FairQueue<Waiter>()
         var nextNumber: UInt64 = 0
         var refusals: UInt64 = 0
 
@@ -38,11 +38,11 @@ package final class MemoryBudget: Sendable {
 
         /// Takes the bytes only if the queue is empty, so that a new request never overtakes a
         /// waiter.
-        mutating func takeInTurn(_ bytes: Int, isLarge: Bool) -> Bool {
-            (isLarge ? largeLine : smallLine).isEmpty && take(bytes, isLarge: isLarge)
+        mutating func takeIfNoWaiters(_ bytes: Int, isLarge: Bool) -> Bool {
+            (isLarge ? largeQueue : smallQueue).isEmpty && take(bytes, isLarge: isLarge)
         }
 
-        mutating func giveBack(_ bytes: Int, isLarge: Bool) {
+        mutating func release(_ bytes: Int, isLarge: Bool) {
             usedBytes -= bytes
             if isLarge { largeBytes -= bytes }
         }
@@ -50,11 +50,11 @@ package final class MemoryBudget: Sendable {
         /// Grants memory to the waiters at the head of each queue that fit, and returns them.
         mutating func admit() -> [Waiter] {
             var admitted: [Waiter] = []
-            while let first = smallLine.first, take(first.bytes, isLarge: false) {
-                admitted.append(smallLine.removeFirst())
+            while let first = smallQueue.first, take(first.bytes, isLarge: false) {
+                admitted.append(smallQueue.removeFirst())
             }
-            while let first = largeLine.first, take(first.bytes, isLarge: true) {
-                admitted.append(largeLine.removeFirst())
+            while let first = largeQueue.first, take(first.bytes, isLarge: true) {
+                admitted.append(largeQueue.removeFirst())
             }
             return admitted
         }
@@ -63,20 +63,20 @@ package final class MemoryBudget: Sendable {
         ///
         /// - Returns: The waiter to reject: this one if it can never fit, or the last one of a full
         ///   queue.
-        mutating func wait(_ waiter: Waiter, of client: QueueClient) -> Waiter? {
+        mutating func enqueue(_ waiter: Waiter, of client: QueueClient) -> Waiter? {
             guard waiter.bytes <= (waiter.isLarge ? largeBytesMax : bytesMax) else { return waiter }
             let countMax = ObjectStoreLimits.memoryWaitersMax
             guard waiter.isLarge else {
-                return smallLine.add(waiter, of: client, countMax: countMax)
+                return smallQueue.add(waiter, of: client, countMax: countMax)
             }
-            return largeLine.add(
+            return largeQueue.add(
                 waiter, of: client,
                 countMax: min(countMax, ProcessMemory.current.waitingRequestsMax))
         }
 
         /// Removes and returns the matching waiters.
-        mutating func leave(where isLeaving: (Waiter) -> Bool) -> [Waiter] {
-            smallLine.remove(where: isLeaving) + largeLine.remove(where: isLeaving)
+        mutating func removeWaiters(where isLeaving: (Waiter) -> Bool) -> [Waiter] {
+            smallQueue.remove(where: isLeaving) + largeQueue.remove(where: isLeaving)
         }
     }
 
@@ -85,7 +85,7 @@ package final class MemoryBudget: Sendable {
 
     package init(bytesMax: Int, clocks: any Clocks) {
         precondition(bytesMax > 0)
-        let share = bytesMax / ObjectStoreLimits.smallShare
+        let share = bytesMax / ObjectStoreLimits.smallRequestDivisor
         state = Mutex(State(bytesMax: bytesMax, largeBytesMax: bytesMax - share))
         self.clocks = clocks
     }
@@ -95,13 +95,13 @@ package final class MemoryBudget: Sendable {
     package var bytesMax: Int { state.withLock { $0.bytesMax } }
     package var largeBytesMax: Int { state.withLock { $0.largeBytesMax } }
 
-    var waiterCount: Int { state.withLock { $0.smallLine.count + $0.largeLine.count } }
+    var waiterCount: Int { state.withLock { $0.smallQueue.count + $0.largeQueue.count } }
 
     var usage: MemoryUsage {
         state.withLock {
             MemoryUsage(
                 usedBytes: $0.usedBytes, limitBytes: $0.bytesMax,
-                waitingRequests: $0.smallLine.count + $0.largeLine.count, refusals: $0.refusals)
+                waitingRequests: $0.smallQueue.count + $0.largeQueue.count, refusals: $0.refusals)
         }
     }
 
@@ -132,28 +132,28 @@ package final class MemoryBudget: Sendable {
         if let reservation = reserveNow(bytes, isLarge: isLarge, share: share) {
             return reservation
         }
-        return try await reserveInTurn(bytes, isLarge: isLarge, for: caller.client, share: share)
+        return try await reserveQueued(bytes, isLarge: isLarge, for: caller.client, share: share)
     }
 
     /// Reserves memory without waiting; `nil` if there is too little or others are queued.
     ///
     /// - Parameter share: A reservation from a ``MemoryShare``, which the result keeps alive.
     func reserveNow(_ bytes: Int, isLarge: Bool, share: Reservation? = nil) -> Reservation? {
-        guard state.withLock({ $0.takeInTurn(bytes, isLarge: isLarge) }) else { return nil }
+        guard state.withLock({ $0.takeIfNoWaiters(bytes, isLarge: isLarge) }) else { return nil }
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
     }
 
-    package func reserveInTurn(
+    package func reserveQueued(
         _ bytes: Int, isLarge: Bool, for client: QueueClient, share: Reservation? = nil
     ) async throws(ObjectStoreError) -> Reservation {
-        guard await waitForRoom(bytes, isLarge: isLarge, client: client) else {
+        guard await waitForMemory(bytes, isLarge: isLarge, client: client) else {
             if !Task.isCancelled { state.withLock { $0.refusals += 1 } }
             throw .slowDown(.memoryInUse)
         }
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
     }
 
-    private func waitForRoom(_ bytes: Int, isLarge: Bool, client: QueueClient) async -> Bool {
+    private func waitForMemory(_ bytes: Int, isLarge: Bool, client: QueueClient) async -> Bool {
         let number = state.withLock { state in
             state.nextNumber += 1
             return state.nextNumber
@@ -166,7 +166,7 @@ package final class MemoryBudget: Sendable {
                     deadline: MonotonicTime(milliseconds: deadline), continuation: continuation)
                 let (refused, admitted) = state.withLock { state in
                     // Memory may have been released since the caller's first attempt.
-                    (state.wait(waiter, of: client), state.admit())
+                    (state.enqueue(waiter, of: client), state.admit())
                 }
                 refused?.continuation.resume(returning: false)
                 for waiter in admitted { waiter.continuation.resume(returning: true) }
@@ -184,15 +184,15 @@ package final class MemoryBudget: Sendable {
     private func refuse(where isRefused: (Waiter) -> Bool) {
         let (refused, admitted) = state.withLock { state in
             // The waiters behind the rejected ones may be small enough to fit.
-            (state.leave(where: isRefused), state.admit())
+            (state.removeWaiters(where: isRefused), state.admit())
         }
         for waiter in refused { waiter.continuation.resume(returning: false) }
         for waiter in admitted { waiter.continuation.resume(returning: true) }
     }
 
-    private func giveBack(_ bytes: Int, isLarge: Bool) {
+    private func release(_ bytes: Int, isLarge: Bool) {
         let admitted = state.withLock { state in
-            state.giveBack(bytes, isLarge: isLarge)
+            state.release(bytes, isLarge: isLarge)
             return state.admit()
         }
         for waiter in admitted { waiter.continuation.resume(returning: true) }
@@ -216,9 +216,9 @@ package final class MemoryBudget: Sendable {
         /// Returns what exceeds `bytes` to the budget.
         package func shrink(to bytes: Int) {
             let (old, new) = held.min(bytes, ordering: .relaxed)
-            budget.giveBack(old - new, isLarge: isLarge)
+            budget.release(old - new, isLarge: isLarge)
         }
 
-        deinit { budget.giveBack(bytes, isLarge: isLarge) }
+        deinit { budget.release(bytes, isLarge: isLarge) }
     }
 }

@@ -205,11 +205,12 @@ extension ObjectService {
         // An erasure-coded step costs K requests, so double its length if memory allows.
         let scale = widest != nil && budget.isPlentiful ? 2 : 1
         let blocksMax =
-            isScarce ? ObjectStoreLimits.fetchBlocksLean : scale * ObjectStoreLimits.fetchBlocksMax
+            isScarce
+            ? ObjectStoreLimits.fetchBlocksLowMemory : scale * ObjectStoreLimits.fetchBlocksMax
         let stepBytes = blocksMax * Limits.blockBytes
         let streamBytes =
             isScarce
-            ? ObjectStoreLimits.getStreamBytesLean : scale * ObjectStoreLimits.getStreamBytes
+            ? ObjectStoreLimits.getStreamBytesLowMemory : scale * ObjectStoreLimits.getStreamBytes
         let readBytes = min(
             streamBytes, max(ObjectStoreLimits.smallStreamBytesMin, 2 * range.count))
         // The last stripe of a small erasure-coded chunk is split over all data fragments, and is

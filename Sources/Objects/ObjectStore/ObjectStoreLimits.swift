@@ -4,8 +4,10 @@ import Core
 /// in milliseconds. A `tight` value applies only in simulation runs, to exercise the limit.
 package enum ObjectStoreLimits {
     /// The most blocks that one fetch reads into memory, normally and while memory is scarce.
-    package static var fetchBlocksMax: Int { ProcessOverrides.limit(16, tight: fetchBlocksLean) }
-    package static let fetchBlocksLean = 4
+    package static var fetchBlocksMax: Int {
+        ProcessOverrides.limit(16, tight: fetchBlocksLowMemory)
+    }
+    package static let fetchBlocksLowMemory = 4
     /// The blocks that are encrypted and sent as one piece.
     package static var sendBlocksMax: Int { ProcessOverrides.limit(4, tight: 1) }
     /// How much of an erasure-coded chunk is encoded before its fragments are sent.
@@ -124,7 +126,7 @@ package enum ObjectStoreLimits {
     /// The default memory budget of a gateway.
     package static let memoryBytesMax = 192 << 20
     /// The budget divided by this is reserved for small requests.
-    package static let smallShare = 8
+    package static let smallRequestDivisor = 8
     /// The largest reservation that counts as small: that of a 128 KiB body.
     package static let smallStreamBytesMax = 256 << 10
     /// The most requests in each of the two memory queues. Each one's client may already have sent
@@ -141,11 +143,11 @@ package enum ObjectStoreLimits {
     /// Includes the buffer that reads one chunk ahead, which grows to the next power of two.
     static let putStreamBytesUnknownLength = putStreamBytes + 2 * chunkBytesMin
     package static let getStreamBytes = 3 << 20
-    package static let getStreamBytesLean = 1 << 20
+    package static let getStreamBytesLowMemory = 1 << 20
     package static let smallStreamBytesMin = 64 << 10
 
     package static func check() {
-        precondition(fetchBlocksLean >= 1 && fetchBlocksLean <= fetchBlocksMax)
+        precondition(fetchBlocksLowMemory >= 1 && fetchBlocksLowMemory <= fetchBlocksMax)
         precondition(
             Limits.chunkBytesMax % (fetchBlocksMax * Limits.blockBytes) == 0,
             "fetches divide a chunk")
@@ -168,6 +170,6 @@ package enum ObjectStoreLimits {
         precondition(stragglerWait < writeGrace && windowWait < writeStall)
         precondition(memoryBytesMax >= 32 * max(putStreamBytes, getStreamBytes))
         precondition(smallStreamBytesMin <= smallStreamBytesMax)
-        precondition(smallStreamBytesMax < getStreamBytesLean, "no stream is small")
+        precondition(smallStreamBytesMax < getStreamBytesLowMemory, "no stream is small")
     }
 }

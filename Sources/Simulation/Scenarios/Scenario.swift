@@ -106,7 +106,7 @@ package struct Scenario: Sendable {
         var leanMemoryBytes: Int {
             let largest = (sizes + soleSizes + partSizes).max() ?? 0
             let copy = 2 * min(ObjectStoreLimits.putStreamBytes, 2 * largest)
-            return copy + copy / (ObjectStoreLimits.smallShare - 1)
+            return copy + copy / (ObjectStoreLimits.smallRequestDivisor - 1)
                 + 2 * ObjectStoreLimits.smallStreamBytesMin
         }
     }

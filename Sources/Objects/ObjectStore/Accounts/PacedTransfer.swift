@@ -45,7 +45,7 @@ package struct MemoryShare: Sendable {
         // Nothing calls `tick` on this budget, so each waiter runs its own timeout.
         let reservation = await withTaskGroup(of: MemoryBudget.Reservation?.self) { group in
             group.addTask {
-                try? await budget.reserveInTurn(counted, isLarge: isLarge, for: client)
+                try? await budget.reserveQueued(counted, isLarge: isLarge, for: client)
             }
             group.addTask {
                 try? await clocks.sleep(for: timeout)

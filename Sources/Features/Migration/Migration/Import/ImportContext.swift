@@ -51,7 +51,7 @@ package struct ImportContext: Sendable {
         let isLarge = bytes > ObjectStoreLimits.smallStreamBytesMax
         while true {
             // The share has no timer. It refuses only when its queue is full of other copies.
-            if let held = try? await share.reserveInTurn(
+            if let held = try? await share.reserveQueued(
                 counted, isLarge: isLarge, for: objects.caller.client)
             {
                 // The share is released last.
