@@ -248,7 +248,7 @@ build_debug() {
     DSTNODE=$ROOT/.build/debug/dstnode
 }
 
-# refuse_mutations BINARY: by a text of BuiltInBug.swift, since it may be for another architecture.
+# refuse_mutations BINARY: by a text of EnabledMutation.swift, since it may be for another architecture.
 refuse_mutations() {
     ! grep -qF 'a mutation (deliberate bug) is enabled' -- "$1" ||
         die "$1 contains mutations (deliberate bugs): build it without the trait DST_MUTATIONS"

@@ -10,19 +10,19 @@ import Core
         package var isQuick: Bool
 
         /// Whether a simulation of a single component detects it. Those runs are short.
-        package var isOfCore: Bool { MutationHunt.core(scenario) != nil }
+        package var isOfComponent: Bool { MutationSearch.component(scenario) != nil }
 
         /// Far more than detection takes, so that a miss is not bad luck. A core counts in hundreds
         /// of runs, and the rarest of its mutations takes about 30,000.
-        private var runsMax: Int { isQuick ? 60 : isOfCore ? 2_000 : 200 }
+        private var runsMax: Int { isQuick ? 60 : isOfComponent ? 2_000 : 200 }
 
         /// Runs the scenario with successive seeds until one detects the mutation.
         ///
         /// - Returns: `nil` if no run detected it.
         /// - Throws: If a run could not be completed.
-        package func hunt(play: MutationHunt.Play) throws -> MutationHunt.Found? {
-            try MutationHunt(mutation, scenarios: [scenario])
-                .run(from: 0, worlds: runsMax, play: play)
+        package func search(runner: MutationSearch.Runner) throws -> MutationSearch.Detection? {
+            try MutationSearch(mutation, scenarios: [scenario])
+                .run(from: 0, runsMax: runsMax, runner: runner)
         }
 
         package static let all = list(quick, isQuick: true) + list(slow, isQuick: false)

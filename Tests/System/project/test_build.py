@@ -94,7 +94,7 @@ class Build(unittest.TestCase):
         self.shell(f"refuse_mutations '{DSTNODE}'")
         mutated = self.scratch / "dstnode"
         # The source has the text that only such a binary contains.
-        shutil.copy(ROOT / "Sources/Program/CLI/Commands/BuiltInBug.swift", mutated)
+        shutil.copy(ROOT / "Sources/Program/CLI/Commands/EnabledMutation.swift", mutated)
         mutated.chmod(0o755)
         for command in ("docker/build --program", "packaging/build-deb --binary", "scripts/release --binary"):
             output = "" if "docker" in command else "--output out"

@@ -7,13 +7,13 @@ import Testing
     /// `dstnode simulate mutations --known`, which `scripts/test mutations` runs, checks all.
     @Suite(.serialized) struct MutationTests {
         static let quick =
-            KnownMutation.all.filter { $0.isQuick && $0.isOfCore }.map(\.mutation)
+            KnownMutation.all.filter { $0.isQuick && $0.isOfComponent }.map(\.mutation)
             + [.skipIfNoneMatch, .listSkipsAtBorder]
 
         @Test(arguments: Self.quick)
         func `a mutation is detected`(mutation: Mutation) throws {
             let known = try #require(KnownMutation.all.first { $0.mutation == mutation })
-            #expect(try known.hunt(play: playHere) != nil, "\(mutation)")
+            #expect(try known.search(runner: playHere) != nil, "\(mutation)")
         }
 
         private func playHere(_ trial: WorldTrial, _ mutation: Mutation?) throws -> WorldOutcome {
@@ -28,9 +28,9 @@ import Testing
 
         @Test(arguments: [WorldOutcome.broken("with and without the bug"), .undecided("killed")])
         func `a run that also fails without the mutation is no detection`(outcome: WorldOutcome) {
-            let hunt = MutationHunt(.skipIfMatch, scenarios: ["calm"])
-            #expect(throws: MutationHunt.Inconclusive.self) {
-                try hunt.run(from: 1 << 40, worlds: 1) { _, _ in outcome }
+            let hunt = MutationSearch(.skipIfMatch, scenarios: ["calm"])
+            #expect(throws: MutationSearch.Inconclusive.self) {
+                try hunt.run(from: 1 << 40, runsMax: 1) { _, _ in outcome }
             }
         }
 
@@ -44,7 +44,7 @@ import Testing
             #expect(Set(KnownMutation.all.map(\.mutation)).count == KnownMutation.all.count)
             #expect(
                 KnownMutation.all.allSatisfy {
-                    $0.isOfCore || Scenario.named($0.scenario) != nil
+                    $0.isOfComponent || Scenario.named($0.scenario) != nil
                 })
         }
     }

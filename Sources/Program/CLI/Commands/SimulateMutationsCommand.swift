@@ -38,13 +38,13 @@
                 throw ValidationError("unknown mutation '\(name)'")
             }
             for name in scenario
-            where Scenario.named(name) == nil && MutationHunt.core(name) == nil {
+            where Scenario.named(name) == nil && MutationSearch.component(name) == nil {
                 throw ValidationError("unknown scenario '\(name)'")
             }
             if scenario.count > 1,
-                let core = scenario.first(where: { MutationHunt.core($0) != nil })
+                let component = scenario.first(where: { MutationSearch.component($0) != nil })
             {
-                throw ValidationError("'\(core)' cannot be combined with other scenarios")
+                throw ValidationError("'\(component)' cannot be combined with other scenarios")
             }
         }
 
@@ -61,7 +61,7 @@
                         "time limit reached: checked \(number) of \(bugs.count) mutations")
                     break
                 }
-                if try !isNoticed(bug) { missed.append(bug.rawValue) }
+                if try !isDetected(bug) { missed.append(bug.rawValue) }
             }
             guard missed.isEmpty else {
                 Terminal.printError("error: not detected: \(missed.joined(separator: ", "))")
@@ -83,13 +83,13 @@
         }
 
         /// Searches for a run that detects the mutation, and prints the result.
-        private func isNoticed(_ bug: Mutation) throws -> Bool {
+        private func isDetected(_ bug: Mutation) throws -> Bool {
             // Single-component runs happen in this process, and add to its counter.
             var passes = -Mutation.passCount
-            let found = try hunt(bug) { trial, builtIn in
+            let found = try search(bug) { trial, enabled in
                 Terminal.progress("\(bug.rawValue): \(trial.scenario.name) \(trial.seed)")
                 let outcome = try WorldProcess.play(
-                    trial, isSilent: true, variables: [Mutation.variable: builtIn?.rawValue ?? ""])
+                    trial, isSilent: true, variables: [Mutation.variable: enabled?.rawValue ?? ""])
                 if case .well(_, let count) = outcome { passes += count }
                 return outcome
             }
@@ -100,14 +100,14 @@
             return found != nil
         }
 
-        private func hunt(
-            _ bug: Mutation, play: MutationHunt.Play
-        ) throws -> MutationHunt.Found? {
-            if known || quick, let place = KnownMutation.all.first(where: { $0.mutation == bug }) {
-                return try place.hunt(play: play)
+        private func search(
+            _ bug: Mutation, runner: MutationSearch.Runner
+        ) throws -> MutationSearch.Detection? {
+            if known || quick, let entry = KnownMutation.all.first(where: { $0.mutation == bug }) {
+                return try entry.search(runner: runner)
             }
-            return try MutationHunt(bug, scenarios: scenario.isEmpty ? nil : scenario)
-                .run(from: seed, worlds: worlds, play: play)
+            return try MutationSearch(bug, scenarios: scenario.isEmpty ? nil : scenario)
+                .run(from: seed, runsMax: worlds, runner: runner)
         }
     }
 #endif

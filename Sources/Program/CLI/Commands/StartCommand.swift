@@ -28,7 +28,7 @@ struct StartCommand: AsyncParsableCommand {
             level: configuration.settings[.log.level], format: configuration.settings[.log.format])
         let logger = Logger(label: configuration.isAllInOne ? "all" : configuration.role.rawValue)
         #if DST_MUTATIONS
-            try BuiltInBug.announce(ProcessInfo.processInfo.environment, logger)
+            try EnabledMutation.announce(ProcessInfo.processInfo.environment, logger)
         #endif
         do {
             try await NodeLauncher.run(loaded, logger: logger)

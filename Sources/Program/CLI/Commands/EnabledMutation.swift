@@ -6,7 +6,7 @@
     /// Validates and logs the mutation (a deliberate bug) that the environment enables for a node,
     /// to measure whether tests with real processes detect it. Builds without `DST_MUTATIONS`
     /// refuse the variable as unknown.
-    enum BuiltInBug {
+    enum EnabledMutation {
         /// - Throws: `ValidationError` if no mutation has this name.
         static func announce(_ environment: [String: String], _ logger: Logger) throws {
             guard let name = environment[Mutation.variable], !name.isEmpty else { return }

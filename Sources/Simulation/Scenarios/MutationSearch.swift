@@ -5,16 +5,16 @@ import Core
 
     /// Enables a mutation (a deliberate bug) and runs seeds until one fails. That seed must pass
     /// without the mutation; otherwise it has detected some other bug.
-    package struct MutationHunt {
-        package struct Found: CustomStringConvertible {
+    package struct MutationSearch {
+        package struct Detection: CustomStringConvertible {
             /// The number of runs, including this one.
-            package var worlds: Int
+            package var runCount: Int
             package var scenario: String
             package var seed: UInt64
             package var text: String
 
             package var description: String {
-                "detected in \(worlds) runs, scenario \(scenario), seed \(seed): "
+                "detected in \(runCount) runs, scenario \(scenario), seed \(seed): "
                     + "\(text.split(separator: "\n").first?.prefix(160) ?? "")"
             }
         }
@@ -32,11 +32,11 @@ import Core
         }
 
         /// Runs a cluster simulation with this mutation, or with none.
-        package typealias Play = (WorldTrial, Mutation?) throws -> WorldOutcome
+        package typealias Runner = (WorldTrial, Mutation?) throws -> WorldOutcome
 
         /// The single-component simulation of this name; `nil` for a cluster scenario. Such runs
-        /// are so short that ``coreFactor`` of them count as one cluster run.
-        package static func core(_ name: String) -> (any CoreWorld.Type)? {
+        /// are so short that ``componentRunFactor`` of them count as one cluster run.
+        package static func component(_ name: String) -> (any CoreWorld.Type)? {
             switch name {
             case "raft": RaftWorld.self
             case "formation": FormationWorld.self
@@ -44,70 +44,71 @@ import Core
             default: nil
             }
         }
-        private static let coreFactor = 100
+        private static let componentRunFactor = 100
 
         private let mutation: Mutation
         private let scenarios: [Scenario]
-        /// The only scenario, if it is a ``core(_:)``.
-        private let core: String?
+        /// The only scenario, if it is a ``component(_:)``.
+        private let component: String?
 
         /// - Parameter scenarios: Names; `nil` for those of ``Mutation/scenarios``.
         package init(_ mutation: Mutation, scenarios: [String]? = nil) {
             self.mutation = mutation
             let names = scenarios ?? mutation.scenarios
-            core = names.count == 1 ? names.first { Self.core($0) != nil } : nil
+            component = names.count == 1 ? names.first { Self.component($0) != nil } : nil
             self.scenarios = names.compactMap { Scenario.named($0) }
         }
 
         /// - Parameter worlds: The maximum number of runs, which take the scenarios in turn.
         /// - Returns: `nil` if no run detected the mutation.
-        /// - Throws: What `play` throws; ``Inconclusive``, or a component's violation, for a run
+        /// - Throws: What `runner` throws; ``Inconclusive``, or a component's violation, for a run
         ///   that also fails without the mutation or has no verdict.
-        package func run(from first: UInt64, worlds: Int, play: Play) throws -> Found? {
-            if let core, let world = Self.core(core) {
-                return try hunt(
-                    in: world, named: core, from: first, worlds: worlds * Self.coreFactor)
+        package func run(from first: UInt64, runsMax: Int, runner: Runner) throws -> Detection? {
+            if let component, let world = Self.component(component) {
+                return try search(
+                    in: world, named: component, from: first,
+                    runsMax: runsMax * Self.componentRunFactor)
             }
-            for number in 0..<worlds {
+            for number in 0..<runsMax {
                 let scenario = scenarios[number % scenarios.count]
                 let seed = first + UInt64(number / scenarios.count)
                 let trial = WorldTrial(seed: seed, scenario)
-                switch try play(trial, mutation) {
+                switch try runner(trial, mutation) {
                 case .well: continue
                 case .undecided(let text): throw Inconclusive(trial, with: mutation, text)
                 case .broken(let text):
-                    try Self.expectSound(trial, play: play)
-                    return Found(
-                        worlds: number + 1, scenario: scenario.name, seed: seed, text: text)
+                    try Self.expectPassWithoutMutation(trial, runner: runner)
+                    return Detection(
+                        runCount: number + 1, scenario: scenario.name, seed: seed, text: text)
                 }
             }
             return nil
         }
 
-        private func hunt(
-            in world: any CoreWorld.Type, named name: String, from first: UInt64, worlds: Int
-        ) throws -> Found? {
-            for seed in first..<first + UInt64(worlds) {
+        private func search(
+            in world: any CoreWorld.Type, named name: String, from first: UInt64, runsMax: Int
+        ) throws -> Detection? {
+            for seed in first..<first + UInt64(runsMax) {
                 Mutation.activate(mutation)
                 let violation = world.violation(seed: seed)
                 Mutation.activate(nil)
                 guard let violation else { continue }
-                if let unsound = world.violation(seed: seed) { throw unsound }
-                return Found(
-                    worlds: Int(seed - first) + 1, scenario: name, seed: seed,
+                if let baselineViolation = world.violation(seed: seed) { throw baselineViolation }
+                return Detection(
+                    runCount: Int(seed - first) + 1, scenario: name, seed: seed,
                     text: violation.text)
             }
             return nil
         }
 
         /// Runs that have passed without a mutation in this process. Many mutations share one.
-        private static let sound = Mutex<Set<String>>([])
+        private static let passingRuns = Mutex<Set<String>>([])
 
-        private static func expectSound(_ trial: WorldTrial, play: Play) throws {
+        private static func expectPassWithoutMutation(_ trial: WorldTrial, runner: Runner) throws {
             let name = "\(trial.scenario.name) \(trial.seed)"
-            if sound.withLock({ $0.contains(name) }) { return }
-            switch try play(trial, nil) {
-            case .well: sound.withLock { _ = $0.insert(name) }
+            if passingRuns.withLock({ $0.contains(name) }) { return }
+            switch try runner(trial, nil) {
+            case .well: passingRuns.withLock { _ = $0.insert(name) }
             case .broken(let text), .undecided(let text): throw Inconclusive(trial, with: nil, text)
             }
         }
