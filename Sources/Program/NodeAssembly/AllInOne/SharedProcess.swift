@@ -235,7 +235,7 @@ package final class SharedProcess: Sendable {
         NodeChecks(
             isOpen: { await self.firstProblem { await $0.isOpen() ? nil : "is loading" } == nil },
             problem: {
-                await self.firstProblem(asksReplicas: self.disks == nil) { await $0.health() }
+                await self.firstProblem(checksReplicas: self.disks == nil) { await $0.health() }
             },
             unreadiness: {
                 if let problem = self.versionProblem { return problem }
@@ -276,12 +276,12 @@ package final class SharedProcess: Sendable {
         return first ?? (runsWithoutReplica ? nil : "is starting")
     }
 
-    /// - Parameter asksReplicas: Whether to check the catalogue replicas too. With `DATA_PATHS`,
+    /// - Parameter checksReplicas: Whether to check the catalogue replicas too. With `DATA_PATHS`,
     ///   their supervisor decides whether a failed disk ends the process.
     private func firstProblem(
-        asksReplicas: Bool = true, _ check: (NodeChecks) async -> String?
+        checksReplicas: Bool = true, _ check: (NodeChecks) async -> String?
     ) async -> String? {
-        if asksReplicas, let problem = await replicaProblem(check) {
+        if checksReplicas, let problem = await replicaProblem(check) {
             return "coordinator: \(problem)"
         }
         for role in state.withLock({ $0.roles }) where role != .coordinator {

@@ -32,14 +32,14 @@ actor DiskSupervisor: Service {
         let surveyed = zip(0..., disks.survey.disks.map(\.inspection))
         await step(.init(now: now, inspections: Dictionary(uniqueKeysWithValues: surveyed)))
         let clocks: any Clocks = disks.host.clocks
-        let hurryUntil: UInt64 = now + DiskMachine.lagMilliseconds
+        let fastPollUntil: UInt64 = now + DiskMachine.lagMilliseconds
         while !Task.isCancelled {
             let seen: DiskMachine.Observation = await observe()
             // A node stops by itself at a graceful shutdown, which is no failure of its disk.
             if Task.isShuttingDownGracefully { break }
             await step(seen)
             if disks.shared == nil, disks.runs.isEmpty { throw noDiskLeft }
-            let pause = disks.hasStarted || now > hurryUntil ? Self.pause : Self.shortPause
+            let pause = disks.hasStarted || now > fastPollUntil ? Self.pause : Self.shortPause
             try? await cancelWhenGracefulShutdown { try await clocks.tick(every: pause) }
         }
         await stop()

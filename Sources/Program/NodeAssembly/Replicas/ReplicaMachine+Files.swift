@@ -99,16 +99,16 @@ extension ReplicaMachine {
     mutating func vacate(in cluster: ClusterFacts) {
         let retired: Set<String> = Set(setup.places.filter { isRetired($0, in: cluster) })
         files.vacated.formIntersection(retired)
-        let keeper: Slot? = slots.sorted { $0.key < $1.key }.map(\.value).first {
+        let survivor: Slot? = slots.sorted { $0.key < $1.key }.map(\.value).first {
             $0.isCurrent && !cluster.leaving.contains($0.directory.place)
         }
         let due: Set<String> = retired.subtracting(files.vacated).filter {
             !files.isDeletingNodeFiles(in: $0)
         }
-        guard let keeper, files.awaitingCopy.isEmpty, seen.now >= files.retryAt, !due.isEmpty
+        guard let survivor, files.awaitingCopy.isEmpty, seen.now >= files.retryAt, !due.isEmpty
         else { return }
         files.awaitingCopy = due
-        begin(.copyNodeFiles(beside: keeper.identified))
+        begin(.copyNodeFiles(beside: survivor.identified))
     }
 
     private func isRetired(_ place: String, in cluster: ClusterFacts) -> Bool {
@@ -123,7 +123,7 @@ extension ReplicaMachine {
         files.jobs.remove(job)
         if case .failed = outcome { files.retryAt = seen.now + Self.retryPauseMilliseconds }
         switch (job, outcome) {
-        case (.search(let place), .found(let contents)): take(contents, of: place)
+        case (.search(let place), .found(let contents)): recordSearchResult(contents, of: place)
         case (.readTimeline(let replica), .timeline(let timeline)):
             guard slots[replica.path]?.isDisposing == true else { return }
             guard mayDelete, let cluster = seen.cluster else {
@@ -149,7 +149,7 @@ extension ReplicaMachine {
         }
     }
 
-    private mutating func take(_ contents: PlaceContents, of place: String) {
+    private mutating func recordSearchResult(_ contents: PlaceContents, of place: String) {
         slots = slots.filter { path, slot in
             slot.run != nil || slot.isDisposing || slot.directory.place != place
                 || contents.replicas.contains { $0.path == path }

@@ -79,7 +79,7 @@ struct ReplicaMachine: Sendable {
             watch(path)
             if actions.last == .exit(path: path) { return exchange(&actions, with: []) }
         }
-        for path in slots.keys.sorted() { tend(path) }
+        for path in slots.keys.sorted() { startOrDispose(path) }
         if let cluster = seen.cluster, cluster.featureVersion >= FeatureVersion.integrity {
             let plan: ReplicaPlan = plan(in: cluster)
             lacksRedundancy = plan.lacksRedundancy
@@ -158,7 +158,7 @@ struct ReplicaMachine: Sendable {
     }
 
     /// Starts a replica that does not run, or disposes of one that the cluster has removed.
-    private mutating func tend(_ path: String) {
+    private mutating func startOrDispose(_ path: String) {
         guard let slot = slots[path], slot.run == nil, !slot.isDisposing else { return }
         let state: ClusterFacts.Member.State? = slot.node.flatMap {
             seen.cluster?.members[$0]?.state
