@@ -23,8 +23,8 @@ package enum ClusterViewLimits {
     static let slowHeartbeatDeadline: TimeAmount = .seconds(8)
     /// How long a stopping node looks for a leader to send its shutdown notice to, and the pause
     /// between two attempts.
-    static let goodbyeMilliseconds: UInt64 = 2_000
-    static let goodbyePause = Duration.milliseconds(50)
+    static let shutdownNoticeMilliseconds: UInt64 = 2_000
+    static let shutdownNoticePause = Duration.milliseconds(50)
     /// The pause between two rounds of the search for a leader. Jitter is added.
     static let retryBackoff = Backoff(from: .milliseconds(10), to: .milliseconds(250))
     /// One attempt of a command or query. It is short, so that the client moves on from a stuck
@@ -68,7 +68,9 @@ package enum ClusterViewLimits {
         precondition(
             staleAfterMilliseconds > UInt64(watchDeadline.nanoseconds / 1_000_000) + 1_000,
             "one lost watch does not make a view stale")
-        precondition(goodbyePause < .milliseconds(goodbyeMilliseconds), "a goodbye is tried again")
+        precondition(
+            shutdownNoticePause < .milliseconds(shutdownNoticeMilliseconds),
+            "a goodbye is tried again")
         precondition(retryBackoff.initial <= retryBackoff.maximum, "retries slow down")
         precondition(enrolmentBackoff.initial <= enrolmentBackoff.maximum, "asking slows down")
     }

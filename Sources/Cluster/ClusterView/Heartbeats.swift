@@ -132,11 +132,13 @@ package final class Heartbeats: Sendable {
     package func sendShutdownNotice() async {
         isLeaving.store(true, ordering: .relaxed)
         // A node that was the leader itself a moment ago may have to wait for the next leader.
-        let end = follower.clocks.monotonic.milliseconds + ClusterViewLimits.goodbyeMilliseconds
+        let end =
+            follower.clocks.monotonic.milliseconds + ClusterViewLimits.shutdownNoticeMilliseconds
         while true {
             if (try? await sendHeartbeat(nil)) != nil { return }
             guard follower.clocks.monotonic.milliseconds < end,
-                (try? await follower.clocks.sleep(for: ClusterViewLimits.goodbyePause)) != nil
+                (try? await follower.clocks.sleep(for: ClusterViewLimits.shutdownNoticePause))
+                    != nil
             else { return }
         }
     }

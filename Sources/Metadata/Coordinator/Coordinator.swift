@@ -187,7 +187,7 @@ package final class Coordinator: Service {
     /// Prepares for the termination of this machine. From here on, every heartbeat announces the
     /// departure, and this node hands over its leaderships.
     ///
-    /// Call it again while ``keepsIt`` reports that this node leads: it may have won an election
+    /// Call it again while ``departureBlocker`` reports that this node leads: it may have won an election
     /// since.
     package func depart() async {
         isDeparting.store(true, ordering: .relaxed)
@@ -198,7 +198,7 @@ package final class Coordinator: Service {
 
     /// Returns why terminating this node now would stall the cluster or lose data, or `nil` if it
     /// is safe.
-    package func keepsIt() async -> String? {
+    package func departureBlocker() async -> String? {
         guard let consensus = running.withLock({ $0 }) else {
             return await formation.formed == nil ? nil : "it is still loading its data"
         }
@@ -209,7 +209,9 @@ package final class Coordinator: Service {
 
     /// Sends the shutdown notice just before termination, so that other departing coordinators stop
     /// counting this one towards a quorum.
-    package func sayGoodbye() async { await heartbeats.withLock { $0 }?.sendShutdownNotice() }
+    package func sendShutdownNotice() async {
+        await heartbeats.withLock { $0 }?.sendShutdownNotice()
+    }
 
     /// The number of nodes by role and state, for metrics. Empty unless this node leads the system
     /// range, so that each node is counted once.

@@ -72,7 +72,7 @@ package final class WireServer: Sendable {
     /// A removed node may still probe a coordinator and send it heartbeats, but nothing else. The
     /// response reports the removal, which makes the node exit.
     private static let methodsOfExpelled: Set<Method> = [.formationProbe, .heartbeat]
-    private var tellsExpelled: Bool { certificates.identity.role == .coordinator }
+    private var notifiesExpelled: Bool { certificates.identity.role == .coordinator }
 
     /// The server's counterpart of ``WirePool/unconsumedBytes``.
     package var unconsumedBytes: Int {
@@ -140,7 +140,7 @@ package final class WireServer: Sendable {
     func admit(_ peer: PeerIdentity, _ connection: WireConnection) throws(HandshakeRefusal) {
         let refusal: String? = state.withLock { state in
             if state.isStopping { return "the node is stopping" }
-            if state.expelled.contains(peer.node), !tellsExpelled {
+            if state.expelled.contains(peer.node), !notifiesExpelled {
                 return Self.expulsion(of: peer)
             }
             state.admissionCount += 1

@@ -88,7 +88,7 @@ final class WorldOperator: @unchecked Sendable {
         storage.depart("the machine is about to go")
         let end = clocks.monotonic.milliseconds + milliseconds
         while clocks.monotonic.milliseconds < end, node.process?.storage === storage {
-            if storage.keepsIt == nil { return expectNoLoss(without: node, identity) }
+            if storage.departureBlocker == nil { return expectNoLoss(without: node, identity) }
             try? await clocks.sleep(for: .milliseconds(100))
         }
     }
@@ -154,8 +154,8 @@ final class WorldOperator: @unchecked Sendable {
         let end = clocks.monotonic.milliseconds + milliseconds
         while clocks.monotonic.milliseconds < end, node.process?.coordinator === coordinator {
             await coordinator.depart()
-            if await coordinator.keepsIt() == nil {
-                await coordinator.sayGoodbye()
+            if await coordinator.departureBlocker() == nil {
+                await coordinator.sendShutdownNotice()
                 return true
             }
             try? await clocks.sleep(for: .milliseconds(500))

@@ -120,8 +120,8 @@ package final class StorageNode: Service {
     private let capacity = Mutex(AdvertisedCapacity())
     private let diskStall = Mutex(DiskStall())
     /// The reason given to ``depart(_:)``; `nil` without a termination notice.
-    private let departure = Mutex<String?>(nil)
-    private let announcement: DepartureNote
+    private let departureReason = Mutex<String?>(nil)
+    private let departureMarker: DepartureMarker
     let swept = ChunkCount()
     let sweepExamined = ChunkCount()
     let lastSweep = LastSweepCount()
@@ -146,7 +146,7 @@ package final class StorageNode: Service {
         keyRing = KeyRingCopy(directory: configuration.directory, logger: base.logger)
         census = CensusRequests(clocks: base.clocks)
         scrubProgress = ScrubProgress(files, clocks: base.clocks)
-        announcement = DepartureNote(directory: configuration.directory)
+        departureMarker = DepartureMarker(directory: configuration.directory)
         follower = ClusterFollower(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
             seeds: base.seeds,
@@ -193,20 +193,20 @@ package final class StorageNode: Service {
 
     /// Asks the cluster to drain this node because its machine is about to be terminated. The
     /// request lasts as long as this process: a later process on the same disk asks to be undrained
-    /// (see ``DepartureNote``).
+    /// (see ``DepartureMarker``).
     ///
     /// - Parameter reason: Shown to operators in `dstnode status`.
     package func depart(_ reason: String) {
-        departure.withLock { $0 = reason }
+        departureReason.withLock { $0 = reason }
         let heartbeats = heartbeats.withLock { $0 }
         // Record only a drain that this node starts, so that a restart does not undo an operator's
         // drain.
-        if heartbeats?.lastStatus.membership == .member { announcement.write(base.logger) }
+        if heartbeats?.lastStatus.membership == .member { departureMarker.write(base.logger) }
         heartbeats?.drain()
     }
 
     /// Why it is not yet safe to terminate this departing node; `nil` if it is safe.
-    package var keepsIt: String? {
+    package var departureBlocker: String? {
         guard let standing = heartbeats.withLock({ $0 })?.lastStatus,
             standing.wasDrainRequested
         else { return "no contact with the cluster leader" }
@@ -304,7 +304,7 @@ package final class StorageNode: Service {
                 if request.wantsCensus, reply.isCensusRequested { census.noteAccepted() }
             })
         self.heartbeats.withLock { $0 = heartbeats }
-        if departure.withLock({ $0 }) != nil { heartbeats.drain() }
+        if departureReason.withLock({ $0 }) != nil { heartbeats.drain() }
         follower.observe { [gate, server = base.server, pool = base.pool] state in
             server.incarnation.raise(to: pool.incarnation.value)
             gate.take(state)
@@ -367,7 +367,7 @@ package final class StorageNode: Service {
         let store = openStore
         let reopening = reopening.withLock { $0 } ?? before
         let usage = store?.usage ?? reopening?.usage
-        let isDeparting = departure.withLock { $0 != nil }
+        let isDeparting = departureReason.withLock { $0 != nil }
         var report = Heartbeats.Report()
         report.capacityBytes = capacity.withLock { capacity in
             if let usage {
@@ -387,9 +387,9 @@ package final class StorageNode: Service {
             isStopping.load(ordering: .relaxed) || store == nil || store?.failure != nil
             || report.freeBytes < StorageNodeLimits.freeBytesMin
         if heartbeats.withLock({ $0 })?.lastStatus.membership == .member, !isDeparting {
-            announcement.remove()
+            departureMarker.remove()
         }
-        report.cancelsDrain = announcement.isThere && !isDeparting
+        report.cancelsDrain = departureMarker.exists && !isDeparting
         report.diskMark = diskMark.value
         report.wantsCensus = census.takeForHeartbeat()
         report.problems = store?.problems ?? [Self.reopeningText(reopening?.reason ?? "")]
@@ -404,8 +404,8 @@ package final class StorageNode: Service {
         keyRing.describe(in: &report)
         if let note = indexNote.withLock({ $0 }) { report.notes.append(note) }
         if let problem = lastSweep.problem(in: gate.map) { report.problems.append(problem) }
-        if let reason = departure.withLock({ $0 }) {
-            report.problems.append("\(reason): \(keepsIt ?? "it is safe to terminate")")
+        if let reason = departureReason.withLock({ $0 }) {
+            report.problems.append("\(reason): \(departureBlocker ?? "it is safe to terminate")")
         }
         return report
     }

@@ -62,11 +62,11 @@ import Testing
         #expect(secret == Array("s3cret".utf8))
 
         let watch = clouds.lifecycle(of: .aws, hookTimeout: .seconds(840))
-        #expect(try await watch.look() == nil)
+        #expect(try await watch.poll() == nil)
         try await fake.set(#"{"target_lifecycle_state": "Terminated"}"#)
-        let notice = try #require(try await watch.look())
+        let notice = try #require(try await watch.poll())
         try await watch.heartbeat(notice)
-        try await watch.answer(notice, .safe)
+        try await watch.acknowledge(notice, .safe)
         let bodies = try await fake.requests().filter { $0.method == "POST" }.map(\.body).suffix(2)
         #expect(bodies.allSatisfy { $0.contains("AutoScalingGroupName=g&InstanceId=i-1") })
         #expect(bodies.last?.contains("LifecycleActionResult=CONTINUE") == true)
@@ -117,11 +117,11 @@ import Testing
             SecretReference("gcp:projects/p-1/secrets/n/versions/latest"), clouds.shell.round())
         #expect(secret == Array("s3cret".utf8))
         let watch = clouds.lifecycle(of: .gcp, hookTimeout: .seconds(840))
-        #expect(try await watch.look() == nil)
+        #expect(try await watch.poll() == nil)
         try await fake.set(#"{"stop_state": "PENDING_STOP"}"#)
-        #expect(try await watch.look()?.kind == .stopping)
+        #expect(try await watch.poll()?.kind == .stopping)
         try await fake.set(#"{"preempted": true}"#)
-        #expect(try await watch.look()?.kind == .interruption)
+        #expect(try await watch.poll()?.kind == .interruption)
     }
 
     @Test func `GCP: a list works where returnPartialSuccess is rejected`() async throws {
@@ -156,16 +156,16 @@ import Testing
             SecretReference("azure:https://v.vault.azure.net/secrets/n"), clouds.shell.round())
         #expect(secret == Array("s3cret".utf8))
         let watch = clouds.lifecycle(of: .azure, hookTimeout: .seconds(840))
-        #expect(try await watch.look() == nil)
+        #expect(try await watch.poll() == nil)
         try await fake.set(
             """
             {"events": [{"EventId": "e-2", "EventType": "Terminate", "Resources": ["vm-1", "vm-2"],
             "EventStatus": "Scheduled"}, {"EventId": "e-1", "EventType": "Terminate",
             "Resources": ["vm-1"], "EventStatus": "Scheduled"}]}
             """)
-        let notice = try #require(try await watch.look())
+        let notice = try #require(try await watch.poll())
         #expect(notice.eventID == "e-2")
-        try await watch.answer(notice, .safe)
+        try await watch.acknowledge(notice, .safe)
         #expect(try await fake.requests().allSatisfy { $0.method != "POST" })
         // A next page at another host is not asked.
         try await fake.set(#"{"next_host": "http://127.0.0.1:9"}"#)

@@ -31,7 +31,7 @@ import Testing
         }
         let watch = AWSLifecycle(
             client: AWSClient(shell: world.shell), hookTimeout: .seconds(timeout))
-        let deadline = try #require(try await watch.look()?.deadline)
+        let deadline = try #require(try await watch.poll()?.deadline)
         #expect(deadline.milliseconds - world.clocks.wall.milliseconds == limit * 1000)
         #expect(watch.heartbeatPause == .seconds(heartbeat))
     }

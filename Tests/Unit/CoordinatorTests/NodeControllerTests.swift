@@ -62,16 +62,17 @@ import Wire
         async throws
     {
         let peer = PeerIdentity(node: NodeID(high: 1, low: 1), role: .coordinator)
-        let goodbye = ProtoHeartbeatRequest.with {
+        let shutdownNotice = ProtoHeartbeatRequest.with {
             $0.node.id = peer.node.data
             $0.node.role = .coordinator
             $0.isLeaving = true
         }
         await controller.becameLeader(term: 1)
         set(term: 3, isLeader: true)
-        #expect(try await controller.handleHeartbeat(goodbye, from: peer).status == .notLeader)
+        #expect(
+            try await controller.handleHeartbeat(shutdownNotice, from: peer).status == .notLeader)
         await controller.becameLeader(term: 3)
-        #expect(try await controller.handleHeartbeat(goodbye, from: peer).status == .done)
+        #expect(try await controller.handleHeartbeat(shutdownNotice, from: peer).status == .done)
         #expect(await controller.currentEntries?[peer.node]?.state == .stopped)
     }
 }

@@ -22,11 +22,11 @@ private final class Watch: LifecycleWatch {
 
     init(_ notice: LifecycleNotice) { self.notice = notice }
 
-    var pause: Duration { .milliseconds(1) }
+    var pollInterval: Duration { .milliseconds(1) }
     var heartbeatPause: Duration? { nil }
-    func look() async throws(CloudError) -> LifecycleNotice? { notice }
+    func poll() async throws(CloudError) -> LifecycleNotice? { notice }
     func heartbeat(_ notice: LifecycleNotice) async throws(CloudError) {}
-    func answer(
+    func acknowledge(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {
         answers.withLock { $0.append(result) }
@@ -41,7 +41,7 @@ private final class Watch: LifecycleWatch {
     ) -> (DepartureWatch, Watch) {
         let cloud = Watch(notice)
         let watch = DepartureWatch(
-            watch: cloud, node: Departing(depart: { _ in }, keepsIt: { blocker() }),
+            watch: cloud, node: DepartureHooks(depart: { _ in }, departureBlocker: { blocker() }),
             clocks: clocks,
             logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
         return (watch, cloud)
@@ -67,10 +67,10 @@ private final class Watch: LifecycleWatch {
         clocks.advance(DepartureLimits.settleMilliseconds)
         #expect(watch.decide(notice(), "it holds", since: begun) == nil)
         let soon = notice(
-            deadline: clocks.wall.milliseconds + DepartureLimits.answerBeforeMilliseconds - 1)
+            deadline: clocks.wall.milliseconds + DepartureLimits.ackMarginMilliseconds - 1)
         #expect(watch.decide(soon, "it holds", since: begun) == .unsafe)
         let late = notice(
-            deadline: clocks.wall.milliseconds + DepartureLimits.answerBeforeMilliseconds)
+            deadline: clocks.wall.milliseconds + DepartureLimits.ackMarginMilliseconds)
         #expect(watch.decide(late, "it holds", since: begun) == nil)
         clocks.advance(DepartureLimits.waitMillisecondsMax)
         #expect(watch.decide(notice(), "it holds", since: begun) == .unsafe)
@@ -83,7 +83,7 @@ private final class Watch: LifecycleWatch {
             clocks.advance(DepartureLimits.settleMilliseconds)
             try await Task.sleep(for: .milliseconds(5))
         }
-        clocks.advance(DepartureLimits.answerPauseMilliseconds * 4)
+        clocks.advance(DepartureLimits.ackRetryMilliseconds * 4)
         try await Task.sleep(for: DepartureLimits.pause * 2)
         running.cancel()
         await running.value
@@ -95,9 +95,9 @@ private final class Watch: LifecycleWatch {
     {
         let cloud = Watch(notice())
         let answersBefore = Mutex<[Int]>([])
-        let node = Departing(
-            depart: { _ in }, keepsIt: { nil },
-            sayGoodbye: {
+        let node = DepartureHooks(
+            depart: { _ in }, departureBlocker: { nil },
+            sendShutdownNotice: {
                 let count = cloud.answers.withLock { $0.count }
                 answersBefore.withLock { $0.append(count) }
             })

@@ -24,7 +24,7 @@ package final class AWSLifecycle: LifecycleWatch {
         self.hookName = hookName
     }
 
-    package var pause: Duration { .seconds(5) }
+    package var pollInterval: Duration { .seconds(5) }
     /// Short enough that two consecutive heartbeats may be lost.
     package var heartbeatPause: Duration? { min(.seconds(240), hookTimeout / 4) }
 
@@ -32,7 +32,7 @@ package final class AWSLifecycle: LifecycleWatch {
     /// held back, because the hook began before this process saw the notice.
     var drainTimeMax: Duration { min(hookTimeout * 100, .seconds(48 * 3600)) - hookTimeout }
 
-    package func look() async throws(CloudError) -> LifecycleNotice? {
+    package func poll() async throws(CloudError) -> LifecycleNotice? {
         let deadline = client.shell.round()
         let host = client.metadataHost
         let state = try await client.metadata(AWSMetadata.lifecyclePath, deadline)
@@ -83,7 +83,7 @@ package final class AWSLifecycle: LifecycleWatch {
         try await client.heartbeat(try await knownHook(deadline), deadline)
     }
 
-    package func answer(
+    package func acknowledge(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {
         // A Spot interruption takes no acknowledgement.

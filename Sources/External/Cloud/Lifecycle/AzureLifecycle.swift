@@ -11,7 +11,7 @@ package final class AzureLifecycle: LifecycleWatch {
 
     package init(client: AzureClient) { self.client = client }
 
-    package var pause: Duration { .seconds(5) }
+    package var pollInterval: Duration { .seconds(5) }
     /// Azure has no heartbeats: an event cannot be postponed.
     package var heartbeatPause: Duration? { nil }
 
@@ -92,7 +92,7 @@ package final class AzureLifecycle: LifecycleWatch {
             body: Array(body))
     }
 
-    package func look() async throws(CloudError) -> LifecycleNotice? {
+    package func poll() async throws(CloudError) -> LifecycleNotice? {
         let deadline = client.shell.round()
         let name = try await client.identity(deadline).instanceName
         return Self.notice(try await events(deadline), name: name)
@@ -107,7 +107,7 @@ package final class AzureLifecycle: LifecycleWatch {
 
     /// Acknowledges the event only if the result is safe, which lets it begin early. Otherwise
     /// nothing is sent, and the event begins at its scheduled time.
-    package func answer(
+    package func acknowledge(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {
         guard result == .safe else { return }

@@ -9,11 +9,11 @@ import HTTPTransport
 package struct GCPLifecycle: LifecycleWatch {
     let client: GCPClient
 
-    package var pause: Duration { .seconds(5) }
+    package var pollInterval: Duration { .seconds(5) }
     /// Google has no heartbeats. The machine ends the wait by powering off.
     package var heartbeatPause: Duration? { nil }
 
-    package func look() async throws(CloudError) -> LifecycleNotice? {
+    package func poll() async throws(CloudError) -> LifecycleNotice? {
         let now = client.shell.round()
         let preempted = try await client.metadata(GCPMetadata.preemptedPath, now)
         if let notice = Self.notice(preempted: preempted) { return notice }
@@ -39,7 +39,7 @@ package struct GCPLifecycle: LifecycleWatch {
 
     /// Google takes no acknowledgement. Once the drain is complete, the machine has to power itself
     /// off, which this type does not do.
-    package func answer(
+    package func acknowledge(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {}
 }

@@ -44,13 +44,13 @@ package enum LifecycleResult: Sendable, Equatable {
 /// Polls for this machine's termination notice, and acknowledges it. Each cloud has one
 /// implementation.
 package protocol LifecycleWatch: Sendable {
-    /// Polls once. The caller waits for ``pause`` between polls.
+    /// Polls once. The caller waits for ``pollInterval`` between polls.
     ///
     /// - Returns: The most urgent notice; `nil` if there is none.
-    func look() async throws(CloudError) -> LifecycleNotice?
+    func poll() async throws(CloudError) -> LifecycleNotice?
 
     /// The interval between polls.
-    var pause: Duration { get }
+    var pollInterval: Duration { get }
 
     /// How often ``heartbeat(_:)`` is due while draining; `nil`: this cloud has none.
     var heartbeatPause: Duration? { get }
@@ -59,5 +59,5 @@ package protocol LifecycleWatch: Sendable {
     func heartbeat(_ notice: LifecycleNotice) async throws(CloudError)
 
     /// Tells the cloud whether the machine is safe to terminate.
-    func answer(_ notice: LifecycleNotice, _ result: LifecycleResult) async throws(CloudError)
+    func acknowledge(_ notice: LifecycleNotice, _ result: LifecycleResult) async throws(CloudError)
 }

@@ -125,7 +125,7 @@ actor NodeController {
             now: clocks.monotonic.milliseconds)
         if liveness.version != before { changed.raise() }
         let drainRefusal = request.wantsDrain ? await drain(node.id) : nil
-        if request.cancelsDrain { await takeBack(node.id) }
+        if request.cancelsDrain { await cancelDrain(node.id) }
         let state = mirror.state
         let membership = state.nodes[node.id]?.membership ?? .member
         // Counting partitions is slow and every node sends a heartbeat each second, so count them
@@ -182,7 +182,7 @@ actor NodeController {
 
     /// Cancels the drain of a storage node that is back after a termination notice. A cloud
     /// provider may restart the same machine, or attach its disk to another one.
-    private func takeBack(_ node: NodeID) async {
+    private func cancelDrain(_ node: NodeID) async {
         guard let known = mirror.state.nodes[node], known.membership == .draining,
             !registering.contains(node)
         else { return }

@@ -12,10 +12,10 @@ extension DiskSet {
             redundancy: { self.redundancyBlocker() })
     }
 
-    var departing: Departing {
-        Departing(
+    var departing: DepartureHooks {
+        DepartureHooks(
             depart: { reason in for run in self.runs { run.depart(reason) } },
-            keepsIt: { self.departureBlocker() })
+            departureBlocker: { self.departureBlocker() })
     }
 
     private var serving: [(path: String, parts: DiskRun.Parts)] {

@@ -8,7 +8,7 @@ import NodeSettings
 /// termination notice.
 enum DepartureAssembly {
     /// Runs until cancelled.
-    static func run(_ host: NodeHost, _ node: Departing) async {
+    static func run(_ host: NodeHost, _ node: DepartureHooks) async {
         guard let cloud = await cloud(host) else { return }
         host.logger.info(
             "watching for instance termination notices", metadata: ["cloud": "\(cloud)"])
@@ -27,17 +27,17 @@ enum DepartureAssembly {
         case .azure: return .azure
         case .cloud: break
         }
-        var isSaid = false
+        var isLogged = false
         while !Task.isCancelled {
             do throws(CloudError) {
                 return try await host.clouds.detect()
             } catch {
-                if !isSaid {
+                if !isLogged {
                     host.logger.warning(
                         "LIFECYCLE=cloud: cannot detect the cloud provider; retrying",
                         metadata: ["error": "\(error)"])
                 }
-                isSaid = true
+                isLogged = true
             }
             try? await Task.sleep(for: DepartureLimits.detectionPause)
         }

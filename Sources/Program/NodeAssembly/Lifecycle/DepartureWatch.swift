@@ -5,15 +5,15 @@ import Logging
 import S3
 
 /// The callbacks by which a role prepares for the termination of its machine.
-struct Departing: Sendable {
+struct DepartureHooks: Sendable {
     /// Starts the departure. Called with the notice's reason once a second, so it must be
     /// idempotent.
     let depart: @Sendable (String) async -> Void
     /// Why terminating the machine now would harm the cluster; `nil` if it is safe.
-    var keepsIt: @Sendable () async -> String?
+    var departureBlocker: @Sendable () async -> String?
     /// Called before the cloud is told that termination is safe, so that other departing nodes stop
     /// counting on this one.
-    var sayGoodbye: @Sendable () async -> Void = {}
+    var sendShutdownNotice: @Sendable () async -> Void = {}
 }
 
 /// Polls the cloud for this machine's termination notice, and then prepares the node for it. It
@@ -21,22 +21,22 @@ struct Departing: Sendable {
 /// never earlier. If time runs out first, it reports the machine as unsafe.
 struct DepartureWatch: Sendable {
     let watch: any LifecycleWatch
-    let node: Departing
+    let node: DepartureHooks
     let clocks: any Clocks
     let logger: Logger
 
     /// Runs until cancelled.
     func run() async {
-        var troubles = CloudTroubles(logger: logger)
+        var errorLog = CloudErrorLog(logger: logger)
         while !Task.isCancelled {
             do throws(CloudError) {
-                let notice = try await watch.look()
-                troubles = CloudTroubles(logger: logger)
+                let notice = try await watch.poll()
+                errorLog = CloudErrorLog(logger: logger)
                 if let notice, notice.isFinal { return await leave(notice) }
             } catch {
-                troubles.say("cannot poll for termination notices", error)
+                errorLog.record("cannot poll for termination notices", error)
             }
-            try? await Task.sleep(for: watch.pause)
+            try? await Task.sleep(for: watch.pollInterval)
         }
     }
 
@@ -51,26 +51,30 @@ struct DepartureWatch: Sendable {
             ])
         let begun = clocks.monotonic
         // The first heartbeat is due at once: this process may have started late in the hook.
-        var beatAt: MonotonicTime?
-        var answerAt = begun
-        var answered = false
-        var troubles = CloudTroubles(logger: logger)
+        var lastHeartbeatAt: MonotonicTime?
+        var acknowledgeAt = begun
+        var isAcknowledged = false
+        var errorLog = CloudErrorLog(logger: logger)
         while !Task.isCancelled {
             await node.depart(reason)
-            let blocker = await node.keepsIt()
+            let blocker = await node.departureBlocker()
             let now = clocks.monotonic
-            if !answered, now >= answerAt, let result = decide(notice, blocker, since: begun) {
-                if result == .safe { await node.sayGoodbye() }
-                answered = await answer(notice, result, blocker, &troubles)
-                answerAt = MonotonicTime(
-                    milliseconds: now.milliseconds + DepartureLimits.answerPauseMilliseconds)
+            if !isAcknowledged, now >= acknowledgeAt,
+                let result = decide(notice, blocker, since: begun)
+            {
+                if result == .safe { await node.sendShutdownNotice() }
+                isAcknowledged = await acknowledge(notice, result, blocker, &errorLog)
+                acknowledgeAt = MonotonicTime(
+                    milliseconds: now.milliseconds + DepartureLimits.ackRetryMilliseconds)
             }
-            if !answered, let pause = watch.heartbeatPause,
-                beatAt.map({ now.milliseconds - $0.milliseconds >= pause.wholeMilliseconds })
+            if !isAcknowledged, let pause = watch.heartbeatPause,
+                lastHeartbeatAt.map({
+                    now.milliseconds - $0.milliseconds >= pause.wholeMilliseconds
+                })
                     ?? true
             {
-                beatAt = clocks.monotonic
-                await heartbeat(notice, &troubles)
+                lastHeartbeatAt = clocks.monotonic
+                await heartbeat(notice, &errorLog)
             }
             try? await Task.sleep(for: DepartureLimits.pause)
         }
@@ -87,18 +91,18 @@ struct DepartureWatch: Sendable {
         if waited >= DepartureLimits.waitMillisecondsMax { return .unsafe }
         guard let deadline = notice.deadline else { return nil }
         let left = deadline.milliseconds - clocks.wall.milliseconds
-        return left < DepartureLimits.answerBeforeMilliseconds ? .unsafe : nil
+        return left < DepartureLimits.ackMarginMilliseconds ? .unsafe : nil
     }
 
     /// - Returns: Whether the cloud accepted the acknowledgement. If not, the caller retries.
-    private func answer(
+    private func acknowledge(
         _ notice: LifecycleNotice, _ result: LifecycleResult, _ blocker: String?,
-        _ troubles: inout CloudTroubles
+        _ errorLog: inout CloudErrorLog
     ) async -> Bool {
         do throws(CloudError) {
-            try await watch.answer(notice, result)
+            try await watch.acknowledge(notice, result)
         } catch {
-            troubles.say("cannot acknowledge the termination notice", error)
+            errorLog.record("cannot acknowledge the termination notice", error)
             return false
         }
         if let blocker, result == .unsafe {
@@ -112,25 +116,25 @@ struct DepartureWatch: Sendable {
     }
 
     private func heartbeat(
-        _ notice: LifecycleNotice, _ troubles: inout CloudTroubles
+        _ notice: LifecycleNotice, _ errorLog: inout CloudErrorLog
     ) async {
         do throws(CloudError) {
             try await watch.heartbeat(notice)
         } catch {
-            troubles.say("cannot extend the termination deadline", error)
+            errorLog.record("cannot extend the termination deadline", error)
         }
     }
 }
 
 /// Logs a cloud error only if its kind differs from the previous one's. A call that is retried
 /// every few seconds would otherwise fill the log.
-struct CloudTroubles {
+struct CloudErrorLog {
     let logger: Logger
     private var last = ""
 
     init(logger: Logger) { self.logger = logger }
 
-    mutating func say(_ what: String, _ error: CloudError) {
+    mutating func record(_ what: String, _ error: CloudError) {
         guard error.kind != last else { return }
         last = error.kind
         logger.warning("\(what); retrying", metadata: ["error": "\(error)"])
@@ -146,16 +150,16 @@ enum DepartureLimits {
     /// the same time have learned of each other's departure.
     static let settleMilliseconds: UInt64 = 10_000
     /// The pause between attempts to acknowledge the notice.
-    static let answerPauseMilliseconds: UInt64 = 5_000
+    static let ackRetryMilliseconds: UInt64 = 5_000
     /// The notice is acknowledged this long before its deadline, even if termination is unsafe.
-    static let answerBeforeMilliseconds: Int64 = 20_000
+    static let ackMarginMilliseconds: Int64 = 20_000
     /// For a notice without a deadline: longer than any cloud waits.
     static let waitMillisecondsMax: UInt64 = 48 * 3_600_000
 
     /// Asserts the relations between the limits. A test calls it.
     static func check() {
         precondition(
-            settleMilliseconds < UInt64(answerBeforeMilliseconds),
+            settleMilliseconds < UInt64(ackMarginMilliseconds),
             "the shortest notice (30 s) leaves time for an answer")
         precondition(
             settleMilliseconds >= 2 * ClusterViewLimits.staleAfterMilliseconds,

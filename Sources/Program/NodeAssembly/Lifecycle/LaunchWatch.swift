@@ -32,7 +32,7 @@ struct LaunchWatch: Sendable {
 
     /// Until the launch is over, or cancelled.
     func run() async {
-        var troubles = CloudTroubles(logger: logger)
+        var errorLog = CloudErrorLog(logger: logger)
         var backoff = CloudBackoff()
         // Not at once: a process that keeps crashing must not keep the hook alive.
         var heartbeatAt = clocks.monotonic.milliseconds + Self.heartbeatMilliseconds
@@ -48,7 +48,7 @@ struct LaunchWatch: Sendable {
                 }
             } catch {
                 // The hook may have ended, so its state is read again.
-                troubles.say("cannot answer the launch hook", error)
+                errorLog.record("cannot answer the launch hook", error)
                 pause = min(
                     backoff.next(after: error, randomFraction: .random(in: 0..<1)),
                     Self.retryPauseMax)

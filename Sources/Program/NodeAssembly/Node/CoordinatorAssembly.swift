@@ -52,10 +52,10 @@ enum CoordinatorAssembly {
                 disk: DiskProbe(directory, clocks: base.clocks), problem: { nil },
                 unreadiness: { await coordinator.unreadiness() },
                 redundancy: { coordinator.redundancyBlocker },
-                departing: Departing(
+                departing: DepartureHooks(
                     depart: { _ in await coordinator.depart() },
-                    keepsIt: { await coordinator.keepsIt() },
-                    sayGoodbye: { await coordinator.sayGoodbye() }))
+                    departureBlocker: { await coordinator.departureBlocker() },
+                    sendShutdownNotice: { await coordinator.sendShutdownNotice() }))
         ) {
             async let _: Void = consensusMetrics.run()
             async let _: Void = ballast.create(clocks: base.clocks)

@@ -74,7 +74,8 @@ enum GatewayAssembly {
             NodeChecks(
                 isOpen: { true }, problem: { gateway.problem },
                 unreadiness: { gateway.unreadiness },
-                departing: Departing(depart: { gateway.depart($0) }, keepsIt: { nil })),
+                departing: DepartureHooks(depart: { gateway.depart($0) }, departureBlocker: { nil })
+            ),
             http: gateway.http
         ) {
             async let _: Void = LaunchWatch.run(base.host) { gateway.unreadiness }

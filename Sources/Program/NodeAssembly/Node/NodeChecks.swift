@@ -19,13 +19,13 @@ struct NodeChecks: Sendable {
     /// The probe to run while the node serves; `nil` if the node stores no data.
     let disk: DiskProbe?
     /// How the role prepares for its machine's termination; `nil` if it needs no preparation.
-    let departing: Departing?
+    let departing: DepartureHooks?
 
     /// - Parameter problem: The role's own health check. The disk is checked in addition.
     init(
         isOpen: @escaping @Sendable () async -> Bool, disk: DiskProbe? = nil,
         problem: @escaping Check, unreadiness: @escaping Check,
-        redundancy: @escaping Check = { nil }, departing: Departing? = nil
+        redundancy: @escaping Check = { nil }, departing: DepartureHooks? = nil
     ) {
         self.isOpen = isOpen
         self.disk = disk

@@ -18,8 +18,9 @@ enum StorageAssembly {
                 isOpen: { node.isOpen }, disk: DiskProbe(base.directory, clocks: base.clocks),
                 problem: { node.problem }, unreadiness: { await node.unreadiness() },
                 redundancy: { catchUp.blocker() },
-                departing: Departing(
-                    depart: { node.depart($0) }, keepsIt: { departureBlocker(of: node, base) }))
+                departing: DepartureHooks(
+                    depart: { node.depart($0) },
+                    departureBlocker: { departureBlocker(of: node, base) }))
         ) {
             async let _: Void = LaunchWatch.run(base.host) { await node.launchBlocker() }
             async let _: Void = catchUp.run()
@@ -29,7 +30,7 @@ enum StorageAssembly {
 
     /// A node that never joined, as after an abandoned launch, holds no data.
     static func departureBlocker(of node: StorageNode, _ base: NodeBase) -> String? {
-        base.directory.identity.cluster == nil ? nil : node.keepsIt
+        base.directory.identity.cluster == nil ? nil : node.departureBlocker
     }
 
     /// Creates the node and registers its metrics. Blocks.

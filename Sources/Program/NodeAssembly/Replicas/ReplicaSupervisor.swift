@@ -179,7 +179,7 @@ actor ReplicaSupervisor: Service {
         case .retire(let path):
             logger.notice("retiring a catalogue replica", metadata: ["path": "\(path)"])
             await runs[path]?.coordinator?.depart()
-            await runs[path]?.coordinator?.sayGoodbye()
+            await runs[path]?.coordinator?.sendShutdownNotice()
             await runs[path]?.disconnect()
         case .forget(let path): runs[path] = nil
         case .remove(let node): await remove(node)

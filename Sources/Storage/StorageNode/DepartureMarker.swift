@@ -6,7 +6,7 @@ import Synchronization
 /// The marker file `departing`, which records that this node asked to be drained because of a
 /// termination notice. If a later process finds the file, the machine was restarted or its disk was
 /// attached to another one, and the node asks to be undrained.
-final class DepartureNote: Sendable {
+final class DepartureMarker: Sendable {
     private let path: String
     private let isWritten: Mutex<Bool>
 
@@ -16,7 +16,7 @@ final class DepartureNote: Sendable {
         isWritten = Mutex(access(path, F_OK) == 0)
     }
 
-    var isThere: Bool { isWritten.withLock { $0 } }
+    var exists: Bool { isWritten.withLock { $0 } }
 
     /// Creates the file. Blocks.
     func write(_ logger: Logger) {

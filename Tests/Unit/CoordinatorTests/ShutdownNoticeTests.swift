@@ -5,7 +5,7 @@ import Synchronization
 import Testing
 import Wire
 
-@Suite(.timeLimit(.minutes(2))) struct GoodbyeTests {
+@Suite(.timeLimit(.minutes(2))) struct ShutdownNoticeTests {
     /// The heartbeats that the leader received, and a gate on the former leader's first response.
     private final class Told: Sendable {
         let isLeaving = Mutex<[Bool]>([])
