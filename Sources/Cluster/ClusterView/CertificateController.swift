@@ -12,7 +12,7 @@ package struct CertificateController: Sendable {
     package typealias TokenSource = @Sendable () async throws -> JoinToken
 
     package struct Configuration: Sendable {
-        package var label: String
+        package var nodeName: String
         /// `nil` if the node can only renew the certificate that is stored on disk.
         package var token: JoinToken?
         /// Fetches the current token, in place of a fixed one.
@@ -20,9 +20,10 @@ package struct CertificateController: Sendable {
         package var file: CredentialFile
 
         package init(
-            label: String, token: JoinToken?, tokenSource: TokenSource? = nil, file: CredentialFile
+            nodeName: String, token: JoinToken?, tokenSource: TokenSource? = nil,
+            file: CredentialFile
         ) {
-            self.label = label
+            self.nodeName = nodeName
             self.token = token
             self.tokenSource = tokenSource
             self.file = file
@@ -198,7 +199,7 @@ package struct CertificateController: Sendable {
         .with {
             $0.node = certificates.identity.node.data
             $0.role = ProtoRole(certificates.identity.role)
-            $0.label = configuration.label
+            $0.nodeName = configuration.nodeName
             $0.signingRequest = Data(key.signingRequest)
             $0.proof = proof
         }

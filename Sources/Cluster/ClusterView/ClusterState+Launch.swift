@@ -15,7 +15,7 @@ extension ClusterState {
         let draining = nodes(of: .storage).first {
             $0.membership == .draining && counts[$0.id] != nil
         }
-        if let draining { return "\(draining.label) is still draining" }
+        if let draining { return "\(draining.name) is still draining" }
         let moving = allPlaces.count { !$0.next.isEmpty }
         if moving > 0 { return "\(moving) partitions are moving" }
         return counts[node] == nil ? "this node holds no partition yet" : nil
@@ -31,7 +31,7 @@ extension ClusterState {
     package func coordinatorLaunchBlocker(voters: [NodeID], expectedCount: Int) -> String? {
         let up = voters.filter { liveness[$0]?.state == .up }
         if let leaving = up.first(where: { liveness[$0]?.refusesWrites == true }) {
-            return "the voter \(nodes[leaving]?.label ?? "\(leaving)") is still leaving"
+            return "the voter \(nodes[leaving]?.name ?? "\(leaving)") is still leaving"
         }
         let healthy = up.count { liveness[$0]?.isBehind == false }
         let toleratesFailure = (healthy - 1) * 2 > voters.count

@@ -24,7 +24,7 @@ extension ClusterState {
         guard let me = nodes[node], me.isMember else { return nil }
         let count = allPlaces.count { partition in
             guard !partition.nodes.contains(node),
-                startedBlank || partition.nodes.contains(where: { nodes[$0]?.label == me.label })
+                startedBlank || partition.nodes.contains(where: { nodes[$0]?.name == me.name })
             else { return false }
             let live = partition.redundancy(counting: mayRespond)
             return live.isReadable && live.isShort(of: requiredCopies(on: partition.nodes))

@@ -9,7 +9,7 @@ import Placement
 package struct ClusterState: PartitionMap, Sendable {
     package struct Node: Hashable, Sendable {
         package let id: NodeID
-        package let label: String
+        package let name: String
         package let role: NodeRole
         package let address: String
         package let zone: String
@@ -334,7 +334,7 @@ extension ClusterState.Node {
             return nil
         }
         self.init(
-            id: id, label: message.label, role: role, address: message.address,
+            id: id, name: message.name, role: role, address: message.address,
             zone: message.zone, capacityBytes: message.capacityBytes,
             membership: message.membership, version: message.version,
             featureVersionMax: max(

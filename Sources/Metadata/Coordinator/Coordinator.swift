@@ -442,7 +442,7 @@ extension ProtoNode {
     static func of(_ configuration: Coordinator.Configuration) -> Self {
         .with {
             $0.id = configuration.me.node.data
-            $0.label = configuration.me.label
+            $0.name = configuration.me.label
             $0.role = .coordinator
             $0.address = configuration.me.address
             $0.zone = configuration.me.zone

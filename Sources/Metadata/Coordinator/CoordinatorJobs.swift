@@ -156,7 +156,7 @@ struct CoordinatorJobs: Sendable {
             command.initialize.coordinators = proposal.members.map { member in
                 .with {
                     $0.id = member.node.data
-                    $0.label = member.label
+                    $0.name = member.label
                     $0.role = .coordinator
                     $0.address = member.address
                     $0.zone = member.zone

@@ -132,7 +132,7 @@ struct StatusService: Sendable {
             state.nodes = mirror.state.nodes(of: .coordinator).filter(\.isMember).map { node in
                 .with {
                     $0.id = node.id.data
-                    $0.label = node.label
+                    $0.name = node.name
                     $0.role = .coordinator
                     $0.address = node.address
                     $0.zone = node.zone

@@ -71,7 +71,7 @@ extension NodeConfiguration {
         }
         var own = self
         own.role = .storage
-        own.label =
+        own.nodeName =
             "\(name(atMost: 44))-\(allowed.suffix(12))-\(directory.identity.node.hex.prefix(6))"
         own.dataPath = directory.path
         own.disk = path
@@ -84,7 +84,7 @@ extension NodeConfiguration {
         var own = configuration(of: .coordinator)
         own.dataPath = path
         if let last = path.split(separator: "/").last, AllInOneLayout.isAddedReplica(String(last)) {
-            own.label = "\(name(atMost: 43))-\(last)"
+            own.nodeName = "\(name(atMost: 43))-\(last)"
             own.formation = .never
         }
         return own

@@ -20,7 +20,7 @@ extension NodeConfiguration {
         precondition(isAllInOne)
         var own = self
         own.role = role
-        own.label = "\(name(atMost: Self.sharedNameLengthMax))-\(role.rawValue)"
+        own.nodeName = "\(name(atMost: Self.sharedNameLengthMax))-\(role.rawValue)"
         own.dataPath = AllInOneLayout(path: dataPath).path(of: role)
         if role != .gateway {
             own.http.certificate = nil
@@ -29,13 +29,13 @@ extension NodeConfiguration {
         return own
     }
 
-    func name(atMost length: Int) -> String { Self.name(label, atMost: length) }
+    func name(atMost length: Int) -> String { Self.name(nodeName, atMost: length) }
 
     /// A long name ends in its checksum, so that it stays unique.
-    static func name(_ label: String, atMost length: Int) -> String {
-        guard label.count > length else { return label }
-        let checksum = Hex.encode(CRC32C.of(Array(label.utf8)).bigEndianBytes)
-        return "\(label.prefix(length - checksum.count - 1))-\(checksum)"
+    static func name(_ nodeName: String, atMost length: Int) -> String {
+        guard nodeName.count > length else { return nodeName }
+        let checksum = Hex.encode(CRC32C.of(Array(nodeName.utf8)).bigEndianBytes)
+        return "\(nodeName.prefix(length - checksum.count - 1))-\(checksum)"
     }
 
     mutating func completeAllInOne(_ reader: inout SettingReader) {

@@ -28,7 +28,7 @@ extension NodeConfiguration {
         let listenAddress = reader.validValue(.node.listenAddress)
         checkDomains(&reader)
         let disks = DiskSettings(&reader, type)
-        let label = readLabel(&reader) ?? ""
+        let nodeName = readNodeName(&reader) ?? ""
         let advertised = readAdvertiseAddress(&reader, listen: listenAddress) ?? placeholderAddress
         let dataPath = readDataPath(&reader) ?? ""
         // This setting is read here only to order its problem among the others.
@@ -58,7 +58,7 @@ extension NodeConfiguration {
         reader.read(Setting.all)
         guard let role else { return nil }
         var configuration = NodeConfiguration(
-            settings: reader.settings, role: role, isAllInOne: type == .all, label: label,
+            settings: reader.settings, role: role, isAllInOne: type == .all, nodeName: nodeName,
             advertiseAddress: advertised, dataPath: dataPath, disks: disks,
             erasureCoding: erasureCoding, seeds: seeds, capacityBytes: capacity,
             clusterSecrets: secrets, formation: formation, rootKey: rootKey, encryptionKeys: keys,
@@ -67,7 +67,7 @@ extension NodeConfiguration {
             minio: reader.minio)
         configuration.settings[.node.clusterName] = clusterName
         configuration.settings[.node.bootstrapExpect] = bootstrapExpect
-        if disks.isSet { configuration.machine = configuration.label }
+        if disks.isSet { configuration.machine = configuration.nodeName }
         if !reader.isFileUnreadable {
             if type == .all { configuration.completeAllInOne(&reader) }
             configuration.check(role, &reader)
@@ -90,8 +90,8 @@ extension NodeConfiguration {
 
     // MARK: Single settings
 
-    private static func readLabel(_ reader: inout SettingReader) -> String? {
-        if let label = reader.parse(.node.id, as: .simpleName) { return label }
+    private static func readNodeName(_ reader: inout SettingReader) -> String? {
+        if let nodeName = reader.parse(.node.id, as: .simpleName) { return nodeName }
         let host = String(reader.machine.hostName.prefix(64))
         guard reader.values[.node.id] == nil else { return nil }
         guard SettingFormat.isSimpleName(host) else {

@@ -19,7 +19,7 @@ package struct NodeConfiguration: Sendable, Equatable {
     /// `NODE_TYPE=all`: this process runs all three roles.
     package var isAllInOne: Bool
     /// The node name (`NODE_ID`), for operators. The identity is the UUID in the data directory.
-    package var label: String
+    package var nodeName: String
     package var advertiseAddress: HostPort
     package var dataPath: String
     package var disks: DiskSettings

@@ -9,7 +9,7 @@ extension ClusterState {
     /// - Parameter withLostDisks: Whether a machine's name includes its lost disks.
     func nodes(named name: String, withLostDisks: Bool = false) -> [Node] {
         let known = nodes.values.filter { $0.membership != .left }.sorted { $0.id < $1.id }
-        let named = known.filter { $0.label == name || "\($0.id)" == name }
+        let named = known.filter { $0.name == name || "\($0.id)" == name }
         let selector = DiskName(name)
         let disks = known.filter {
             $0.role == .storage && selector.matches(machine: $0.machine, disk: $0.disk)

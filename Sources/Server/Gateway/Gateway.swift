@@ -282,7 +282,7 @@ package final class Gateway: Service {
     }
 
     private static func notes(onSlow nodes: Set<NodeID>, in state: ClusterState) -> [String] {
-        nodes.filter { state.liveness[$0]?.state == .up }.compactMap { state.nodes[$0]?.label }
+        nodes.filter { state.liveness[$0]?.state == .up }.compactMap { state.nodes[$0]?.name }
             .sorted().prefix(GatewayLimits.slowNodesNamedMax).map {
                 "storage node \($0) is slow, so requests avoid it: check its disk, CPU and network"
             }

@@ -10,7 +10,7 @@ import Wire
 /// Records this gateway's requests while a listener polls for them. Thread-safe.
 package final class RequestTracer: Sendable {
     let node: NodeID?
-    let label: String
+    let nodeName: String
     let clocks: any Clocks
     /// The sessions of this gateway. One whose listener has stalled outlasts its buffers.
     let sessions = Atomic<Int>(0)
@@ -19,7 +19,7 @@ package final class RequestTracer: Sendable {
     private let hasBuffers = Atomic<Bool>(false)
 
     package init(node: ProtoNode, clocks: any Clocks) {
-        (self.node, label, self.clocks) = (NodeID(bytes: node.id), node.label, clocks)
+        (self.node, nodeName, self.clocks) = (NodeID(bytes: node.id), node.name, clocks)
     }
 
     package var isActive: Bool { hasBuffers.load(ordering: .relaxed) }
@@ -28,7 +28,7 @@ package final class RequestTracer: Sendable {
     package func record(_ exchange: Exchange, _ outcome: TraceOutcome, domain: String) {
         guard update({ $0.wants(outcome, now: $1) }) else { return }
         var record = TraceRecord(exchange, outcome, domain: domain)
-        record.gateway = label
+        record.gateway = nodeName
         record.startedMilliseconds = clocks.wall.milliseconds - outcome.nanoseconds / 1_000_000
         update { buffers, _ in buffers.add(record, outcome) }
     }

@@ -90,7 +90,7 @@ package final class TraceSession: Sendable {
             guard let own = try? tracer.take(poll) else {
                 throw S3Error(.operationAborted, "The trace stalled, and another took its place.")
             }
-            var (events, rest) = (Self.events(in: own, of: tracer.label), peers[...])
+            var (events, rest) = (Self.events(in: own, of: tracer.nodeName), peers[...])
             repeat {
                 let some = Array(rest.prefix(TraceLimits.pollsAtOnce))
                 rest = rest.dropFirst(some.count)
@@ -127,12 +127,12 @@ package final class TraceSession: Sendable {
                 TraceBatch.self, from: Data(reply.readableBytesView))
             let wasTraced = isTraced.withLock { $0.updateValue(true, forKey: node.id) }
             batch.isFirst = !isStart && (batch.isFirst || wasTraced != true)
-            return Self.events(in: batch, of: node.label)
+            return Self.events(in: batch, of: node.name)
         } catch {
             let wasTraced = isTraced.withLock { $0.updateValue(false, forKey: node.id) }
             let message =
                 "not traced: the gateway is unreachable, busy or not upgraded (\(error))".printable
-            return wasTraced == false ? [] : [.init(gap: TraceGap(gateway: node.label, message))]
+            return wasTraced == false ? [] : [.init(gap: TraceGap(gateway: node.name, message))]
         }
     }
 

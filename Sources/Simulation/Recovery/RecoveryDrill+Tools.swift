@@ -64,7 +64,7 @@ extension RecoveryDrill {
                 _ = try rebuild.commit(
                     .init(kind, reason: "drill"),
                     as: .init(
-                        label: node.name, address: node.address, zone: node.zone,
+                        nodeName: node.name, address: node.address, zone: node.zone,
                         version: "simulated"))
             }
         }

@@ -303,7 +303,7 @@ final class FaultInjector: @unchecked Sendable {
     }
 
     private func cancelAllDrains() {
-        Task { await self.administrator.cancelAllDrains { !self.departing.contains($0.label) } }
+        Task { await self.administrator.cancelAllDrains { !self.departing.contains($0.name) } }
     }
 
     func later(_ milliseconds: UInt64, _ body: @escaping @Sendable () -> Void) {

@@ -106,7 +106,7 @@ extension SimulatedProcess {
         let settings = node.settings
         let storage = StorageNode(
             StorageNode.Configuration(
-                node: identity.node, label: node.name, address: node.address, zone: node.zone,
+                node: identity.node, nodeName: node.name, address: node.address, zone: node.zone,
                 version: "simulated", directory: directory.path,
                 capacityBytes: settings.capacityBytes
             ).simulated(
@@ -147,7 +147,7 @@ extension SimulatedProcess {
         let heartbeats = Heartbeats(
             node: .with {
                 $0.id = identity.node.data
-                $0.label = node.name
+                $0.name = node.name
                 $0.role = .gateway
                 $0.address = node.address
                 $0.zone = node.zone

@@ -136,7 +136,7 @@ struct WorldInspection {
         // A replaced node stays in the map until its missing heartbeats are detected.
         let running = Set(nodes.compactMap { $0.process?.identity.node })
         for node in state.nodes.values where node.membership == .lost && running.contains(node.id) {
-            givenUp.insert(node.label)
+            givenUp.insert(node.name)
         }
         inspectZones(state)
         if let factor = settings.raisedReplicationFactor,
@@ -156,7 +156,7 @@ struct WorldInspection {
         let holders = example.nodes.map { node in
             let known = state.nodes[node]
             let membership = known.map { "\($0.membership)" } ?? "unknown"
-            return "\(known?.label ?? "\(node)") \(membership)"
+            return "\(known?.name ?? "\(node)") \(membership)"
                 + (running.contains(node) ? "" : ", gone")
         }
         unfinished.append(
@@ -187,7 +187,7 @@ struct WorldInspection {
         for node in members {
             let count = state.partitions.count { ($0.nodes + $0.next).contains(node.id) }
             if count < copies / members.count / 2 {
-                unfinished.append("\(node.label) has \(count) of \(copies) copies of partitions")
+                unfinished.append("\(node.name) has \(count) of \(copies) copies of partitions")
             }
         }
     }
@@ -290,7 +290,7 @@ struct WorldInspection {
             let share = pool.count * profile.width / max(1, members.count)
             for node in members where pool.count(where: { $0.nodes.contains(node.id) }) < share / 2
             {
-                unfinished.append("\(node.label) has too few slots of \(profile)")
+                unfinished.append("\(node.name) has too few slots of \(profile)")
             }
             let most = profile.parityCount
             guard zones.map({ min($0.count, most) }).reduce(0, +) >= profile.width else { continue }
@@ -415,6 +415,6 @@ struct WorldInspection {
 
 extension ClusterState {
     fileprivate func labels(_ nodes: some Sequence<NodeID>) -> String {
-        nodes.map { self.nodes[$0]?.label ?? "\($0)" }.sorted().joined(separator: ", ")
+        nodes.map { self.nodes[$0]?.name ?? "\($0)" }.sorted().joined(separator: ", ")
     }
 }

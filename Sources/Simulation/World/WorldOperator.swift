@@ -194,8 +194,8 @@ final class WorldOperator: @unchecked Sendable {
     func cancelAllDrains(_ stays: (ClusterState.Node) -> Bool) async {
         for _ in 0..<Self.pollsMax {
             for node in (door.newestState?.nodes.values.sorted { $0.id < $1.id }) ?? []
-            where node.membership == .draining && stays(node) && !watch.lost.contains(node.label) {
-                removable[node.label] = nil
+            where node.membership == .draining && stays(node) && !watch.lost.contains(node.name) {
+                removable[node.name] = nil
                 drainCancellations[node.id, default: 0] += 1
                 await set(node.id, .member)
             }

@@ -75,7 +75,7 @@ package final class CatchUp: Sendable {
                 partitions = node.openStore === store ? outcome.incomplete : node.map.allPartitions
                 if partitions.isEmpty { break }
                 if let peer = outcome.unresponsive.min().flatMap({ node.map.nodes[$0] }) {
-                    report("cannot compare copies with \(peer.label): it does not respond")
+                    report("cannot compare copies with \(peer.name): it does not respond")
                 }
             }
             try await clocks.sleep(for: backoff.next())

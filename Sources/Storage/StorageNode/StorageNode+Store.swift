@@ -16,7 +16,7 @@ extension StorageNode {
         let store = try await ChunkStore.open(
             directory: configuration.directory + "/chunks",
             capacityBytes: configuration.capacityBytes, keptFreeBytes: configuration.keptFreeBytes,
-            name: configuration.label,
+            name: configuration.nodeName,
             clocks: base.clocks, simulated: configuration.simulatedStore)
         store.divideMemory(by: base.memoryDivisor)
         if let fileDamage { await store.noteDamage(fileDamage) }

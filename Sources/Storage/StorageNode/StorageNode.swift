@@ -20,7 +20,7 @@ package final class StorageNode: Service {
     /// The identity and settings of one storage node.
     package struct Configuration: Sendable {
         package var node: NodeID
-        package var label: String
+        package var nodeName: String
         /// The `host:port` at which other nodes connect to this one.
         package var address: String
         package var zone: String
@@ -43,11 +43,11 @@ package final class StorageNode: Service {
         package var simulatedStore: ChunkStore.SimulatedStore?
 
         package init(
-            node: NodeID, label: String, address: String, zone: String, version: String,
+            node: NodeID, nodeName: String, address: String, zone: String, version: String,
             directory: String, capacityBytes: Int?, settings: NodeSettings = NodeSettings()
         ) {
             self.node = node
-            self.label = label
+            self.nodeName = nodeName
             self.address = address
             self.zone = zone
             self.version = version
@@ -423,7 +423,7 @@ extension ProtoNode {
     ) -> Self {
         .with {
             $0.id = configuration.node.data
-            $0.label = configuration.label
+            $0.name = configuration.nodeName
             $0.role = .storage
             $0.address = configuration.address
             $0.zone = configuration.zone

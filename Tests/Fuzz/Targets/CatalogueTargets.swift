@@ -369,7 +369,7 @@ private enum CatalogueSeeds {
     static func system() -> [[UInt8]] {
         let node = ProtoNode.with {
             $0.id = Data(repeating: 1, count: 16)
-            $0.label = "c1"
+            $0.name = "c1"
             $0.role = .storage
             $0.address = "c1:9000"
         }

@@ -393,7 +393,7 @@ private enum RaftSeeds {
         let member = ProtoFormationMember.with {
             $0.node = Data(nodes[0].bytes)
             $0.address = "a:9000"
-            $0.label = "a"
+            $0.name = "a"
             $0.zone = "z"
         }
         let proposal = ProtoFormationProposal.with {

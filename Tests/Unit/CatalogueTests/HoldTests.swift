@@ -24,7 +24,7 @@ struct HoldTests {
 
     private static func coordinator(_ number: UInt8, _ label: String) -> ProtoNode {
         .with {
-            ($0.id, $0.label, $0.role) = (Data(repeating: number, count: 16), label, .coordinator)
+            ($0.id, $0.name, $0.role) = (Data(repeating: number, count: 16), label, .coordinator)
         }
     }
 

@@ -60,7 +60,7 @@ struct RepairDelayTests {
             try store.apply(make.system(edit)).failure
         }
         let node = ProtoNode.with {
-            ($0.id, $0.label, $0.role) = (Data(repeating: 1, count: 16), "s1", .storage)
+            ($0.id, $0.name, $0.role) = (Data(repeating: 1, count: 16), "s1", .storage)
             ($0.address, $0.zone, $0.capacityBytes, $0.featureVersionMax) = (
                 "s1:9000", "a", 1 << 30, 5
             )

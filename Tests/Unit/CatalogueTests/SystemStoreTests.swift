@@ -40,7 +40,7 @@ struct SystemStoreTests {
     ) -> ProtoNode {
         .with {
             $0.id = Data(repeating: number, count: 16)
-            $0.label = label
+            $0.name = label
             $0.role = role
             $0.address = "10.0.0.\(number):9000"
             $0.capacityBytes = 1 << 40
@@ -83,7 +83,7 @@ struct SystemStoreTests {
         #expect(state.clusterName == "test")
         #expect(state.settings.replicationFactor == 3)
         #expect(state.ranges.map(\.range) == [1, 2])
-        #expect(state.nodes.map(\.label) == ["c1"])
+        #expect(state.nodes.map(\.name) == ["c1"])
         #expect(state.nodes.map(\.membership) == [.member])
         #expect(state.epoch == 1)
         #expect(state.revision == 1)
@@ -171,7 +171,7 @@ struct SystemStoreTests {
     {
         try initialize()
         func isRemembered(_ store: SystemStore) throws -> Bool? {
-            try store.changes(since: 0).nodes.first { $0.label == "s1" }?.wasDraining
+            try store.changes(since: 0).nodes.first { $0.name == "s1" }?.wasDraining
         }
         _ = try put(Self.node(1, label: "s1"))
         func giveUp(_ test: inout Self) throws {

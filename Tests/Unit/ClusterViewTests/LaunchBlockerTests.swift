@@ -16,7 +16,7 @@ struct LaunchBlockerTests {
         changes.settings.replicationFactor = 1
         changes.nodes = [(old, "old"), (new, "new")].map { id, label in
             .with {
-                ($0.id, $0.label, $0.role, $0.membership) = (id.data, label, .storage, .member)
+                ($0.id, $0.name, $0.role, $0.membership) = (id.data, label, .storage, .member)
             }
         }
         changes.partitions = (0..<UInt32(PartitionID.count)).map { number in

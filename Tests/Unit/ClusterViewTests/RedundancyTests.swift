@@ -12,7 +12,7 @@ struct RedundancyTests {
         changes.settings.replicationFactor = 3
         changes.nodes = zip(ids, ["a", "b", "c", isReplaced ? "c" : "d"]).map { id, label in
             .with {
-                ($0.id, $0.label, $0.role, $0.membership) = (id.data, label, .storage, .member)
+                ($0.id, $0.name, $0.role, $0.membership) = (id.data, label, .storage, .member)
             }
         }
         if isReplaced { changes.nodes[2].membership = .lost }

@@ -13,7 +13,7 @@ import Testing
     private struct Killed: Error {}
 
     private let node = CatalogueRebuild.Node(
-        label: "c1", address: "127.0.0.1:9000", zone: "a", version: "test")
+        nodeName: "c1", address: "127.0.0.1:9000", zone: "a", version: "test")
 
     private func rebuild(_ path: String, at milliseconds: Int64 = 5_000) -> CatalogueRebuild {
         var rebuild = CatalogueRebuild(
@@ -292,12 +292,12 @@ private final class SurvivorFixture {
             $0.settings.repairDelayMs = Self.settings.repairDelayMilliseconds
             $0.ranges = [.with { $0.range = 1 }, .with { ($0.range, $0.startBucket) = (2, 9) }]
             $0.coordinators = voters.voters.enumerated().map { number, id in
-                .with { ($0.id, $0.label, $0.role) = (id.data, "old\(number)", .coordinator) }
+                .with { ($0.id, $0.name, $0.role) = (id.data, "old\(number)", .coordinator) }
             }
         }
         let storage = ProtoNode.with {
             $0.id = Randomness.system.identifier(NodeID.self).data
-            ($0.label, $0.role) = (storageName, .storage)
+            ($0.name, $0.role) = (storageName, .storage)
         }
         let kinds: [ProtoSystemCommand.OneOf_Kind] = [
             .initialize(initialize), .putNode(.with { $0.node = storage }),

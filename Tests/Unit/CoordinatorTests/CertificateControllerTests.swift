@@ -38,7 +38,7 @@ import Wire
         let path = FileManager.default.temporaryDirectory.path + "/certificate-\(UUID()).json"
         defer { try? FileManager.default.removeItem(atPath: path) }
         let controller = CertificateController(
-            .init(label: "s1", token: nil, file: CredentialFile(path: path)),
+            .init(nodeName: "s1", token: nil, file: CredentialFile(path: path)),
             certificates: certificates,
             client: EnrolmentClient(group: MultiThreadedEventLoopGroup.singleton, clocks: clocks),
             addresses: addresses, clocks: clocks, logger: logger, seeds: { ["127.0.0.1:1"] })
@@ -74,7 +74,7 @@ import Wire
         let path = FileManager.default.temporaryDirectory.path + "/certificate-\(UUID()).json"
         let address = "127.0.0.1:\(listener.port)"
         let controller = CertificateController(
-            .init(label: "s1", token: nil, file: CredentialFile(path: path)),
+            .init(nodeName: "s1", token: nil, file: CredentialFile(path: path)),
             certificates: certificates,
             client: EnrolmentClient(group: MultiThreadedEventLoopGroup.singleton, clocks: clocks),
             addresses: AddressBook(), clocks: clocks, logger: logger, seeds: { [address] })

@@ -125,7 +125,7 @@ import Testing
         var cores = trio(label: "debian")
         let actions = cores[0].tick(now: 1)
         #expect(actions == [])
-        let shared = try #require(cores[2].sharedLabel)
+        let shared = try #require(cores[2].duplicateName)
         #expect(shared.label == "debian" && shared.count == 3)
         // An older version proposes all the same.
         let proposal = FormationProposal(

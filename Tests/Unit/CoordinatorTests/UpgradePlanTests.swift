@@ -18,7 +18,7 @@ import Wire
     ) -> ProtoNode {
         .with {
             $0.id = node(number).data
-            $0.label = "n\(number)"
+            $0.name = "n\(number)"
             $0.role = role
             $0.membership = membership
             $0.featureVersionMax = featureVersion

@@ -17,7 +17,7 @@ struct WholeStateTests {
         (0..<CatalogueLimits.nodeRowsMax).map { number in
             .with {
                 $0.id = id(number)
-                $0.label = "storage-\(100_000 + number).europe-west1-b"
+                $0.name = "storage-\(100_000 + number).europe-west1-b"
                 $0.role = .storage
                 $0.address = "10.100.100.100:9000"
                 $0.zone = "europe-west1-b"
@@ -25,7 +25,7 @@ struct WholeStateTests {
                 $0.membership = .member
                 $0.joinedMs = now
                 $0.version = "10.10.10"
-                ($0.machine, $0.disk) = ($0.label, "/mnt/disks/data-12")
+                ($0.machine, $0.disk) = ($0.name, "/mnt/disks/data-12")
             }
         }
     }

@@ -151,7 +151,7 @@ import Testing
                     .with {
                         $0.id = NodeID(high: 0, low: number).data
                         $0.role = .storage
-                        $0.label = "s\(number)"
+                        $0.name = "s\(number)"
                         $0.membership = .member
                     }
                 }

@@ -21,7 +21,7 @@ import Testing
             .with {
                 $0.id = id(number)
                 $0.role = number < 4 ? .coordinator : .storage
-                $0.label = (number < 4 ? "c" : "s") + "\(number)"
+                $0.name = (number < 4 ? "c" : "s") + "\(number)"
                 $0.address = "host\(number):9000"
                 $0.membership = .member
                 $0.featureVersionMax = number == 4 ? 0 : UInt32(FeatureVersion.current)

@@ -14,7 +14,7 @@ import Testing
         for (number, free) in freeGiB.enumerated() {
             var node = ProtoNode()
             node.id = NodeID(high: 1, low: UInt64(number)).data
-            (node.label, node.role, node.membership) = ("s\(number)", .storage, .member)
+            (node.name, node.role, node.membership) = ("s\(number)", .storage, .member)
             changes.nodes.append(node)
             var entry = ProtoNodeLiveness()
             (entry.node, entry.isReported) = (node.id, true)
@@ -56,7 +56,7 @@ import Testing
         var liveness: [ProtoNodeLiveness] = []
         for number: UInt64 in 1...3 {
             var node = ProtoNode.with { $0.id = NodeID(high: 1, low: number).data }
-            (node.label, node.role, node.membership) = ("s\(number)", .storage, .member)
+            (node.name, node.role, node.membership) = ("s\(number)", .storage, .member)
             changes.nodes.append(node)
             liveness.append(.with { ($0.node, $0.state, $0.isReported) = (node.id, .up, true) })
         }

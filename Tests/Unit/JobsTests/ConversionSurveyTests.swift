@@ -21,7 +21,7 @@ import Testing
         changes.ranges = [.with { $0.range = 1 }]
         changes.nodes = ids.map { id in
             .with {
-                ($0.id, $0.label, $0.role, $0.membership) = (
+                ($0.id, $0.name, $0.role, $0.membership) = (
                     id.data, "s\(id.low)", .storage, .member
                 )
             }

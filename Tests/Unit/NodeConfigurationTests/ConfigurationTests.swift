@@ -49,7 +49,7 @@ private enum JoinTokenText {
             ], environment: ["CLUSTER_SECRET": secret])
         let configuration = loaded.configuration
         #expect(configuration.role == .coordinator)
-        #expect(configuration.label == "c1")
+        #expect(configuration.nodeName == "c1")
         #expect(configuration.dataPath == "/opt/dstorage/data")
         #expect(configuration.seeds.map(\.description) == ["a:9000", "b:9000", "c:9000"])
         #expect(configuration.capacityBytes == 0)

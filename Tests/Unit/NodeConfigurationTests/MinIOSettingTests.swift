@@ -119,7 +119,7 @@ struct MinIOSettingTests {
         command: String, variables: String, name: String, servers: Int, drives: [String]
     ) throws {
         let node = try load(command, variables).configuration
-        #expect(node.label == name && node.minio.drives == drives)
+        #expect(node.nodeName == name && node.minio.drives == drives)
         #expect(node.seeds.count == servers && node.minio.serverCount == servers)
         #expect(node.isStandalone == (servers == 0) && node.erasureCoding == nil)
     }

@@ -230,7 +230,7 @@ import Testing
         let (server, issuer) = try await coordinator(Self.issue)
         let trusted: Set = [try #require(issuer.fingerprint)]
         var large = Self.request(try EnrolmentKey())
-        large.label = String(repeating: "x", count: WireLimits.enrolmentBytesMax)
+        large.nodeName = String(repeating: "x", count: WireLimits.enrolmentBytesMax)
         await #expect(throws: EnrolmentError.self) {
             try await ask(server, large, trusted: trusted)
         }

@@ -174,10 +174,10 @@ package struct BackupProducer: BackupSource {
             } catch let failure as EmitFailure {
                 throw failure.cause
             } catch {
-                reasons[node.label] = "\(error)"
+                reasons[node.name] = "\(error)"
                 context.logger.debug(
                     "a coordinator did not send a snapshot for a backup",
-                    metadata: ["node": "\(node.label)", "error": "\(error)"])
+                    metadata: ["node": "\(node.name)", "error": "\(error)"])
             }
         }
         throw BackupError.source(

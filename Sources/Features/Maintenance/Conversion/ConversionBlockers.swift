@@ -19,7 +19,7 @@ struct ConversionBlockers {
         for node in state.nodes(of: .storage) where node.isMember || node.membership == .draining {
             active.insert(node.id)
             guard let disk = state.liveness[node.id], disk.isConfirmedUp else {
-                return "storage node \(node.label) is not up"
+                return "storage node \(node.name) is not up"
             }
             guard node.isMember else { continue }
             used += disk.disk.usedBytes
@@ -56,7 +56,7 @@ struct ConversionBlockers {
         guard let id = counts.max(by: { ($0.value, $0.key) < ($1.value, $1.key) })?.key,
             let node = state.nodes[id], let disk = state.liveness[id]?.disk
         else { return nil }
-        return "storage node \(node.label) has \(ByteSize.format(disk.freeBytes)) free and needs "
+        return "storage node \(node.name) has \(ByteSize.format(disk.freeBytes)) free and needs "
             + "\(ByteSize.format(disk.conversionReserveBytes)): drain it, add a disk or choose a "
             + "narrower profile; \(Self.spaceAdvice)"
     }

@@ -84,7 +84,7 @@ struct ConversionSurvey: Sendable {
                 ConversionBlockers(state: state).reason ?? (isReady ? failure : blockedReason)
             status.state = status.reason == nil ? .running : .waiting
         }
-        status.gateway = NodeID(bytes: control.owner).flatMap { state.nodes[$0]?.label }
+        status.gateway = NodeID(bytes: control.owner).flatMap { state.nodes[$0]?.name }
         status.summary = Self.summary(of: status)
         return status
     }

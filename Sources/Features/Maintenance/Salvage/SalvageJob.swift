@@ -120,7 +120,7 @@ final class SalvageJob: SalvageObserver {
                 summary.unreadableChunks += 1
                 summary.unreadableReason = summary.unreadableReason ?? reason
             case .nodeSkipped(let node, let reason):
-                summary.skippedNodes[cluster().nodes[node]?.label ?? "\(node)"] = reason
+                summary.skippedNodes[cluster().nodes[node]?.name ?? "\(node)"] = reason
             }
         }
     }

@@ -149,7 +149,7 @@ extension MigrationJob {
                 throw MigrationFault(
                     .cluster,
                     "copied data may be unavailable: start storage node "
-                        + "\(state.nodes[node]?.label ?? node.description). If its data is lost, "
+                        + "\(state.nodes[node]?.name ?? node.description). If its data is lost, "
                         + "run `dstnode node remove \(node) --force`, and it is copied again")
             }
             if let census = try await census(of: bucket),

@@ -89,7 +89,7 @@ package struct MigrationService: Worker {
     private func status(of state: ProtoMigrationState) -> MigrationStatus {
         var status = MigrationStatus(state, now: context.clocks.wall)
         let nodes = context.follower.state.nodes
-        status.gateway = NodeID(bytes: state.lease.owner).flatMap { nodes[$0]?.label }
+        status.gateway = NodeID(bytes: state.lease.owner).flatMap { nodes[$0]?.name }
         if state.migration.id != 0, let record = context.sources.volume?.record, record.isUnmerged,
             record.source != state.migration.source.url
         {

@@ -53,7 +53,7 @@ extension SystemChange {
             }
             return result(
                 .preconditionFailed,
-                "without \(node.label) there are \(others) storage nodes for \(width) fragments")
+                "without \(node.name) there are \(others) storage nodes for \(width) fragments")
         }
         return nil
     }

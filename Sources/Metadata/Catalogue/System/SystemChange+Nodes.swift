@@ -18,7 +18,7 @@ extension SystemChange {
             INSERT OR REPLACE INTO nodes (id, label, membership, role, value, revision)
             VALUES (?1, ?2, ?3, ?4, ?5, ?6)
             """
-        ).bind(1, node.id).bind(2, node.label).bind(3, node.membership.rawValue)
+        ).bind(1, node.id).bind(2, node.name).bind(3, node.membership.rawValue)
             .bind(4, node.role.rawValue).bind(5, (try? node.serializedBytes()) ?? [])
             .bind(6, revision).run()
     }
@@ -40,7 +40,7 @@ extension SystemChange {
             if node.joinedMs == 0 { node.joinedMs = time }
         }
         if node == old { return result(.none) }
-        if try isLabelTaken(node) { return result(.duplicateNodeLabel, node.label) }
+        if try isNameTaken(node) { return result(.duplicateNodeLabel, node.name) }
         if old == nil, !(try ensureNodeCapacity()) { return result(.tooMany, "nodes") }
         if old == nil { writer.registers[.nodeCount] += 1 }
         try write(node, revision: nextRevision())
@@ -62,7 +62,7 @@ extension SystemChange {
             node.wasDraining = command.membership == .lost && node.membership == .draining
         }
         node.membership = command.membership
-        if try isLabelTaken(node) { return result(.duplicateNodeLabel, node.label) }
+        if try isNameTaken(node) { return result(.duplicateNodeLabel, node.name) }
         try write(node, revision: nextRevision())
         return result(.none)
     }
@@ -76,12 +76,12 @@ extension SystemChange {
     }
 
     /// Two live nodes may not share a name. A lost node may be replaced by one of the same name.
-    private func isLabelTaken(_ node: ProtoNode) throws(SQLiteError) -> Bool {
-        guard isLive(node.membership), !node.label.isEmpty else { return false }
+    private func isNameTaken(_ node: ProtoNode) throws(SQLiteError) -> Bool {
+        guard isLive(node.membership), !node.name.isEmpty else { return false }
         let rows = try connection.statement(
             "SELECT 1 FROM nodes WHERE label = ?1 AND id <> ?2 AND membership IN (1, 2) LIMIT 1"
         )
-        rows.bind(1, node.label).bind(2, node.id)
+        rows.bind(1, node.name).bind(2, node.id)
         defer { rows.reset() }
         return try rows.step()
     }

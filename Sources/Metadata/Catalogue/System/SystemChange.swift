@@ -113,7 +113,7 @@ struct SystemChange {
             return cluster.cluster == command.cluster
                 ? result(.none) : result(.invalidCommand, "the cluster is another one")
         }
-        let labels = command.coordinators.map(\.label).filter { !$0.isEmpty }
+        let labels = command.coordinators.map(\.name).filter { !$0.isEmpty }
         if Set(labels).count != labels.count { return result(.duplicateNodeLabel) }
         if Set(command.coordinators.map(\.id)).count != command.coordinators.count {
             return result(.invalidCommand, "a coordinator is named twice")

@@ -139,7 +139,7 @@ enum SystemLimits {
         case .coordinator, .storage, .gateway: break
         case .unknown, .UNRECOGNIZED: return "an unknown role"
         }
-        return text(node.label, node.address, node.zone, node.version)
+        return text(node.name, node.address, node.zone, node.version)
     }
 
     private static func timeline(_ command: ProtoBeginTimeline) -> String? {

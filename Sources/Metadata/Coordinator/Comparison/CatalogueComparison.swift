@@ -119,7 +119,7 @@ struct CatalogueComparison: Sendable {
 }
 
 extension CoordinatorContext {
-    func name(of node: NodeID) -> String { mirror.state.nodes[node]?.label ?? "\(node)" }
+    func name(of node: NodeID) -> String { mirror.state.nodes[node]?.name ?? "\(node)" }
 
     func names(of nodes: [Data]) -> String {
         Set(nodes: nodes).map(name(of:)).sorted().joined(separator: ", ")

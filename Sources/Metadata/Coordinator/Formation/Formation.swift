@@ -295,8 +295,8 @@ package actor Formation {
         guard core.policy.mayForm else {
             return "waiting for a cluster to join: this node may not form one (FORM_CLUSTER)"
         }
-        if let (label, count) = core.sharedLabel {
-            return "waiting for coordinators with unique names: NODE_ID '\(label)' is used "
+        if let (name, count) = core.duplicateName {
+            return "waiting for coordinators with unique names: NODE_ID '\(name)' is used "
                 + "by \(count) of the \(core.peers.count + 1) found; give each its own"
         }
         return "waiting for \(core.policy.neededCount) coordinators that can reach each other, "

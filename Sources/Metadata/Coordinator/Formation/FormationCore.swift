@@ -98,8 +98,8 @@ package struct FormationCore: Equatable, Sendable {
     package var reachablePeers: Set<NodeID> { Set(peers.keys) }
 
     /// A node name that several of the known coordinators share, which prevents formation.
-    package var sharedLabel: (label: String, count: Int)? {
-        FormationProposal.sharedLabel(among: peers.values.map(\.member) + [me])
+    package var duplicateName: (label: String, count: Int)? {
+        FormationProposal.duplicateName(among: peers.values.map(\.member) + [me])
     }
 
     /// The number of known coordinators that may form a cluster, this node included.
@@ -171,7 +171,7 @@ package struct FormationCore: Equatable, Sendable {
         switch record.phase {
         case .blank:
             guard policy.mayForm, proposal.includes(me.node), proposal.proposer != me.node,
-                FormationProposal.sharedLabel(among: proposal.members) == nil
+                FormationProposal.duplicateName(among: proposal.members) == nil
             else { return (false, []) }
             record.phase = .accepted(proposal)
             return (true, [.persist(record)])
@@ -226,7 +226,7 @@ package struct FormationCore: Equatable, Sendable {
         else { return [] }
         let members = Array(candidates.prefix(policy.expectedCount))
         guard members[0].node == me.node, areMutuallyReachable(members),
-            FormationProposal.sharedLabel(among: members) == nil
+            FormationProposal.duplicateName(among: members) == nil
         else { return [] }
         let proposal = FormationProposal(
             id: .random(using: &random), cluster: .random(using: &random), members: members,

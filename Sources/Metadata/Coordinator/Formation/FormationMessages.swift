@@ -13,7 +13,7 @@ extension FormationProposal.Member {
         .with {
             $0.node = node.data
             $0.address = address
-            $0.label = label
+            $0.name = label
             $0.zone = zone
         }
     }
@@ -21,7 +21,7 @@ extension FormationProposal.Member {
     init?(_ message: ProtoFormationMember) {
         guard let node = NodeID(bytes: message.node), !message.address.isEmpty else { return nil }
         self.init(
-            node: node, address: message.address, label: message.label, zone: message.zone)
+            node: node, address: message.address, label: message.name, zone: message.zone)
     }
 }
 

@@ -64,7 +64,7 @@ package struct FormationProposal: Equatable, Sendable, Codable {
 
     /// A node name that several members share, if any. The catalogue refuses to initialize with
     /// duplicate names, so such members must not form a cluster.
-    package static func sharedLabel(among members: [Member]) -> (label: String, count: Int)? {
+    package static func duplicateName(among members: [Member]) -> (label: String, count: Int)? {
         let byName = Dictionary(grouping: members.filter { !$0.label.isEmpty }, by: \.label)
         guard let shared = byName.filter({ $0.value.count > 1 }).min(by: { $0.key < $1.key })
         else { return nil }

@@ -26,13 +26,13 @@ struct CertificateIssuer: Sendable {
             logger.notice(
                 "node certificate issued",
                 metadata: [
-                    "node": "\(request.label) \(claim.identity)", "for": "\(request.proof.name)",
+                    "node": "\(request.nodeName) \(claim.identity)", "for": "\(request.proof.name)",
                 ])
             return reply
         } catch let refusal as EnrolmentRefusal {
             logger.warning(
                 "join request refused",
-                metadata: ["node": "\(request.label)", "reason": "\(refusal.text)"])
+                metadata: ["node": "\(request.nodeName)", "reason": "\(refusal.text)"])
             return .with {
                 $0.refusal = refusal.text
                 $0.isFinal = true

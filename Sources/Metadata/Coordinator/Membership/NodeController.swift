@@ -175,7 +175,7 @@ actor NodeController {
         defer { registering.remove(node) }
         logger.notice(
             "draining node: its machine is about to be terminated",
-            metadata: ["node": "\(known.label)"])
+            metadata: ["node": "\(known.name)"])
         _ = await propose { $0.setMembership = .of(node, .draining) }
         return nil
     }
@@ -190,7 +190,7 @@ actor NodeController {
         defer { registering.remove(node) }
         logger.notice(
             "drain cancelled: the node is back after a termination notice",
-            metadata: ["node": "\(known.label)"])
+            metadata: ["node": "\(known.name)"])
         _ = await propose { $0.setMembership = .of(node, .member) }
     }
 
@@ -224,8 +224,8 @@ actor NodeController {
         }
         if let known, known.membership == .lost {
             // A replacement may have taken its name in the meantime.
-            if let refusal = await claimLabel(of: node) { return refusal }
-            logger.notice("lost node rejoined", metadata: ["node": "\(node.label) \(node.id)"])
+            if let refusal = await claimName(of: node) { return refusal }
+            logger.notice("lost node rejoined", metadata: ["node": "\(node.name) \(node.id)"])
             let membership: ProtoMembership = known.wasDraining ? .draining : .member
             let result = await propose { $0.setMembership = .of(node.id, membership) }
             // The record of a lost gateway may have been evicted for others. Register it as a new
@@ -253,7 +253,7 @@ actor NodeController {
             let result = await propose { command in
                 command.putNode.node = .with {
                     $0.id = id.data
-                    $0.label = node.label
+                    $0.name = node.name
                     $0.role = .coordinator
                     $0.address = node.address
                     $0.zone = node.zone
@@ -270,7 +270,7 @@ actor NodeController {
     }
 
     private func isSame(_ known: ClusterState.Node, _ reported: ClusterState.Node) -> Bool {
-        known.label == reported.label && known.zone == reported.zone
+        known.name == reported.name && known.zone == reported.zone
             && known.address == reported.address
             && known.capacityBytes == reported.capacityBytes && known.version == reported.version
             && known.featureVersionMax == reported.featureVersionMax
@@ -281,10 +281,10 @@ actor NodeController {
         // The catalogue checks this only from feature version 4 on.
         guard max(node.machine.utf8.count, node.disk.utf8.count) <= CatalogueLimits.textBytesMax
         else {
-            return "the machine name or the DATA_PATHS entry of \(node.label) is longer than "
+            return "the machine name or the DATA_PATHS entry of \(node.name) is longer than "
                 + "\(CatalogueLimits.textBytesMax) bytes: shorten it"
         }
-        if let refusal = await claimLabel(of: node) { return refusal }
+        if let refusal = await claimName(of: node) { return refusal }
         if let refusal = await claimDisk(of: node) { return refusal }
         let result = await propose { command in
             command.putNode.node = message
@@ -297,12 +297,12 @@ actor NodeController {
             logger.notice(
                 "a node was registered",
                 metadata: [
-                    "node": "\(node.label) \(node.id)", "role": "\(node.role)",
+                    "node": "\(node.name) \(node.id)", "role": "\(node.role)",
                     "address": "\(node.address)", "zone": "\(node.zone)",
                 ])
             return nil
         case .some(let failure):
-            return "the catalogue refuses node \(node.label) \(node.id): "
+            return "the catalogue refuses node \(node.name) \(node.id): "
                 + failure.summary(result?.detail ?? "")
         }
     }
@@ -316,7 +316,7 @@ actor NodeController {
         guard state.nodes[node.id]?.isMember != true else { return false }
         if DiskClaim(of: node, in: state, liveness.entries) == .undecided { return true }
         return state.nodes.values.contains { owner in
-            guard owner.label == node.label, owner.id != node.id,
+            guard owner.name == node.name, owner.id != node.id,
                 let entry = liveness.entries[owner.id]
             else { return false }
             let isReplaced =
@@ -330,21 +330,21 @@ actor NodeController {
     /// stopped is marked lost, since its disk has been replaced.
     ///
     /// - Returns: Why the cluster refuses the node, or `nil`.
-    private func claimLabel(of node: ClusterState.Node) async -> String? {
+    private func claimName(of node: ClusterState.Node) async -> String? {
         let owners = mirror.state.nodes.values.filter {
-            $0.label == node.label && $0.id != node.id
+            $0.name == node.name && $0.id != node.id
                 && ($0.membership == .member || $0.membership == .draining)
         }
         for owner in owners {
             let state = liveness.entries[owner.id]?.state
             guard state == .down || state == .stopped else {
-                return "NODE_ID '\(node.label)' belongs to another live node (\(owner.id) at "
+                return "NODE_ID '\(node.name)' belongs to another live node (\(owner.id) at "
                     + "\(owner.address)): give this node a unique NODE_ID, or wait until the "
                     + "other is down"
             }
             logger.notice(
                 "node marked lost: it is down and a new node has taken its NODE_ID",
-                metadata: ["label": "\(node.label)", "old": "\(owner.id)", "new": "\(node.id)"])
+                metadata: ["label": "\(node.name)", "old": "\(owner.id)", "new": "\(node.id)"])
             _ = await propose { $0.setMembership = .of(owner.id, .lost) }
         }
         return nil
@@ -413,13 +413,13 @@ actor NodeController {
             if known.membership == .draining, state.partitionCount(of: node) == 0 {
                 logger.notice(
                     "drained node removed: no heartbeat within REPAIR_DELAY",
-                    metadata: ["node": "\(known.label) \(node)"])
+                    metadata: ["node": "\(known.name) \(node)"])
                 _ = await propose { $0.setMembership = .of(node, .left) }
                 continue
             }
             logger.warning(
                 "node marked lost: no heartbeat within REPAIR_DELAY",
-                metadata: ["node": "\(known.label) \(node)", "role": "\(known.role)"])
+                metadata: ["node": "\(known.name) \(node)", "role": "\(known.role)"])
             _ = await propose { $0.setMembership = .of(node, .lost) }
         }
     }

@@ -87,7 +87,7 @@ struct VoterController: Sendable {
                 isDone ? "Raft membership changed" : "Raft membership change failed; retrying",
                 metadata: [
                     "range": "\(range)", "step": "\(change)",
-                    "node": "\(state.nodes[node]?.label ?? "unknown") \(node)",
+                    "node": "\(state.nodes[node]?.name ?? "unknown") \(node)",
                 ])
         }
         return isDone

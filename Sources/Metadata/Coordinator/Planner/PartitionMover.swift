@@ -137,7 +137,7 @@ struct PartitionMover: Sendable {
         for node in blockers.update(unreachable).sorted() {
             logger.warning(
                 "cannot move partitions to or from a node: \(MoveBlockers.text)",
-                metadata: ["node": "\(state.nodes[node]?.label ?? "") \(node)"])
+                metadata: ["node": "\(state.nodes[node]?.name ?? "") \(node)"])
         }
     }
 

@@ -32,14 +32,14 @@ package struct CatalogueRebuild: Sendable {
 
     /// The new coordinator, without its id.
     package struct Node: Sendable {
-        package var label: String
+        package var nodeName: String
         package var address: String
         package var zone: String
         /// The version of the binary.
         package var version: String
 
-        package init(label: String, address: String, zone: String, version: String) {
-            self.label = label
+        package init(nodeName: String, address: String, zone: String, version: String) {
+            self.nodeName = nodeName
             self.address = address
             self.zone = zone
             self.version = version
@@ -108,7 +108,7 @@ package struct CatalogueRebuild: Sendable {
         let state = try stagedState()
         let cluster = try check(state, for: node)
         let me = FormationProposal.Member(
-            node: random.identifier(), address: node.address, label: node.label, zone: node.zone)
+            node: random.identifier(), address: node.address, label: node.nodeName, zone: node.zone)
         let incarnation = try nextIncarnation(after: state.timeline)
         let timeline = ProtoBeginTimeline.with {
             $0.timeline = incarnation
@@ -185,10 +185,10 @@ package struct CatalogueRebuild: Sendable {
             throw RebuildError.otherCluster(found: cluster, directory: known)
         }
         let isTaken = state.nodes.contains {
-            $0.label == node.label && $0.role != .coordinator
+            $0.name == node.nodeName && $0.role != .coordinator
                 && [.member, .draining].contains($0.membership)
         }
-        if isTaken { throw RebuildError.nameTaken(node.label) }
+        if isTaken { throw RebuildError.nameTaken(node.nodeName) }
         return cluster
     }
 
@@ -207,7 +207,7 @@ package struct CatalogueRebuild: Sendable {
     private func row(of me: FormationProposal.Member, version: String) -> ProtoNode {
         .with {
             $0.id = me.node.data
-            $0.label = me.label
+            $0.name = me.label
             $0.role = .coordinator
             $0.address = me.address
             $0.zone = me.zone

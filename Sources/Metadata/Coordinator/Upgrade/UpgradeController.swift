@@ -134,6 +134,6 @@ struct UpgradeController: Sendable {
 extension ClusterState {
     /// For messages: node names, or ids where the catalogue has none.
     func names(of ids: some Sequence<NodeID>) -> String {
-        ids.map { nodes[$0]?.label ?? "\($0)" }.sorted().joined(separator: ", ")
+        ids.map { nodes[$0]?.name ?? "\($0)" }.sorted().joined(separator: ", ")
     }
 }

@@ -160,7 +160,7 @@ struct OfflineRebuild {
             outcome = try core.commit(
                 CatalogueRebuild.Origin(kind, reason: reason),
                 as: CatalogueRebuild.Node(
-                    label: configuration.label, address: "\(configuration.advertiseAddress)",
+                    nodeName: configuration.nodeName, address: "\(configuration.advertiseAddress)",
                     zone: configuration.zone, version: BuildInfo.version))
         } catch {
             throw failure(after: error)
@@ -172,7 +172,7 @@ struct OfflineRebuild {
         let report = Report(
             cluster: outcome.cluster.hex, node: outcome.node.hex, incarnation: outcome.incarnation,
             reason: reason, finalizedUpgrade: outcome.finalizedUpgrade,
-            outdatedNodes: outdated.map(\.label).sorted(), repairs: repairs.isEmpty ? nil : repairs)
+            outdatedNodes: outdated.map(\.name).sorted(), repairs: repairs.isEmpty ? nil : repairs)
         if options.json { try Terminal.printJSON(report) } else { Terminal.print(text(of: report)) }
     }
 
@@ -219,7 +219,7 @@ struct OfflineRebuild {
     private func text(of report: Report) -> String {
         var text = """
 
-            Done: \(configuration.label.printable) is now the only voter of cluster \
+            Done: \(configuration.nodeName.printable) is now the only voter of cluster \
             \(report.cluster), incarnation \(report.incarnation). The cluster is on hold: it \
             serves requests, and background work deletes nothing.
 

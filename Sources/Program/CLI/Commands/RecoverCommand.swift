@@ -47,10 +47,11 @@ struct RecoverCommand: AsyncParsableCommand {
             rebuild in
             let survivor = try rebuild.core.survivor(discardsLog: discardLog)
             try rebuild.checkCluster(survivor.cluster, name: nil)
-            let label = rebuild.configuration.label
-            rebuild.explain(summary(of: survivor, named: label, in: rebuild.configuration.dataPath))
+            let nodeName = rebuild.configuration.nodeName
+            rebuild.explain(
+                summary(of: survivor, named: nodeName, in: rebuild.configuration.dataPath))
             try rebuild.confirm()
-            try await rebuild.commit(reason: "survivor \(label)") {
+            try await rebuild.commit(reason: "survivor \(nodeName)") {
                 try await SurvivorStaging(
                     rebuild: rebuild, survivor: survivor,
                     location: from.map { try BackupLocation($0) },
@@ -61,7 +62,7 @@ struct RecoverCommand: AsyncParsableCommand {
     }
 
     private func summary(
-        of survivor: CatalogueRebuild.Survivor, named label: String, in path: String
+        of survivor: CatalogueRebuild.Survivor, named nodeName: String, in path: String
     )
         -> String
     {
@@ -77,7 +78,7 @@ struct RecoverCommand: AsyncParsableCommand {
             ? "Its Raft log is discarded, with the writes that the catalogue files lack."
             : table.text
         return """
-            Coordinator \(label.printable) of cluster \(survivor.cluster), incarnation \
+            Coordinator \(nodeName.printable) of cluster \(survivor.cluster), incarnation \
             \(survivor.incarnation):
             \(log)
             It holds \(ReplicaContents(at: path).summary).

@@ -61,7 +61,7 @@ struct AllInOneNode: NodeProcess {
         gateway = try base(.gateway)
         if let disks {
             var machine = complete.configuration(of: .storage)
-            machine.label = complete.label
+            machine.nodeName = complete.nodeName
             storage = .disks(try NodeHost(machine, group: group), disks)
         } else {
             storage = .single(try base(.storage))

@@ -116,8 +116,8 @@ package final class SharedProcess: Sendable {
     func whileRepairing(
         _ base: NodeBase, after damage: String, _ repair: () async throws -> Void
     ) async throws {
-        state.withLock { $0.repairs[base.configuration.label] = damage }
-        defer { state.withLock { $0.repairs[base.configuration.label] = nil } }
+        state.withLock { $0.repairs[base.configuration.nodeName] = damage }
+        defer { state.withLock { $0.repairs[base.configuration.nodeName] = nil } }
         do { try await repair() } catch {
             await base.pool.shutdown()
             throw error

@@ -12,7 +12,7 @@ enum AuditAssembly {
         let settings = base.configuration.settings
         guard let sink = try sink(base.configuration) else { return nil }
         var configuration = AuditLog.Configuration(
-            node: base.configuration.label, bufferBytes: settings[.log.auditBuffer])
+            node: base.configuration.nodeName, bufferBytes: settings[.log.auditBuffer])
         configuration.overflow = settings[.log.auditOverflow] == .block ? .block : .drop
         configuration.includesReads = settings[.log.auditReads]
         configuration.rootSecret = base.configuration.rootKey?.secretKey.value

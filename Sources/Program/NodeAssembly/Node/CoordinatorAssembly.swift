@@ -69,7 +69,7 @@ enum CoordinatorAssembly {
         FormationProposal.Member(
             node: base.directory.identity.node,
             address: base.configuration.advertiseAddress.description,
-            label: base.configuration.label, zone: base.configuration.zone)
+            label: base.configuration.nodeName, zone: base.configuration.zone)
     }
 
     private static func policy(

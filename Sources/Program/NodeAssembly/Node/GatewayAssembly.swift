@@ -95,7 +95,7 @@ enum GatewayAssembly {
     private static func node(_ base: NodeBase) -> ProtoNode {
         .with {
             $0.id = base.directory.identity.node.data
-            $0.label = base.configuration.label
+            $0.name = base.configuration.nodeName
             $0.role = .gateway
             $0.address = base.configuration.advertiseAddress.description
             $0.zone = base.configuration.zone

@@ -80,7 +80,7 @@ package struct NodeBase: Sendable {
             configuration.clusterSecrets.isEmpty
             ? CertificateController(
                 CertificateController.Configuration(
-                    label: configuration.label, token: configuration.joinToken?.value,
+                    nodeName: configuration.nodeName, token: configuration.joinToken?.value,
                     tokenSource: TokenSecret.source(configuration, host.clouds),
                     file: CredentialFile(path: directory.path(of: "certificate.json"))),
                 certificates: certificates, client: EnrolmentClient(group: group, clocks: clocks),

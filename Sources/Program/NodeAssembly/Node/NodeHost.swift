@@ -37,9 +37,9 @@ package struct NodeHost: Sendable {
         self.configuration = configuration
         self.group = group
         var logger = Logger(label: configuration.role.rawValue)
-        logger[metadataKey: "node"] = "\(configuration.label)"
+        logger[metadataKey: "node"] = "\(configuration.nodeName)"
         self.logger = logger
-        metrics = MetricRegistry(node: configuration.label)
+        metrics = MetricRegistry(node: configuration.nodeName)
         https = try configuration.http.certificate.map { [clocks] in
             try CertificateReloader($0, clocks: clocks, logger: logger)
         }
@@ -60,9 +60,9 @@ package struct NodeHost: Sendable {
     func host(ofDisk path: String, in directory: DataDirectory) -> NodeHost {
         var own = self
         own.configuration = configuration.configuration(ofDisk: path, in: directory)
-        own.logger[metadataKey: "node"] = "\(own.configuration.label)"
+        own.logger[metadataKey: "node"] = "\(own.configuration.nodeName)"
         own.logger[metadataKey: "disk"] = "\(path)"
-        own.metrics = MetricRegistry(node: own.configuration.label, disk: path)
+        own.metrics = MetricRegistry(node: own.configuration.nodeName, disk: path)
         return own
     }
 
@@ -70,8 +70,8 @@ package struct NodeHost: Sendable {
     func host(ofReplica configuration: NodeConfiguration) -> NodeHost {
         var own = self
         own.configuration = configuration
-        own.logger[metadataKey: "node"] = "\(configuration.label)"
-        own.metrics = MetricRegistry(node: configuration.label)
+        own.logger[metadataKey: "node"] = "\(configuration.nodeName)"
+        own.metrics = MetricRegistry(node: configuration.nodeName)
         own.resetMetrics()
         return own
     }

@@ -41,7 +41,7 @@ enum StorageAssembly {
         let configuration = base.configuration
         let directory = base.directory
         var settings = StorageNode.Configuration(
-            node: directory.identity.node, label: configuration.label,
+            node: directory.identity.node, nodeName: configuration.nodeName,
             address: configuration.advertiseAddress.description, zone: configuration.zone,
             version: BuildInfo.version, directory: directory.path,
             capacityBytes: configuration.capacityBytes, settings: configuration.settings)

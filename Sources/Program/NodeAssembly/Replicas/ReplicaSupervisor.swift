@@ -137,7 +137,7 @@ actor ReplicaSupervisor: Service {
         let lacksReplica: Bool = machine.runningPlaces.isEmpty
         if lacksReplica {
             problems.append(
-                "\(site.node.label) runs without its coordinator: give it a working disk, and "
+                "\(site.node.nodeName) runs without its coordinator: give it a working disk, and "
                     + "during an upgrade also restart it")
         }
         if machine.hasUnwantedVoters {

@@ -89,7 +89,7 @@ package nonisolated struct ProtoFormationMember: Sendable {
   /// host:port
   package var address: String = String()
 
-  package var label: String = String()
+  package var name: String = String()
 
   package var zone: String = String()
 
@@ -353,7 +353,7 @@ nonisolated extension ProtoFormationPhase: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FormationMember"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}address\0\u{1}label\0\u{1}zone\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}address\0\u{1}name\0\u{1}zone\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -363,7 +363,7 @@ nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.address) }()
-      case 3: try { try decoder.decodeSingularStringField(value: &self.label) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self.zone) }()
       default: break
       }
@@ -377,8 +377,8 @@ nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf
     if !self.address.isEmpty {
       try visitor.visitSingularStringField(value: self.address, fieldNumber: 2)
     }
-    if !self.label.isEmpty {
-      try visitor.visitSingularStringField(value: self.label, fieldNumber: 3)
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 3)
     }
     if !self.zone.isEmpty {
       try visitor.visitSingularStringField(value: self.zone, fieldNumber: 4)
@@ -389,7 +389,7 @@ nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf
   package static func ==(lhs: ProtoFormationMember, rhs: ProtoFormationMember) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.address != rhs.address {return false}
-    if lhs.label != rhs.label {return false}
+    if lhs.name != rhs.name {return false}
     if lhs.zone != rhs.zone {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

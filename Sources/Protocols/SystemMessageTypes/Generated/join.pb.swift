@@ -41,7 +41,7 @@ package nonisolated struct ProtoCertificateRequest: Sendable {
   package var role: ProtoRole = .unknown
 
   /// NODE_ID, for the log
-  package var label: String = String()
+  package var nodeName: String = String()
 
   /// PKCS#10, DER: the node's key, and the proof that it has it
   package var signingRequest: Data = Data()
@@ -130,7 +130,7 @@ fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CertificateRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}role\0\u{1}label\0\u{3}signing_request\0\u{1}token\0\u{1}certificate\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}role\0\u{3}node_name\0\u{3}signing_request\0\u{1}token\0\u{1}certificate\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -140,7 +140,7 @@ nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, SwiftProto
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
       case 2: try { try decoder.decodeSingularEnumField(value: &self.role) }()
-      case 3: try { try decoder.decodeSingularStringField(value: &self.label) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.nodeName) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.signingRequest) }()
       case 5: try {
         var v: ProtoTokenProof?
@@ -179,8 +179,8 @@ nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, SwiftProto
     if self.role != .unknown {
       try visitor.visitSingularEnumField(value: self.role, fieldNumber: 2)
     }
-    if !self.label.isEmpty {
-      try visitor.visitSingularStringField(value: self.label, fieldNumber: 3)
+    if !self.nodeName.isEmpty {
+      try visitor.visitSingularStringField(value: self.nodeName, fieldNumber: 3)
     }
     if !self.signingRequest.isEmpty {
       try visitor.visitSingularBytesField(value: self.signingRequest, fieldNumber: 4)
@@ -202,7 +202,7 @@ nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, SwiftProto
   package static func ==(lhs: ProtoCertificateRequest, rhs: ProtoCertificateRequest) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.role != rhs.role {return false}
-    if lhs.label != rhs.label {return false}
+    if lhs.nodeName != rhs.nodeName {return false}
     if lhs.signingRequest != rhs.signingRequest {return false}
     if lhs.proof != rhs.proof {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

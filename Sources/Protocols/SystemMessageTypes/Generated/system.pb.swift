@@ -397,7 +397,7 @@ package nonisolated struct ProtoNode: Sendable {
   package var id: Data = Data()
 
   /// the node name (NODE_ID)
-  package var label: String = String()
+  package var name: String = String()
 
   package var role: ProtoRole = .unknown
 
@@ -3326,7 +3326,7 @@ nonisolated extension ProtoPinState: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Node"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}label\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{3}feature_version_max\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0\u{1}machine\0\u{1}disk\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{3}feature_version_max\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0\u{1}machine\0\u{1}disk\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3335,7 +3335,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.label) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 3: try { try decoder.decodeSingularEnumField(value: &self.role) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self.address) }()
       case 5: try { try decoder.decodeSingularStringField(value: &self.zone) }()
@@ -3357,8 +3357,8 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if !self.id.isEmpty {
       try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
     }
-    if !self.label.isEmpty {
-      try visitor.visitSingularStringField(value: self.label, fieldNumber: 2)
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
     }
     if self.role != .unknown {
       try visitor.visitSingularEnumField(value: self.role, fieldNumber: 3)
@@ -3401,7 +3401,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
 
   package static func ==(lhs: ProtoNode, rhs: ProtoNode) -> Bool {
     if lhs.id != rhs.id {return false}
-    if lhs.label != rhs.label {return false}
+    if lhs.name != rhs.name {return false}
     if lhs.role != rhs.role {return false}
     if lhs.address != rhs.address {return false}
     if lhs.zone != rhs.zone {return false}

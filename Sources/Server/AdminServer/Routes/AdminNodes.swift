@@ -39,11 +39,11 @@ private struct MembershipChange {
             cluster: cluster, leaving: request.has(flag: "chunks-only") ? [] : nodes)
         switch membership {
         case .draining:
-            try checkDrain(nodes, name: nodes.count == 1 ? nodes[0].label : name)
+            try checkDrain(nodes, name: nodes.count == 1 ? nodes[0].name : name)
             if let refusal = catalogue.refusal { throw Self.refused(refusal) }
         case .member:
             if let lost = nodes.first(where: { $0.membership == .lost }) {
-                throw Self.refused("\(lost.label) is not draining.")
+                throw Self.refused("\(lost.name) is not draining.")
             }
         default:
             for node in nodes where !request.isForced { try checkRemoval(node) }
@@ -59,7 +59,7 @@ private struct MembershipChange {
     private func checkDrain(_ nodes: [ClusterState.Node], name: String) throws {
         if let node = nodes.first(where: { $0.role != .storage }) {
             throw Self.refused(
-                "\(node.label) is a \(node.role.rawValue): it holds no chunks. Stop it, then remove "
+                "\(node.name) is a \(node.role.rawValue): it holds no chunks. Stop it, then remove "
                     + "it.")
         }
         if let shortage = cluster.shortage(
@@ -76,12 +76,12 @@ private struct MembershipChange {
         let isDisk = node.role == .storage && !node.disk.isEmpty
         guard state == .down || state == .stopped || isDisk && node.membership == .draining else {
             let remedy = isDisk ? "drain" : "stop"
-            throw Self.refused("\(node.label) is running: \(remedy) it first, or use force.")
+            throw Self.refused("\(node.name) is running: \(remedy) it first, or use force.")
         }
         let held = cluster.partitionCount(of: node.id)
         guard held == 0 else {
             throw Self.refused(
-                "\(node.label) is still a replica node of \(held) partitions: drain it, or wait until "
+                "\(node.name) is still a replica node of \(held) partitions: drain it, or wait until "
                     + "their copies are rebuilt elsewhere (REPAIR_DELAY), or use force."
                     + (cluster.shortage(without: [node.id]).map { " Without it \($0)." } ?? ""))
         }
@@ -93,7 +93,7 @@ private struct MembershipChange {
             // Three are enough, however many stopped members an instance refresh has left.
             guard others.count >= min(3, members.count / 2 + 1) else {
                 throw Self.refused(
-                    "Without \(node.label) there are \(others.count) coordinators up: start another "
+                    "Without \(node.name) there are \(others.count) coordinators up: start another "
                         + "first, or use force.")
             }
         }
@@ -112,7 +112,7 @@ private struct MembershipChange {
         }
         context.logger.notice(
             "node membership changed by an operator",
-            metadata: ["node": "\(node.label) \(node.id)", "membership": "\(membership)"])
+            metadata: ["node": "\(node.name) \(node.id)", "membership": "\(membership)"])
     }
 
     private static func refused(_ text: String) -> S3Error { S3Error(.invalidRequest, text) }

@@ -47,7 +47,7 @@ struct AdminScrub: AdminHandlers {
                     }
                     context.logger.warning(
                         "cannot start the scrub of a coordinator",
-                        metadata: ["coordinator": "\(node.label)", "error": "\(error)"])
+                        metadata: ["coordinator": "\(node.name)", "error": "\(error)"])
                 }
             }
         }
@@ -70,7 +70,7 @@ struct AdminScrub: AdminHandlers {
     private func queryNode(
         _ node: ClusterState.Node, _ request: ProtoScrubRequest
     ) async -> ScrubReport.Node {
-        var report = ScrubReport.Node(id: "\(node.id)", label: node.label, state: .down)
+        var report = ScrubReport.Node(id: "\(node.id)", label: node.name, state: .down)
         do {
             let reply = try await context.pool.call(
                 .scrub, to: node.id, request, deadline: context.pool.now + Self.deadline,

@@ -33,7 +33,7 @@ struct AdminSettings: AdminHandlers {
                 $0.repairDelayMs == 0
                     ? nil
                     : ClusterSettings.Coordinator(
-                        label: node.label, repairDelayMilliseconds: $0.repairDelayMs)
+                        label: node.name, repairDelayMilliseconds: $0.repairDelayMs)
             }
         }
         var settings = ClusterSettings(

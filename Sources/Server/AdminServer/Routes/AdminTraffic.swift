@@ -25,12 +25,12 @@ package struct AdminTraffic: AdminHandlers {
         let others = state.liveGateways.filter { "\($0.id)" != own.id }
         var report = TrafficReport(gateways: [own], missing: [])
         await withTaskGroup(of: (String, TrafficReport.Gateway?).self) { group in
-            for node in others { group.addTask { (node.label, await queryGateway(node)) } }
-            for await (label, totals) in group {
+            for node in others { group.addTask { (node.name, await queryGateway(node)) } }
+            for await (nodeName, totals) in group {
                 if let totals {
                     report.gateways.append(totals)
                 } else {
-                    report.missing.append(label)
+                    report.missing.append(nodeName)
                 }
             }
         }
@@ -49,7 +49,7 @@ package struct AdminTraffic: AdminHandlers {
         } catch {
             context.logger.debug(
                 "a gateway did not report its traffic",
-                metadata: ["gateway": "\(node.label)", "error": "\(error)"])
+                metadata: ["gateway": "\(node.name)", "error": "\(error)"])
             return nil
         }
     }

@@ -47,7 +47,7 @@ extension UpgradeReport {
         guard let leader = survey.leader else { return nil }
         // Use the leader's node records, because its decision is based on them.
         let nodes = leader.state.nodes.compactMap { ClusterState.Node($0) }
-        let labels = Dictionary(nodes.map { ($0.id, $0.label) }) { first, _ in first }
+        let labels = Dictionary(nodes.map { ($0.id, $0.name) }) { first, _ in first }
         let voters = Set(leader.groups.flatMap { $0.voters + $0.learners })
         let counted = nodes.filter { node in
             if voters.contains(node.id.data) { return true }
@@ -76,7 +76,7 @@ extension UpgradeReport {
         Dictionary(grouping: nodes) { "\($0.featureVersionMax) \($0.version)" }.values.map {
             Binary(
                 version: $0[0].version, featureVersion: $0[0].featureVersionMax,
-                nodes: $0.map(\.label).sorted())
+                nodes: $0.map(\.name).sorted())
         }.sorted { ($0.featureVersion, $0.version) < ($1.featureVersion, $1.version) }
     }
 }

@@ -11,7 +11,7 @@ enum CatalogueSizeWarnings {
             note(on: $0.key, objects: $0.value)
         }
         let disks: [String] = survey.replies.filter(\.hasDisk).compactMap { reply in
-            let name = NodeID(bytes: reply.node).flatMap { survey.state.nodes[$0]?.label }
+            let name = NodeID(bytes: reply.node).flatMap { survey.state.nodes[$0]?.name }
             return note(on: reply.disk).map { "\(name ?? "a coordinator"): \($0)" }
         }
         return ranges + disks.sorted()

@@ -53,7 +53,7 @@ enum CensusSummary {
 
     static func progress(_ survey: ClusterSurvey) -> FsckProgress {
         func name(_ id: Data) -> String {
-            NodeID(bytes: id).map { survey.state.nodes[$0]?.label ?? "\($0)" } ?? "unknown"
+            NodeID(bytes: id).map { survey.state.nodes[$0]?.name ?? "\($0)" } ?? "unknown"
         }
         var progress = FsckProgress()
         progress.request = survey.state.censusRequest

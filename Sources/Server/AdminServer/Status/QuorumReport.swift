@@ -139,7 +139,7 @@ struct QuorumReport {
         ids.map { id in
             let node = survey.state.nodes[id]
             let address = (node?.address ?? survey.addresses[id]).map { " (\($0))" } ?? ""
-            return (node?.label ?? "\(id)") + address
+            return (node?.name ?? "\(id)") + address
         }.sorted().joined(separator: ", ")
     }
 }

@@ -20,14 +20,14 @@ struct RepairSurvey {
 
     init(_ state: ClusterState, _ answers: [NodeID: NodeResponse]) {
         self.state = state
-        for node in state.nodes.values.sorted(by: { ($0.label, $0.id) < ($1.label, $1.id) }) {
+        for node in state.nodes.values.sorted(by: { ($0.name, $0.id) < ($1.name, $1.id) }) {
             switch answers[node.id] {
             case .reply(let reply):
                 if reply.hasMoves { moves = reply.moves }
                 for queue in reply.queues { queues[queue.range] = queue }
                 if reply.hasCopies { copies.append((node, reply.copies)) }
             case .missing(let reason) where node.role == .storage:
-                unknown.append("\(node.label) \(reason): its rate and own repair are not counted")
+                unknown.append("\(node.name) \(reason): its rate and own repair are not counted")
             // Only leaders report statistics, and missing leaders are reported below.
             case .missing, nil: break
             }
@@ -82,7 +82,7 @@ struct RepairSurvey {
         report.unknown = unknown
         report.nodes = copies.map {
             RepairReport.Node(
-                label: $0.node.label, received: $0.status.receivedBytesPerS,
+                label: $0.node.name, received: $0.status.receivedBytesPerS,
                 limit: $0.status.limitBytesPerS, allowed: $0.status.allowedBytesPerS)
         }
         return report
@@ -117,7 +117,7 @@ struct RepairSurvey {
     }
 
     private func names(_ ids: some Sequence<Data>) -> String {
-        Set(ids).compactMap { NodeID(bytes: $0) }.map { state.nodes[$0]?.label ?? "\($0)" }
+        Set(ids).compactMap { NodeID(bytes: $0) }.map { state.nodes[$0]?.name ?? "\($0)" }
             .sorted().joined(separator: ", ")
     }
 

@@ -11,7 +11,7 @@ struct ReplicationSurvey {
 
     init(_ state: ClusterState) {
         self.state = state
-        members = state.nodes(of: .storage).filter(\.isMember).sorted { $0.label < $1.label }
+        members = state.nodes(of: .storage).filter(\.isMember).sorted { $0.name < $1.name }
     }
 
     /// - Returns: Why the factor cannot be set; `nil` also if it is the target already.
@@ -21,7 +21,7 @@ struct ReplicationSurvey {
         if let shortage = nodeShortage(for: factor) { return shortage }
         if factor < target { return refusal(ofLoweringTo: factor, isForced: isForced) }
         let disks = disks
-        let absent = members.filter { disks[$0.id] == nil }.map(\.label)
+        let absent = members.filter { disks[$0.id] == nil }.map(\.name)
         guard members.count - absent.count >= factor else {
             return "\(factor) copies need \(factor) storage nodes that are up; start or wait for "
                 + absent.joined(separator: ", ")
@@ -47,7 +47,7 @@ struct ReplicationSurvey {
         let absent: [String] = state.nodes(of: .storage).filter {
             ($0.isMember || $0.membership == .draining) && state.liveness[$0.id]?.state != .up
                 && state.partitionCount(of: $0.id) > 0
-        }.map(\.label).sorted()
+        }.map(\.name).sorted()
         guard absent.isEmpty else {
             return
                 "the remaining copies cannot be verified without \(absent.joined(separator: ", "))"

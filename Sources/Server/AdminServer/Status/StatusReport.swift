@@ -30,7 +30,7 @@ package enum StatusReport {
         let skews = survey.details.compactMapValues { $0.hasClockSkewMs ? $0.clockSkewMs : nil }
         let wrongClocks = ClockReport.problems(of: skews)
         let nodes = state.nodes.values.sorted {
-            ($0.role.rawValue, $0.label, $0.id) < ($1.role.rawValue, $1.label, $1.id)
+            ($0.role.rawValue, $0.name, $0.id) < ($1.role.rawValue, $1.name, $1.id)
         }.map { member in
             var node = node(
                 of: member, state, holds: counts[member.id] ?? 0, problems[member.id] ?? [])
@@ -85,7 +85,7 @@ package enum StatusReport {
 
     private static func notes(_ survey: ClusterSurvey) -> [String]? {
         let ofNodes = survey.details.flatMap { id, detail in
-            detail.notes.map { "\(survey.state.nodes[id]?.label ?? "\(id)"): \($0)" }
+            detail.notes.map { "\(survey.state.nodes[id]?.name ?? "\(id)"): \($0)" }
         }
         let notes =
             WriteBlockers.notes(survey) + ofNodes.sorted() + CatalogueSizeWarnings.notes(survey)
@@ -128,7 +128,7 @@ package enum StatusReport {
     ) -> ClusterReport.Node {
         let liveness = state.liveness[node.id]
         return ClusterReport.Node(
-            id: "\(node.id)", label: node.label, role: node.role.rawValue,
+            id: "\(node.id)", label: node.name, role: node.role.rawValue,
             address: node.address, zone: node.zone, state: name(of: liveness?.state),
             membership: name(of: node.membership),
             capacityBytes: node.role == .storage ? node.capacityBytes : 0,

@@ -21,7 +21,7 @@ package final class TrafficCounters: Sendable {
         started = clocks.monotonic
         totals = Mutex(
             TrafficReport.Gateway(
-                id: NodeID(bytes: node.id).map { "\($0)" } ?? "", label: node.label,
+                id: NodeID(bytes: node.id).map { "\($0)" } ?? "", label: node.name,
                 startedMilliseconds: clocks.wall.milliseconds))
     }
 

@@ -50,7 +50,7 @@ package struct DeliveryMonitor: Sendable {
         return DeliverySurvey(
             targets: try await delivery.targets.states(),
             consumers: consumers.filter { $0.spec.kind != .watch },
-            gatewayNames: follower.state.nodes.mapValues(\.label), now: clocks.wall)
+            gatewayNames: follower.state.nodes.mapValues(\.name), now: clocks.wall)
     }
 
     /// Skips a consumer that has gone since it was listed.
