@@ -143,7 +143,7 @@ struct PeerDestination: ReplicationDestination {
         }
         let own = try await content.parts()
         guard own.isEmpty else { return own.map { next($0.number, size: $0.size, etag: $0.etag) } }
-        return PartLayout.hidden(size: content.size, partBytesMax: Limits.partBytesMax)
+        return PartLayout.internalParts(size: content.size, partBytesMax: Limits.partBytesMax)
             .map { next($0.number, size: $0.size, etag: nil) }
     }
 

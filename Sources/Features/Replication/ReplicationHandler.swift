@@ -202,9 +202,9 @@ extension ReplicationError {
         case let error as ObjectStoreError:
             let answer = S3Error(answering: error)
             let reason =
-                "it cannot be read at this site: \(error.complaint?.text ?? answer.message)"
+                "it cannot be read at this site: \(error.logEntry?.text ?? answer.message)"
             let passes = [.slowDown, .serviceUnavailable, .internalError].contains(answer.code)
-            self = passes && error.complaint?.isDamage != true ? .failed(reason) : .refused(reason)
+            self = passes && error.logEntry?.isDamage != true ? .failed(reason) : .refused(reason)
         case is CancellationError: self = .failed("the transfer was cancelled")
         default: self = .failed("\(error)".printable)
         }

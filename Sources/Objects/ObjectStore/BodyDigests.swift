@@ -29,7 +29,7 @@ package struct BodyDigests: ~Copyable {
             sharedMD5 = nil
         }
         algorithm = claims.checksum ?? claims.declared?.algorithm
-        if let algorithm { hasher = ChecksumHasher(algorithm.named) } else { hasher = nil }
+        if let algorithm { hasher = ChecksumHasher(algorithm.s3Algorithm) } else { hasher = nil }
         defaultCRC = claims.needsDefaultCRC ? CRC64NVME() : nil
     }
 

@@ -7,7 +7,7 @@ package enum MetadataLimits {
     private static let tagsMax = 10
 
     /// - Returns: Why the version cannot be stored; `nil` if it can.
-    package static func refusal(of head: ProtoObjectHead, tagCount: Int) -> String? {
+    package static func violation(of head: ProtoObjectHead, tagCount: Int) -> String? {
         let bytes = (head.headers + head.userMetadata).reduce(
             head.etag.utf8.count + head.checksum.value.count
         ) { $0 + $1.name.utf8.count + $1.value.utf8.count + 8 }

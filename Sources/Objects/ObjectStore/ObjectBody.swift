@@ -68,7 +68,9 @@ package struct ObjectBody: AsyncSequence, Sendable {
     }
 
     /// The whole body if it is already in memory, so that no iteration is needed; otherwise `nil`.
-    package var whole: ByteBuffer? { rest == nil && download == nil ? first ?? ByteBuffer() : nil }
+    package var buffered: ByteBuffer? {
+        rest == nil && download == nil ? first ?? ByteBuffer() : nil
+    }
 
     package struct AsyncIterator: AsyncIteratorProtocol {
         private var first: ByteBuffer?

@@ -23,7 +23,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> BucketInfo {
         if withObjectLock {
             try requireVersions()
-            try await checkIsFree(name, owner: owner)
+            try await checkNameIsFree(name, owner: owner)
         }
         var command = ProtoCreateBucket()
         command.name = name
@@ -55,7 +55,7 @@ extension ObjectService {
     /// Fails early if the name is taken. A creation with object lock that is rejected later leaves
     /// a settings row behind in the range, and many clients try to create their bucket at every
     /// start.
-    private func checkIsFree(_ name: String, owner: String) async throws(ObjectStoreError) {
+    private func checkNameIsFree(_ name: String, owner: String) async throws(ObjectStoreError) {
         let existing: BucketInfo
         do {
             existing = try await lookUp(.named(name))

@@ -34,7 +34,9 @@ extension ObjectService {
         do {
             return try await complete(request, bucket)
         } catch .noSuchUpload {
-            guard let info = try await completedBefore(request, bucket) else { throw .noSuchUpload }
+            guard let info = try await alreadyCompletedObject(request, bucket) else {
+                throw .noSuchUpload
+            }
             try Self.check(request, size: info.size, checksum: info.checksum)
             return info
         }
@@ -120,7 +122,7 @@ extension ObjectService {
     }
 
     /// Returns the current object if an earlier attempt of this request has created it.
-    private func completedBefore(
+    private func alreadyCompletedObject(
         _ request: CompleteUploadRequest, _ bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ObjectInfo? {
         guard let etag = MultipartETag.of(request.parts.map(\.etag)) else { return nil }

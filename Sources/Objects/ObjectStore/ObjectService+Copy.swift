@@ -48,7 +48,7 @@ extension ObjectService {
     /// another checksum or other encryption.
     package func copy(_ request: CopyRequest) async throws -> ObjectInfo {
         if request.tags?.isEmpty == false || request.protection.needsLock { try requireVersions() }
-        guard try await isOntoItself(request) else {
+        guard try await isSelfCopy(request) else {
             return try await rewrite(request, replacesSource: false)
         }
         guard
@@ -62,12 +62,12 @@ extension ObjectService {
                     + "location or encryption attributes.")
         }
         if !request.hasKey, let info = try await replaceAttributes(request) { return info }
-        return try await untilUnchanged { try await rewrite(request, replacesSource: true) }
+        return try await retryingOnConflict { try await rewrite(request, replacesSource: true) }
     }
 
     /// Whether source and destination are the same object. Copying a specific version in a
     /// versioned bucket does not count: that makes the version current again.
-    private func isOntoItself(_ request: CopyRequest) async throws(ObjectStoreError) -> Bool {
+    private func isSelfCopy(_ request: CopyRequest) async throws(ObjectStoreError) -> Bool {
         guard request.source.key == request.destination.key,
             request.source.reference.matches(request.destination.reference)
         else { return false }
@@ -149,7 +149,7 @@ extension ObjectService {
     /// - Returns: `nil` if the bytes must be rewritten after all: for another checksum, for a new
     ///   version, or to remove SSE-KMS.
     private func replaceAttributes(_ request: CopyRequest) async throws -> ObjectInfo? {
-        try await untilUnchanged {
+        try await retryingOnConflict {
             try await withBucket(request.destination.reference) { bucket throws(ObjectStoreError) in
                 try await replaceAttributes(request, in: bucket)
             }
@@ -157,7 +157,7 @@ extension ObjectService {
     }
 
     /// Retries `body` while concurrent writes change the object between its read and its commit.
-    private func untilUnchanged<Value>(_ body: () async throws -> Value) async throws -> Value {
+    private func retryingOnConflict<Value>(_ body: () async throws -> Value) async throws -> Value {
         for _ in 0..<ObjectStoreLimits.headAttemptsMax {
             do {
                 return try await body()

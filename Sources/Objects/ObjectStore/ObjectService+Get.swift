@@ -11,13 +11,13 @@ extension ObjectService {
     /// before it returns.
     package func get(_ request: GetRequest) async throws(ObjectStoreError) -> GetResult {
         try await withBucket(request.address.reference) { bucket throws(ObjectStoreError) in
-            try await getInsisting(request, bucket)
+            try await getWithRetry(request, bucket)
         }
     }
 
     /// Retries once if the data seems damaged. The read may have been delayed for so long that the
     /// object was overwritten and its old chunks deleted; a second lookup finds the new ones.
-    private func getInsisting(
+    private func getWithRetry(
         _ request: GetRequest, _ bucket: BucketInfo
     ) async throws(ObjectStoreError) -> GetResult {
         do {
@@ -39,7 +39,8 @@ extension ObjectService {
         }
         let info = found.info
         try request.conditions.check(info)
-        var range = try request.conditions.allow(request.range, of: info)?.resolve(size: info.size)
+        var range = try request.conditions.applyIfRange(request.range, to: info)?.resolve(
+            size: info.size)
         var partChecksum: ObjectChecksum?
         if range == nil, let number = request.partNumber {
             (range, partChecksum) = try await part(number, of: found, bucket)
@@ -62,7 +63,7 @@ extension ObjectService {
             var info = found.info
             if let etag = found.headETag { info.head.etag = etag }
             try request.conditions.check(info)
-            var range = try request.conditions.allow(request.range, of: info)?.resolve(
+            var range = try request.conditions.applyIfRange(request.range, to: info)?.resolve(
                 size: info.size)
             var partChecksum: ObjectChecksum?
             if range == nil, let number = request.partNumber {

@@ -6,7 +6,7 @@ package enum PartLayout {
     /// The default part sizes of common clients, in MiB.
     private static let commonSizes = [8, 5, 16, 64, 15, 10, 32, 128, 100, 50, 256, 512, 1024]
     private static let guessesMax = 4
-    private static let hiddenPartBytes = 256 << 20
+    private static let internalPartBytes = 256 << 20
 
     /// The part count at the end of a multipart ETag; `nil` for any other ETag.
     package static func count(inETag etag: String) -> Int? {
@@ -40,8 +40,8 @@ package enum PartLayout {
 
     /// Returns internal parts for an object whose own parts, or whose whole body, cannot be stored
     /// as they are.
-    package static func hidden(size: Int, partBytesMax: Int) -> [SourcePart] {
-        let wanted = min(hiddenPartBytes, partBytesMax)
+    package static func internalParts(size: Int, partBytesMax: Int) -> [SourcePart] {
+        let wanted = min(internalPartBytes, partBytesMax)
         return uniform(size: size, partBytes: max(wanted, divide(size, by: Limits.partCountMax)))
     }
 

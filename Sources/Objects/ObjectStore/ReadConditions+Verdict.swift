@@ -32,7 +32,7 @@ extension ReadConditions {
     /// Evaluates If-Range.
     ///
     /// - Returns: `range`, or `nil` if the object does not match and must be sent whole.
-    func allow(_ range: ByteRange?, of info: ObjectInfo) -> ByteRange? {
+    func applyIfRange(_ range: ByteRange?, to info: ObjectInfo) -> ByteRange? {
         let isSame =
             switch ifRange {
             case nil: true

@@ -75,7 +75,7 @@ extension S3Error {
 extension ObjectStoreError {
     /// The text to log for a server error, and whether it reports damaged data; `nil` for a client
     /// error.
-    package var complaint: (text: String, isDamage: Bool)? {
+    package var logEntry: (text: String, isDamage: Bool)? {
         switch self {
         case .slowDown(let cause): (cause.description, false)
         case .uncertain(let text): (text, false)

@@ -218,7 +218,7 @@ package final class Exchange: @unchecked Sendable {
         switch reply.body {
         case .none, .omitted: ByteBuffer()
         case .bytes(let bytes): bytes
-        case .object(let body): throttle?.isPaced == true ? nil : body.whole
+        case .object(let body): throttle?.isPaced == true ? nil : body.buffered
         case .stream: nil
         }
     }

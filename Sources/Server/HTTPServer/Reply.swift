@@ -49,7 +49,7 @@ package struct Reply {
     package var isStreamed: Bool {
         switch body {
         case .none, .bytes, .omitted: false
-        case .object(let body): body.whole == nil
+        case .object(let body): body.buffered == nil
         case .stream: true
         }
     }

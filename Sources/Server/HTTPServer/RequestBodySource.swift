@@ -84,7 +84,7 @@ extension Exchange {
         if let md5 = protection.md5, Digest.of(bytes, .md5) != md5 { throw S3Error(.badDigest) }
         let declared = protection.checksum.map { ObjectChecksum($0) } ?? source.trailingChecksum
         if let declared {
-            let actual = ChecksumHasher.of(bytes, declared.algorithm.named)
+            let actual = ChecksumHasher.of(bytes, declared.algorithm.s3Algorithm)
             guard actual.bytes == declared.value else { throw S3Error(.badDigest) }
         }
         return bytes

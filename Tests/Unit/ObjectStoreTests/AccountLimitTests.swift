@@ -19,11 +19,11 @@ import Testing
             [10, 20, 21].map { ledger.verdict(on: $0, quota: 100) }
         }
         ledger.admit(10)
-        let early = ledger.mark(at: clocks.monotonic)
+        let early = ledger.checkpoint(at: clocks.monotonic)
         ledger.settle(10)
         ledger.record(80, since: early)
         #expect(verdicts() == [.fits, .undecided, .exceeds])
-        ledger.record(80, since: ledger.mark(at: clocks.monotonic))
+        ledger.record(80, since: ledger.checkpoint(at: clocks.monotonic))
         #expect(verdicts() == [.fits, .fits, .exceeds])
     }
 
@@ -34,7 +34,7 @@ import Testing
             return ledger.fitsWithoutMeasuring(bytes, quota: quota, at: clocks.monotonic)
         }
         #expect(!isReused(for: 1))
-        ledger.record(50, since: ledger.mark(at: clocks.monotonic))
+        ledger.record(50, since: ledger.checkpoint(at: clocks.monotonic))
         ledger.admit(10)
         ledger.settle(10)
         #expect(isReused(for: 40) && !isReused(for: 41))

@@ -102,7 +102,7 @@ import Testing
         let bytes = pattern(900_000)
         try await world.put("k", bytes)
         var body = try await world.service.get(GetRequest(world.address("k"))).body as ObjectBody?
-        #expect(body?.whole?.readableBytes == bytes.count)
+        #expect(body?.buffered?.readableBytes == bytes.count)
         #expect(world.service.memoryBytesUsed >= bytes.count)
         body = nil
         #expect(world.service.memoryBytesUsed == 0 && body == nil)

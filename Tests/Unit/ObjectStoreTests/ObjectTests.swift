@@ -45,7 +45,7 @@ import Testing
         let world = try await world()
         try await world.put("k", pattern(100_000))
         let result = try await world.service.get(GetRequest(try world.address("k")))
-        let whole = try #require(result.body.whole)
+        let whole = try #require(result.body.buffered)
         #expect(Array(whole.readableBytesView) == pattern(100_000))
         #expect(world.catalogue.state.withLock { $0.queries } == 1)
         #expect(world.chunks.state.withLock { $0.nodes.values.map(\.fetches).reduce(0, +) } == 1)

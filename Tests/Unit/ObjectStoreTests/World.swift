@@ -128,7 +128,7 @@ struct World {
     }
 
     static func bytes(of body: ObjectBody) async throws -> [UInt8] {
-        if let whole = body.whole { return Array(whole.readableBytesView) }
+        if let whole = body.buffered { return Array(whole.readableBytesView) }
         var bytes: [UInt8] = []
         for try await piece in body { bytes += piece.readableBytesView }
         return bytes

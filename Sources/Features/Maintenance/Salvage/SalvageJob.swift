@@ -115,7 +115,7 @@ final class SalvageJob: SalvageObserver {
                 summary.scannedChunks = 0
             case .scanned(let count): summary.scannedChunks += count
             case .copied(let bytes): summary.transferredBytes += bytes
-            case .leftOut: summary.leftOut += 1
+            case .writeSkipped: summary.leftOut += 1
             case .unreadableChunk(let reason):
                 summary.unreadableChunks += 1
                 summary.unreadableReason = summary.unreadableReason ?? reason

@@ -84,7 +84,7 @@ final class TargetTransport: Sendable {
         let pieceBytes = bandwidth.withLock { $0.pieceBytes }
         let length = prefix.count + body.length
         var first = ByteBuffer(bytes: prefix)
-        if let whole = body.whole, length <= min(pieceBytes, 64 << 10) {
+        if let whole = body.buffered, length <= min(pieceBytes, 64 << 10) {
             try await pace(length)
             first.writeImmutableBuffer(whole)
             return .bytes(first)

@@ -12,7 +12,7 @@ struct QuotaLedger {
 
     /// The ledger's state just before a measurement starts. Writes settled by then are included in
     /// the measurement.
-    struct Mark {
+    struct Checkpoint {
         fileprivate let settledBytes: Int
         fileprivate let time: MonotonicTime
     }
@@ -25,11 +25,13 @@ struct QuotaLedger {
     /// Running totals. Their difference is the size of the writes in flight.
     private var admittedBytes = 0
     private var settledBytes = 0
-    private var measurement: (bytes: Int, mark: Mark)?
+    private var measurement: (bytes: Int, mark: Checkpoint)?
 
-    func mark(at now: MonotonicTime) -> Mark { Mark(settledBytes: settledBytes, time: now) }
+    func checkpoint(at now: MonotonicTime) -> Checkpoint {
+        Checkpoint(settledBytes: settledBytes, time: now)
+    }
 
-    mutating func record(_ bytes: Int, since mark: Mark) { measurement = (bytes, mark) }
+    mutating func record(_ bytes: Int, since mark: Checkpoint) { measurement = (bytes, mark) }
 
     mutating func admit(_ bytes: Int) { admittedBytes += bytes }
 

@@ -37,7 +37,7 @@ actor QuotaMeter {
 
     private func run(_ measure: Measure) async -> ObjectStoreError? {
         defer { running = nil }
-        let mark = ledger.mark(at: clocks.monotonic)
+        let mark = ledger.checkpoint(at: clocks.monotonic)
         do {
             let bytes = try await measure()
             ledger.record(bytes, since: mark)

@@ -29,8 +29,10 @@ package struct ReplicaRequest: Sendable {
         }
         replica.head = replica.head.replicated
         replica.tags.tags.sort { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
-        if let flaw = Self.flaw(in: replica) ?? Self.flaw(in: replica.head) {
-            throw .invalidRequest("The replica cannot be stored: \(flaw).")
+        if let validationError = Self.validationError(in: replica)
+            ?? Self.validationError(in: replica.head)
+        {
+            throw .invalidRequest("The replica cannot be stored: \(validationError).")
         }
         self.bucket = bucket
         self.key = key
@@ -60,16 +62,16 @@ package struct ReplicaRequest: Sendable {
     }
 
     /// - Returns: Why the replica is invalid; `nil` if it is valid.
-    private static func flaw(in replica: ProtoReplica) -> String? {
+    private static func validationError(in replica: ProtoReplica) -> String? {
         if replica.sequence >= VersionID.replicaSequenceEnd { return "its sequence is too high" }
         let tags = replica.tags.tags
         guard Set(tags.map { Array($0.key.utf8) }).count == tags.count,
             tags.allSatisfy({ $0.key.utf8.count + $0.value.utf8.count <= tagBytesMax })
         else { return "a tag is repeated or too long" }
-        return MetadataLimits.refusal(of: replica.head, tagCount: tags.count)
+        return MetadataLimits.violation(of: replica.head, tagCount: tags.count)
     }
 
-    private static func flaw(in head: ProtoObjectHead) -> String? {
+    private static func validationError(in head: ProtoObjectHead) -> String? {
         if head.size > Limits.objectBytesMax { return "it is too large" }
         let edits = head.replication
         let times = [head.modifiedMs, edits.tagsMs, edits.retentionMs, edits.legalHoldMs]
@@ -79,7 +81,7 @@ package struct ReplicaRequest: Sendable {
         guard ProtoRetentionMode.allCases.contains(head.retention.mode),
             ProtoLegalHold.allCases.contains(head.legalHold)
         else { return "its kind of lock is unknown" }
-        if head.hasChecksum, ObjectChecksum(head.checksum)?.named(partCount: 1) == nil {
+        if head.hasChecksum, ObjectChecksum(head.checksum)?.s3Value(partCount: 1) == nil {
             return "its checksum is invalid"
         }
         let classes = head.headers.filter { $0.name == StorageClass.headerName }

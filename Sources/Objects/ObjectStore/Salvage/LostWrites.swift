@@ -31,7 +31,7 @@ struct LostBody: Sendable {
     var foundBytes: Int { ordered.reduce(0) { $0 + $1.bytes } }
 
     /// The body in the catalogue's format; `nil` if a chunk is missing.
-    var whole: ProtoBody? {
+    var completeBody: ProtoBody? {
         let ordered = ordered
         guard foundBytes == bytes, ordered.last?.index == ordered.count - 1 else { return nil }
         return .with { body in

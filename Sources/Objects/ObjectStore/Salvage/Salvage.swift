@@ -155,7 +155,7 @@ package struct Salvage: Sendable {
         let plan = try SalvagePlan(
             lost.write, bucket: bucket, known: lost.parts, hold: settings.hold,
             now: objects.clocks.wall)
-        guard let plan, try await !wasCommitted(write) else { return observer.note(.leftOut) }
+        guard let plan, try await !wasCommitted(write) else { return observer.note(.writeSkipped) }
         var result = plan.result
         if let key = result.destination {
             do {

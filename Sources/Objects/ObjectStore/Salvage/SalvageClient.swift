@@ -36,7 +36,7 @@ package enum SalvageEvent: Hashable, Sendable {
     /// The owner record of an unreferenced chunk cannot be read.
     case unreadableChunk(reason: String)
     /// A write was skipped because it was in flight when the hold was set, or began later.
-    case leftOut
+    case writeSkipped
 }
 
 /// One lost write, and what salvage did with it.

@@ -58,7 +58,7 @@ struct SalvagePlan: Sendable {
 
     private mutating func assemble(_ body: LostBody) {
         result.size = body.foundBytes
-        guard let whole = body.whole else {
+        guard let whole = body.completeBody else {
             let total = body.bytes > 0 ? "\(body.bytes)" : "an unknown number of"
             return result.notes.append("only \(result.size) of \(total) bytes were found")
         }
@@ -79,7 +79,7 @@ struct SalvagePlan: Sendable {
         var broken: Set<Int> = []
         var hasLostPart = false
         for body in newer {
-            guard let whole = body.whole else {
+            guard let whole = body.completeBody else {
                 broken.insert(body.part)
                 continue
             }

@@ -28,7 +28,7 @@ extension GatewayContext {
     }
 
     private func reply(toStoreError error: ObjectStoreError, _ exchange: Exchange) -> Reply {
-        if let logEntry = error.complaint {
+        if let logEntry = error.logEntry {
             logger.log(
                 level: logEntry.isDamage ? .error : .info, "S3 operation failed",
                 metadata: ["request.id": "\(exchange.id)", "reason": "\(logEntry.text)"])

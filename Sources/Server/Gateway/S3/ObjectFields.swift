@@ -59,7 +59,7 @@ enum ObjectFields {
         _ checksum: ObjectChecksum?, partCount: Int, to fields: inout HTTPFields,
         withType: Bool = true
     ) {
-        guard let value = checksum?.named(partCount: partCount) else { return }
+        guard let value = checksum?.s3Value(partCount: partCount) else { return }
         fields.append(HTTPField(name: name(of: value.algorithm), value: value.text))
         if withType { fields.append(HTTPField(name: .checksumType, value: value.typeName)) }
     }

@@ -34,7 +34,7 @@ extension S3Handler {
         xml.openRoot("GetObjectAttributesResponse")
         // Here alone S3 writes an ETag without quotes, and a checksum without its part count.
         if wanted.has(.etag) { xml.element("ETag", info.etag) }
-        if wanted.has(.checksum), let checksum = info.checksum?.named(partCount: info.partCount) {
+        if wanted.has(.checksum), let checksum = info.checksum?.s3Value(partCount: info.partCount) {
             xml.open("Checksum")
             xml.element(checksum.algorithm.elementName, Base64.encode(checksum.bytes))
             xml.element("ChecksumType", checksum.typeName)
@@ -65,7 +65,7 @@ extension S3Handler {
             xml.open("Part")
             xml.element("PartNumber", part.number)
             xml.element("Size", part.size)
-            if let checksum = result.info.checksum(of: part)?.named(partCount: 0) {
+            if let checksum = result.info.checksum(of: part)?.s3Value(partCount: 0) {
                 xml.element(checksum.algorithm.elementName, checksum.text)
             }
             xml.close("Part")

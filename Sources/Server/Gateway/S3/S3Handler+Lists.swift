@@ -190,7 +190,7 @@ extension S3Handler {
         xml.element("LastModified", listed(object.modified, in: bucket))
         xml.element("ETag", ETag.quoted(object.etag))
         if let algorithm = object.checksumAlgorithm {
-            xml.element("ChecksumAlgorithm", algorithm.named.rawValue)
+            xml.element("ChecksumAlgorithm", algorithm.s3Algorithm.rawValue)
             xml.element("ChecksumType", object.isChecksumComposite ? "COMPOSITE" : "FULL_OBJECT")
         }
         xml.element("Size", object.size)

@@ -35,7 +35,7 @@ extension S3Handler {
             request.customerKey, result.kms, withContext: true, to: &reply.fields)
         request.addAbortDate(initiated: result.initiated, to: &reply.fields)
         if let checksum = result.checksum {
-            let name = checksum.named.rawValue
+            let name = checksum.s3Algorithm.rawValue
             reply.fields.append(HTTPField(name: .checksumAlgorithm, value: name))
         }
         if let type = result.checksumType {
@@ -89,7 +89,7 @@ extension S3Handler {
             200,
             CopyDocuments.result(
                 "CopyPartResult", etag: part.etag, modified: part.modified,
-                checksum: part.checksum?.named(partCount: 0), withType: false))
+                checksum: part.checksum?.s3Value(partCount: 0), withType: false))
         reply.fields[.sourceVersionID] = part.sourceVersion?.description
         ObjectFields.addEncryption(request.customerKey, part.kms, to: &reply.fields)
         return reply
@@ -130,7 +130,7 @@ extension S3Handler {
         xml.element("Bucket", address.object.bucket)
         xml.element("Key", utf8: address.object.key.bytes)
         xml.element("ETag", ETag.quoted(info.etag))
-        if let checksum = info.checksum?.named(partCount: info.partCount) {
+        if let checksum = info.checksum?.s3Value(partCount: info.partCount) {
             xml.element(checksum.algorithm.elementName, checksum.text)
             xml.element("ChecksumType", checksum.typeName)
         }
@@ -190,7 +190,7 @@ extension S3Handler {
         xml.element("LastModified", ISODate.format(part.modified))
         xml.element("ETag", ETag.quoted(part.etag))
         xml.element("Size", part.size)
-        if let checksum = part.checksum?.named(partCount: 0) {
+        if let checksum = part.checksum?.s3Value(partCount: 0) {
             xml.element(checksum.algorithm.elementName, checksum.text)
         }
         xml.close("Part")
@@ -206,7 +206,7 @@ extension S3Handler {
 
     private static func writeChecksum(_ upload: UploadInfo, to xml: inout XMLWriter) {
         if let algorithm = upload.checksum {
-            xml.element("ChecksumAlgorithm", algorithm.named.rawValue)
+            xml.element("ChecksumAlgorithm", algorithm.s3Algorithm.rawValue)
         }
         if let type = upload.checksumType { xml.element("ChecksumType", type.name) }
     }

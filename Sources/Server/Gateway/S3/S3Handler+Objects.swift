@@ -56,7 +56,7 @@ extension S3Handler {
         ObjectFields.addEncryption(request.customerKey, info.kms, to: &reply.fields)
         ObjectFields.addLockAndTags(of: info, grant: request.grant, to: &reply.fields)
         if request.wantsChecksum {
-            if let partChecksum, let whole = info.checksum?.named(partCount: info.partCount) {
+            if let partChecksum, let whole = info.checksum?.s3Value(partCount: info.partCount) {
                 ObjectFields.add(partChecksum, partCount: 0, to: &reply.fields, withType: false)
                 reply.fields.append(HTTPField(name: .checksumType, value: whole.typeName))
             } else if !isPartial {
@@ -176,7 +176,7 @@ extension S3Handler {
             200,
             CopyDocuments.result(
                 "CopyObjectResult", etag: info.etag, modified: info.modified,
-                checksum: info.checksum?.named(partCount: info.partCount)))
+                checksum: info.checksum?.s3Value(partCount: info.partCount)))
         ObjectFields.addVersion(written: info, to: &reply.fields)
         request.addExpiration(of: info, to: &reply.fields)
         reply.fields[.sourceVersionID] = info.sourceVersion?.description

@@ -52,7 +52,7 @@ struct ImportPlanTests {
         #expect(guesses[0].map(\.size) == [8 << 20, 8 << 20, 1 << 20])
         #expect(guesses.allSatisfy { $0.count == 3 && PartLayout.isValid($0, size: 17 << 20) })
         #expect(PartLayout.guesses(size: 2, count: 5).isEmpty)
-        let largest = PartLayout.hidden(size: Limits.objectBytesMax, partBytesMax: 5 << 30)
+        let largest = PartLayout.internalParts(size: Limits.objectBytesMax, partBytesMax: 5 << 30)
         #expect(PartLayout.isValid(largest, size: Limits.objectBytesMax))
     }
 }

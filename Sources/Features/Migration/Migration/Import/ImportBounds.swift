@@ -53,6 +53,6 @@ package enum ImportBounds {
 
     /// The same for its metadata and tags.
     package static func refusal(of object: SourceObject) -> String? {
-        MetadataLimits.refusal(of: object.head, tagCount: object.tags?.count ?? 0)
+        MetadataLimits.violation(of: object.head, tagCount: object.tags?.count ?? 0)
     }
 }

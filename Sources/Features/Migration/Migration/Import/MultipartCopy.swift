@@ -41,7 +41,7 @@ struct MultipartCopy: Sendable {
     private func store(_ layouts: [[SourcePart]]) async throws -> [SourcePart]? {
         let limit = context.partBytesMax
         let shown = layouts.first.flatMap { $0.allSatisfy { $0.size <= limit } ? $0 : nil }
-        let layout = shown ?? PartLayout.hidden(size: copy.size, partBytesMax: limit)
+        let layout = shown ?? PartLayout.internalParts(size: copy.size, partBytesMax: limit)
         let upload = try await context.retrying {
             try await ImportUpload.open(copy, object, layout: layout)
         }

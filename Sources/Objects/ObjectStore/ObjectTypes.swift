@@ -93,7 +93,7 @@ package struct ObjectChecksum: Hashable, Sendable {
     package enum Algorithm: String, Hashable, Sendable, CaseIterable {
         case crc32, crc32c, crc64nvme, sha1, sha256, sha512, md5, xxhash64, xxhash3, xxhash128
 
-        package var byteCount: Int { named.byteCount }
+        package var byteCount: Int { s3Algorithm.byteCount }
     }
 
     package let algorithm: Algorithm

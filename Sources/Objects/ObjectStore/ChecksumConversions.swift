@@ -19,7 +19,7 @@ extension ObjectChecksum.Algorithm {
         }
     }
 
-    package var named: ChecksumAlgorithm {
+    package var s3Algorithm: ChecksumAlgorithm {
         switch self {
         case .crc32: .crc32
         case .crc32c: .crc32c
@@ -44,10 +44,10 @@ extension ObjectChecksum {
 
     /// - Parameter partCount: The object's part count; used only for a composite checksum.
     /// - Returns: `nil` if the value has the wrong length.
-    package func named(partCount: Int) -> ChecksumValue? {
+    package func s3Value(partCount: Int) -> ChecksumValue? {
         guard value.count == algorithm.byteCount else { return nil }
         return ChecksumValue(
-            algorithm: algorithm.named, bytes: value,
+            algorithm: algorithm.s3Algorithm, bytes: value,
             compositePartCount: isComposite ? partCount : 0)
     }
 
@@ -62,7 +62,7 @@ extension ObjectChecksum {
         guard !parts.isEmpty, parts.allSatisfy({ $0.value.count == algorithm.byteCount }) else {
             return nil
         }
-        let values = parts.map { ChecksumValue(algorithm: algorithm.named, bytes: $0.value) }
+        let values = parts.map { ChecksumValue(algorithm: algorithm.s3Algorithm, bytes: $0.value) }
         switch type {
         case .composite:
             return ObjectChecksum(
