@@ -45,7 +45,7 @@ package enum CoordinatorLimits {
     package static let failingMilliseconds: UInt64 = 60_000
     /// How long the partition of such a move then goes behind all others. An unreachable node gets
     /// no partitions for the same time.
-    package static let putOffMilliseconds: UInt64 = 600_000
+    package static let deferralMilliseconds: UInt64 = 600_000
     /// A pull that ran this long before failing has made progress, so it restarts the count towards
     /// ``failingMilliseconds``.
     package static let progressMilliseconds: UInt64 = 300_000
@@ -93,7 +93,8 @@ package enum CoordinatorLimits {
         precondition(movesPerNodeMax <= movesMax, "a node moves no more than the cluster")
         precondition(pullsPerTakerMax < movesMax, "one slow node does not take all pulls")
         precondition(
-            failingMilliseconds < putOffMilliseconds, "what fails is put off longer than it tries")
+            failingMilliseconds < deferralMilliseconds, "what fails is put off longer than it tries"
+        )
         precondition(
             enrolmentQueryTime * 2 < WireLimits.enrolmentTime, "a joining node hears the answer")
         precondition(foundersMax >= VoterPlan.votersMax, "all voters may be founders")

@@ -155,7 +155,7 @@ final class ErasurePoolTests {
         #expect(try begin([7, 2, 3, 4, 5]) == .noSuchNode)
         #expect(try begin([6, 2, 3, 4, 5]) == .none)
         #expect(planner.pulls.map(\.lossesTolerated) == [1])
-        #expect(try change(planner.commit(done: planner.arrivals)) == .none)
+        #expect(try change(planner.commit(done: planner.pullIDs)) == .none)
         #expect(state[first].nodes == [6, 2, 3, 4, 5].map(id))
     }
 
@@ -184,8 +184,8 @@ final class ErasurePoolTests {
 
         #expect(try set(nil, bucket: 9) == .none && change(retire) == .preconditionFailed)
         for number in 1...3 as ClosedRange<UInt64> { #expect(try mark(number, .lost) == .none) }
-        #expect(retirement.witnesses == nil)
-        #expect(try mark(3, .member) == .none && retirement.witnesses?.count == 3)
+        #expect(retirement.nodesToProbe == nil)
+        #expect(try mark(3, .member) == .none && retirement.nodesToProbe?.count == 3)
         let open = state.epoch
         #expect(try change(retirement.command(emptyAt: open)) == .none && retirement.isFenced)
         #expect(planner.commit(done: []) == nil)

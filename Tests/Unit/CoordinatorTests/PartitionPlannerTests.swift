@@ -148,10 +148,10 @@ import Testing
             }
             // Half of the pulls fail in this round and are tried again in the next.
             let half = Set(
-                planner.pulls.enumerated().filter { $0.offset % 2 == 0 }.map(\.element.arrival))
+                planner.pulls.enumerated().filter { $0.offset % 2 == 0 }.map(\.element.id))
             if let commit = planner.commit(done: half) { state = applied(commit, to: state) }
             let again = PartitionPlanner(state: state, up: up)
-            if let commit = again.commit(done: Set(again.pulls.map(\.arrival))) {
+            if let commit = again.commit(done: Set(again.pulls.map(\.id))) {
                 state = applied(commit, to: state)
             }
         }
@@ -172,11 +172,11 @@ import Testing
         #expect(planner.commit(done: []) == nil)
         let one = try #require(planner.pulls.first)
         let number = UInt32(one.partition.rawValue)
-        #expect(planner.commit(done: [one.arrival])?.commit == [number])
-        let other = try #require(planner.pulls.last).arrival
-        #expect(planner.commit(done: [one.arrival], incomplete: [other])?.isIncomplete == false)
+        #expect(planner.commit(done: [one.id])?.commit == [number])
+        let other = try #require(planner.pulls.last).id
+        #expect(planner.commit(done: [one.id], incomplete: [other])?.isIncomplete == false)
         #expect(
-            planner.commit(done: [one.arrival], incomplete: [one.arrival])?.isIncomplete == true)
+            planner.commit(done: [one.id], incomplete: [one.id])?.isIncomplete == true)
         // Cancelled and begun again, the partition has taken new chunks in between.
         let next = state[one.partition].next.map(\.data)
         state = applied(.with { $0.cancel = [number] }, to: state)
@@ -187,7 +187,7 @@ import Testing
         state = applied(.with { $0.begin = [begin] }, to: state)
         let again = PartitionPlanner(state: state, up: up)
         #expect(again.pulls.contains { $0.partition == one.partition && $0.taker == one.taker })
-        #expect(again.commit(done: [one.arrival]) == nil)
+        #expect(again.commit(done: [one.id]) == nil)
     }
 
     @Test func `moves to a full node are redirected and do not block others`() throws {
@@ -252,7 +252,7 @@ import Testing
             }
             state = applied(change, to: state)
             let planner = PartitionPlanner(state: state, up: all)
-            if let commit = planner.commit(done: planner.arrivals) {
+            if let commit = planner.commit(done: planner.pullIDs) {
                 state = applied(commit, to: state)
             }
         }
@@ -282,11 +282,11 @@ import Testing
         let moving = zip(PartitionID.all, state.partitions).filter { !$0.1.next.isEmpty }
         let stuck = Set(moving.map { $0.0 })
         let planner = PartitionPlanner(
-            state: state, up: up, trials: MoveTrials(failing: stuck))
+            state: state, up: up, failures: MoveTrials(failing: stuck))
         let change = try #require(planner.change(isSettled: true))
-        #expect(!change.putOff.isEmpty && stuck.isSuperset(of: change.putOff))
-        #expect(change.command.cancel.count == change.putOff.count)
-        #expect(change.command.begin.count == change.putOff.count)
+        #expect(!change.deferred.isEmpty && stuck.isSuperset(of: change.deferred))
+        #expect(change.command.cancel.count == change.deferred.count)
+        #expect(change.command.begin.count == change.deferred.count)
         for step in change.command.begin {
             let number = Int(step.partition)
             #expect(state.partitions[number].nodes.contains(node(12)))
@@ -353,9 +353,9 @@ import Testing
         try #require(planner.pulls.map(\.taker) == [node(1), node(2)])
         for pull in planner.pulls {
             #expect(Set(pull.sources) == all.subtracting([pull.taker]))
-            #expect(planner.commit(done: [pull.arrival]) == nil)
+            #expect(planner.commit(done: [pull.id]) == nil)
         }
-        #expect(planner.commit(done: planner.arrivals)?.commit == [0])
+        #expect(planner.commit(done: planner.pullIDs)?.commit == [0])
     }
 
     @Test(arguments: [[1], [1, 2], [1, 2, 3]] as [[UInt64]])
@@ -364,7 +364,7 @@ import Testing
             heard(of: $1, as: .lost, in: $0)
         }
         let planner = PartitionPlanner(state: cluster, up: [node(3)])
-        #expect(planner.commit(done: planner.arrivals) == nil)
+        #expect(planner.commit(done: planner.pullIDs) == nil)
         #expect(planner.change(isSettled: true)?.command.cancel == [0])
     }
 

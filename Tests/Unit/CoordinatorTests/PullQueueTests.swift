@@ -19,7 +19,7 @@ import Testing
         _ pulls: [PartitionPlanner.Pull], _ queue: inout PullQueue, up: Set<NodeID> = [],
         now: UInt64 = 0
     ) {
-        queue.plan(pulls, for: Set(pulls.map(\.arrival)), up: up, now: now)
+        queue.plan(pulls, for: Set(pulls.map(\.id)), up: up, now: now)
     }
 
     private func begin(_ queue: inout PullQueue, now: UInt64 = 0) -> [PartitionPlanner.Pull] {
@@ -40,7 +40,7 @@ import Testing
         #expect(begun.count == 2 * CoordinatorLimits.pullsPerTakerMax)
         // One ends, the others take long.
         queue.ended(begun[0], .done, now: 0)
-        #expect(queue.done == [begun[0].arrival])
+        #expect(queue.done == [begun[0].id])
         let repair = pull(200, copies: 2)
         plan(moves + [repair], &queue)
         let next = begin(&queue)
@@ -121,7 +121,7 @@ import Testing
         plan([pull], &queue)
         for pull in begin(&queue) { queue.ended(pull, .incomplete, now: 0) }
         plan([pull], &queue)
-        #expect(queue.done == [pull.arrival] && queue.incomplete == [pull.arrival])
+        #expect(queue.done == [pull.id] && queue.incomplete == [pull.id])
         plan([], &queue)
         #expect(queue.incomplete.isEmpty)
     }
@@ -147,8 +147,8 @@ import Testing
         _ = begin(&queue)
         queue.ended(pull, .full, now: 5)
         #expect(queue.done.isEmpty)
-        #expect(queue.unable(now: 6) == [pull.taker])
-        #expect(queue.unable(now: 5 + CoordinatorLimits.fullNodeBackoffMilliseconds).isEmpty)
+        #expect(queue.excludedNodes(now: 6) == [pull.taker])
+        #expect(queue.excludedNodes(now: 5 + CoordinatorLimits.fullNodeBackoffMilliseconds).isEmpty)
     }
 
     @Test func `a completed pull counts even if its destination is down`() {
@@ -156,8 +156,8 @@ import Testing
         let pull = pull(1, copies: 3)
         plan([pull], &queue)
         for pull in begin(&queue) { queue.ended(pull, .done, now: 0) }
-        queue.plan([], for: [pull.arrival], up: [], now: 0)
-        #expect(queue.done == [pull.arrival])
+        queue.plan([], for: [pull.id], up: [], now: 0)
+        #expect(queue.done == [pull.id])
     }
 
     @Test func `a completed pull counts only for its own move`() {
@@ -177,24 +177,24 @@ import Testing
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
         for now in [0, minute / 2, minute] {
-            #expect(queue.trials(now: now).failing.isEmpty)
+            #expect(queue.failures(now: now).failing.isEmpty)
             plan([pull], &queue, now: now)
             #expect(begin(&queue, now: now) == [pull])
             queue.ended(pull, failure(), now: now)
         }
-        #expect(queue.trials(now: minute).failing == [pull.partition])
+        #expect(queue.failures(now: minute).failing == [pull.partition])
         #expect(queue.reason(of: pull.partition) == "no answer")
         // A move does not count as failing while a retry is in flight.
         plan([pull], &queue, now: minute)
         _ = begin(&queue, now: minute)
-        #expect(queue.trials(now: minute).failing.isEmpty)
+        #expect(queue.failures(now: minute).failing.isEmpty)
         queue.ended(pull, failure(), now: minute)
-        queue.putOff([pull.partition], now: minute)
+        queue.deferMoves([pull.partition], now: minute)
         queue.plan([], for: [], up: [], now: minute)
-        #expect(queue.trials(now: minute).failing.isEmpty)
-        #expect(queue.trials(now: minute).putOff == [pull.partition])
-        let later = minute + CoordinatorLimits.putOffMilliseconds
-        #expect(queue.trials(now: later).putOff.isEmpty)
+        #expect(queue.failures(now: minute).failing.isEmpty)
+        #expect(queue.failures(now: minute).putOff == [pull.partition])
+        let later = minute + CoordinatorLimits.deferralMilliseconds
+        #expect(queue.failures(now: later).putOff.isEmpty)
     }
 
     /// The pull only lacked the unresponsive source's confirmation that it has no more chunks.
@@ -208,15 +208,15 @@ import Testing
             _ = begin(&queue, now: now)
             queue.ended(waiting, failure([waiting.sources[0]]), now: now)
         }
-        queue.putOff([putOff], now: minute)
-        #expect(queue.trials(now: minute).failing == [waiting.partition])
-        #expect(queue.trials(now: minute).putOff == [putOff])
+        queue.deferMoves([putOff], now: minute)
+        #expect(queue.failures(now: minute).failing == [waiting.partition])
+        #expect(queue.failures(now: minute).putOff == [putOff])
         queue.gaveUp([waiting.sources[0]])
-        #expect(queue.trials(now: minute) == MoveTrials())
+        #expect(queue.failures(now: minute) == MoveTrials())
         // The reset happens only once, because later failures have another cause.
-        queue.putOff([putOff], now: minute)
+        queue.deferMoves([putOff], now: minute)
         queue.gaveUp([waiting.sources[0]])
-        #expect(queue.trials(now: minute).putOff == [putOff])
+        #expect(queue.failures(now: minute).putOff == [putOff])
     }
 
     @Test func `a pull that ran for long before it failed is retried without a penalty`() {
@@ -227,23 +227,24 @@ import Testing
             _ = begin(&queue, now: now)
             queue.ended(pull, failure([pull.taker]), now: now + long)
         }
-        #expect(queue.trials(now: 2 * long).failing.isEmpty)
-        #expect(queue.unreachable(now: 2 * long).isEmpty && queue.unable(now: 2 * long).isEmpty)
+        #expect(queue.failures(now: 2 * long).failing.isEmpty)
+        #expect(
+            queue.unreachable(now: 2 * long).isEmpty && queue.excludedNodes(now: 2 * long).isEmpty)
     }
 
     @Test func `an unreachable destination is excluded for a while, and cleared by a success`() {
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
         for now in [0, minute] {
-            #expect(queue.unable(now: now).isEmpty)
+            #expect(queue.excludedNodes(now: now).isEmpty)
             plan([pull], &queue, now: now)
             _ = begin(&queue, now: now)
             queue.ended(pull, failure([pull.taker]), now: now)
         }
         #expect(queue.unreachable(now: minute) == [pull.taker])
-        #expect(queue.unable(now: minute) == [pull.taker])
-        let later = minute + CoordinatorLimits.putOffMilliseconds
-        #expect(queue.unable(now: later).isEmpty)
+        #expect(queue.excludedNodes(now: minute) == [pull.taker])
+        let later = minute + CoordinatorLimits.deferralMilliseconds
+        #expect(queue.excludedNodes(now: later).isEmpty)
         plan([pull], &queue, now: later)
         _ = begin(&queue, now: later)
         #expect(queue.unreachable(now: later) == [pull.taker])
@@ -260,7 +261,7 @@ import Testing
             queue.ended(pull, failure([pull.sources[0]]), now: now)
         }
         #expect(queue.unreachable(now: minute) == [pull.sources[0]])
-        #expect(queue.unable(now: minute).isEmpty)
+        #expect(queue.excludedNodes(now: minute).isEmpty)
     }
 
     /// The leader reaches the destination, but the destination reaches no source. Unless excluded,
@@ -272,14 +273,14 @@ import Testing
         // evidence.
         let last = self.pull(3, copies: 1)
         for now in [0, minute] {
-            #expect(queue.unable(now: now).isEmpty)
+            #expect(queue.excludedNodes(now: now).isEmpty)
             plan([pull, last], &queue, up: Set(pull.sources), now: now)
             _ = begin(&queue, now: now)
             queue.ended(pull, failure(pull.sources), now: now)
             if now == 0 { queue.ended(last, failure(last.sources), now: now) }
         }
         #expect(queue.unreachable(now: minute) == [pull.taker])
-        #expect(queue.unable(now: minute) == [pull.taker])
+        #expect(queue.excludedNodes(now: minute) == [pull.taker])
     }
 
     @Test func `a destination is not excluded because of sources that are down`() {
@@ -290,17 +291,17 @@ import Testing
             _ = begin(&queue, now: now)
             queue.ended(pull, failure(pull.sources), now: now)
         }
-        #expect(queue.unable(now: minute).isEmpty)
+        #expect(queue.excludedNodes(now: minute).isEmpty)
     }
 
     @Test func `a move to a node that is down also counts as failing`() {
         var queue = PullQueue()
         let pull = pull(1, copies: 3)
         for now in [0, CoordinatorLimits.failingMilliseconds] {
-            queue.plan([], for: [pull.arrival], up: [], now: now)
+            queue.plan([], for: [pull.id], up: [], now: now)
         }
-        let trials = queue.trials(now: CoordinatorLimits.failingMilliseconds)
-        #expect(trials.failing == [pull.partition])
+        let failures = queue.failures(now: CoordinatorLimits.failingMilliseconds)
+        #expect(failures.failing == [pull.partition])
         #expect(queue.unreachable(now: CoordinatorLimits.failingMilliseconds).isEmpty)
     }
 }

@@ -117,11 +117,11 @@ struct MovePlanTests {
     @Test func `a deferred partition moves after all others`() {
         let places = [[a, d], [a, b, c]].map { PartitionPlace(nodes: $0) }
         let target = [[a, b], [a, b, e]]
-        let trials = MoveTrials(putOff: [PartitionID(rawValue: 0)!])
+        let failures = MoveTrials(putOff: [PartitionID(rawValue: 0)!])
         #expect(plan(places, target, lost: [d], movesMax: 1).begin == [step(0, [a, b])])
-        let later = plan(places, target, lost: [d], trials: trials, movesMax: 1)
+        let later = plan(places, target, lost: [d], trials: failures, movesMax: 1)
         #expect(later.begin == [step(1, [a, b, e])])
-        #expect(plan(places, target, lost: [d], trials: trials).begin.count == 2)
+        #expect(plan(places, target, lost: [d], trials: failures).begin.count == 2)
     }
 
     @Test func `moves to unresponsive nodes do not count against the limits`() {

@@ -14,7 +14,7 @@ extension ProtoMoveStatus {
     ///   - done: The pulls that have succeeded, of moves that are not committed yet.
     init(
         _ state: ClusterState, target: [[NodeID]], down: Set<NodeID>, full: Set<NodeID>,
-        done: Set<PartitionPlanner.Arrival>
+        done: Set<PartitionPlanner.PullID>
     ) {
         self.init()
         let living = Set(

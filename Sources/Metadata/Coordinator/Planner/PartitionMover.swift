@@ -44,7 +44,7 @@ struct PartitionMover: Sendable {
     }
 
     /// The state that is carried from one round to the next.
-    private struct Memory {
+    private struct RoundState {
         var storage: Set<NodeID> = []
         var changedAt: MonotonicTime
         /// The last sample of disk usage. It is refreshed only periodically, since usage changes
@@ -54,15 +54,15 @@ struct PartitionMover: Sendable {
         /// When the last warning about failing moves was logged.
         var warnedAt: UInt64?
         /// The last inputs for which the map needed no change.
-        var planned: Situation?
+        var planned: PlanInputs?
         /// The target nodes of each partition, from the last layout.
         var target: [[NodeID]] = []
         /// The last inputs for which, in addition, no partition was moving.
-        var idle: Situation?
+        var idle: PlanInputs?
     }
 
     /// The inputs of planning. Equal inputs give the same plan, so they are compared to skip work.
-    private struct Situation: Equatable {
+    private struct PlanInputs: Equatable {
         let revision: UInt64
         let up: Set<NodeID>
         /// Storage nodes without a recent heartbeat. A new leader counts a node as neither up nor
@@ -70,14 +70,14 @@ struct PartitionMover: Sendable {
         let down: Set<NodeID>
         let full: Set<NodeID>
         let disks: [NodeID: DiskUse]
-        let trials: MoveTrials
+        let failures: MoveTrials
         let isSettled: Bool
     }
 
     /// Runs until cancelled.
     func run() async throws {
         try await withThrowingTaskGroup(of: Event.self) { group in
-            var memory = Memory(changedAt: clocks.monotonic)
+            var memory = RoundState(changedAt: clocks.monotonic)
             var queue = PullQueue()
             group.addTask { .due }
             for try await event in group {
@@ -101,7 +101,7 @@ struct PartitionMover: Sendable {
     }
 
     /// Runs one round, and returns whether another step is due at once.
-    private func advance(_ memory: inout Memory, _ queue: inout PullQueue) async -> Bool {
+    private func advance(_ memory: inout RoundState, _ queue: inout PullQueue) async -> Bool {
         let start: UInt64 = clocks.monotonic.milliseconds
         if consensus.isLeader(.system), queue.defersPlanning(now: start) { return false }
         for _ in 0..<Self.stepsMax {
@@ -114,7 +114,7 @@ struct PartitionMover: Sendable {
         _ pull: PartitionPlanner.Pull, _ outcome: PullQueue.Outcome, _ queue: inout PullQueue
     ) {
         let now = clocks.monotonic.milliseconds
-        if outcome == .full, !queue.unable(now: now).contains(pull.taker) {
+        if outcome == .full, !queue.excludedNodes(now: now).contains(pull.taker) {
             logger.warning(
                 """
                 storage node accepts no more partitions: its disk is full or has failed. They go \
@@ -146,7 +146,7 @@ struct PartitionMover: Sendable {
     /// - Parameter start: When the first step of this round began.
     /// - Returns: Whether a change was committed, so that the next step is due.
     private func plan(
-        _ memory: inout Memory, _ queue: inout PullQueue, since start: UInt64
+        _ memory: inout RoundState, _ queue: inout PullQueue, since start: UInt64
     ) async -> Bool {
         let now = clocks.monotonic.milliseconds
         guard consensus.isLeader(.system) else {
@@ -164,17 +164,17 @@ struct PartitionMover: Sendable {
         report(queue.unreachable(now: now), state)
         queue.gaveUp(
             Set(storage.filter { $0.membership == .lost || $0.membership == .left }.map(\.id)))
-        let situation = look(at: entries, state, storage, &memory, queue, now: now)
-        if situation.isSettled, haveAllReported(storage, entries),
-            let command = InitialErasurePlan.command(state, up: situation.up, now: clocks.wall)
+        let inputs = planInputs(from: entries, state, storage, &memory, queue, now: now)
+        if inputs.isSettled, haveAllReported(storage, entries),
+            let command = InitialErasurePlan.command(state, up: inputs.up, now: clocks.wall)
         {
             return await propose(command)
         }
         // The plan depends only on these inputs, so there is nothing to do until they change.
-        if situation == memory.idle { return false }
+        if inputs == memory.idle { return false }
         let planner = PartitionPlanner(
-            state: state, up: situation.up, full: situation.full, disks: situation.disks,
-            trials: situation.trials)
+            state: state, up: inputs.up, full: inputs.full, disks: inputs.disks,
+            failures: inputs.failures)
         if let commit = planner.commit(done: queue.done, incomplete: queue.incomplete) {
             guard await propose(commit) else { return false }
             let incomplete = Set(queue.incomplete.map { UInt32($0.partition.rawValue) })
@@ -186,40 +186,41 @@ struct PartitionMover: Sendable {
         // Computing the layout is costly, so do it only if the inputs have changed. A new leader
         // first waits for every storage node's heartbeat: with the usage of only some disks, it
         // would undo the previous leader's rebalancing.
-        if situation != memory.planned, haveAllReported(storage, entries) {
-            let (change, target) = planner.plan(isSettled: situation.isSettled)
+        if inputs != memory.planned, haveAllReported(storage, entries) {
+            let (change, target) = planner.plan(isSettled: inputs.isSettled)
             memory.target = target
             if let change {
                 guard await propose(change.command) else { return false }
-                putOff(change.putOff, &memory, &queue, now: now)
+                deferMoves(change.deferred, &memory, &queue, now: now)
                 return true
             }
-            memory.planned = situation
+            memory.planned = inputs
         }
         let pulls = planner.pulls
         backlog.isMoving.store(planner.movingCount > 0, ordering: .relaxed)
-        queue.plan(pulls, for: planner.arrivals, up: situation.up, now: now)
+        queue.plan(pulls, for: planner.pullIDs, up: inputs.up, now: now)
         queue.notePlanning(from: start, to: clocks.monotonic.milliseconds)
-        if memory.planned == situation { publish(state, situation, memory.target, queue, now: now) }
-        if pulls.isEmpty, planner.movingCount == 0, memory.planned == situation {
-            memory.idle = situation
+        if memory.planned == inputs { publish(state, inputs, memory.target, queue, now: now) }
+        if pulls.isEmpty, planner.movingCount == 0, memory.planned == inputs {
+            memory.idle = inputs
         }
         return false
     }
 
     private func publish(
-        _ state: ClusterState, _ situation: Situation, _ target: [[NodeID]], _ queue: PullQueue,
+        _ state: ClusterState, _ inputs: PlanInputs, _ target: [[NodeID]], _ queue: PullQueue,
         now: UInt64
     ) {
         var moves = ProtoMoveStatus(
-            state, target: target, down: situation.down, full: situation.full, done: queue.done)
+            state, target: target, down: inputs.down, full: inputs.full, done: queue.done)
         moves.unreachable = queue.unreachable(now: now).sorted().map(\.data)
-        moves.failure = situation.trials.failing.min().flatMap(queue.reason) ?? ""
+        moves.failure = inputs.failures.failing.min().flatMap(queue.reason) ?? ""
         backlog.moves = moves
     }
 
-    private func putOff(
-        _ partitions: [PartitionID], _ memory: inout Memory, _ queue: inout PullQueue, now: UInt64
+    private func deferMoves(
+        _ partitions: [PartitionID], _ memory: inout RoundState, _ queue: inout PullQueue,
+        now: UInt64
     ) {
         guard let example = partitions.first else { return }
         if memory.warnedAt.map({ now - $0 >= CoordinatorLimits.failingMilliseconds }) ?? true {
@@ -234,13 +235,13 @@ struct PartitionMover: Sendable {
                     "reason": "\(queue.reason(of: example) ?? "")",
                 ])
         }
-        queue.putOff(partitions, now: now)
+        queue.deferMoves(partitions, now: now)
     }
 
-    private func look(
-        at entries: [NodeID: Liveness.Entry], _ state: ClusterState,
-        _ storage: [ClusterState.Node], _ memory: inout Memory, _ queue: PullQueue, now: UInt64
-    ) -> Situation {
+    private func planInputs(
+        from entries: [NodeID: Liveness.Entry], _ state: ClusterState,
+        _ storage: [ClusterState.Node], _ memory: inout RoundState, _ queue: PullQueue, now: UInt64
+    ) -> PlanInputs {
         let up = Set(entries.filter { $0.value.state == .up && $0.value.isReported }.keys)
         let present = up.intersection(storage.map(\.id))
         if present != memory.storage {
@@ -260,11 +261,11 @@ struct PartitionMover: Sendable {
         // The first map makes the gateway ready, so it must come after the key ring, and therefore
         // after the feature version is raised.
         let isComplete = isStandalone && state.keyRing.hasCurrent
-        return Situation(
+        return PlanInputs(
             revision: state.revision, up: up,
             down: Set(storage.map(\.id).filter { entries[$0]?.state != .up }),
-            full: queue.unable(now: now), disks: memory.disks,
-            trials: queue.trials(now: now),
+            full: queue.excludedNodes(now: now), disks: memory.disks,
+            failures: queue.failures(now: now),
             isSettled: !awaitsDisks()
                 && (isComplete || now - memory.changedAt.milliseconds >= Self.settleMilliseconds))
     }

@@ -23,15 +23,15 @@ package struct PartitionPlanner: Sendable {
             Redundancy(available: sources.count, profile: partition.profile).lossesTolerated
         }
 
-        package var arrival: Arrival {
-            Arrival(partition: partition, taker: taker, epoch: epoch)
+        package var id: PullID {
+            PullID(partition: partition, taker: taker, epoch: epoch)
         }
     }
 
     /// Identifies one destination of one move, for recording that its pull has succeeded. The epoch
     /// limits it to that move: the partition accepts new chunks before any later move to the same
     /// node.
-    package struct Arrival: Hashable, Sendable {
+    package struct PullID: Hashable, Sendable {
         package let partition: PartitionID
         package let taker: NodeID
         package let epoch: Epoch
@@ -41,7 +41,7 @@ package struct PartitionPlanner: Sendable {
     package struct Change: Equatable, Sendable {
         package let command: ProtoChangePartitions
         /// The partitions whose failing moves this change cancels, to let other moves run.
-        package let putOff: [PartitionID]
+        package let deferred: [PartitionID]
     }
 
     private let state: ClusterState
@@ -51,7 +51,7 @@ package struct PartitionPlanner: Sendable {
     private let full: Set<NodeID>
     /// The disk usage of the nodes that have reported it.
     private let disks: [NodeID: DiskUse]
-    private let trials: MoveTrials
+    private let failures: MoveTrials
     /// The placement of every partition of every pool.
     private let places: [PartitionPlace]
     /// The nodes whose copies count: members and draining nodes, even if they are down.
@@ -61,13 +61,13 @@ package struct PartitionPlanner: Sendable {
 
     package init(
         state: ClusterState, up: Set<NodeID>, full: Set<NodeID> = [],
-        disks: [NodeID: DiskUse] = [:], trials: MoveTrials = MoveTrials()
+        disks: [NodeID: DiskUse] = [:], failures: MoveTrials = MoveTrials()
     ) {
         self.state = state
         self.up = up
         self.full = full
         self.disks = disks
-        self.trials = trials
+        self.failures = failures
         places = state.allPlaces
         living = Set(
             state.nodes(of: .storage)
@@ -91,7 +91,7 @@ package struct PartitionPlanner: Sendable {
         guard state.replicationFactor > 0 else { return (nil, []) }
         let candidates = state.nodes(of: .storage).filter(\.isMember)
         // Create erasure-coded pools before the first assignment, which lets writes begin.
-        if let pool = newPool(on: candidates) { return (Change(command: pool, putOff: []), []) }
+        if let pool = newPool(on: candidates) { return (Change(command: pool, deferred: []), []) }
         if isAssigned { return plan(with: candidates) }
         let ready = candidates.filter { up.contains($0.id) }
         guard isSettled, ready.count >= state.targetReplicationFactor else { return (nil, []) }
@@ -139,7 +139,7 @@ package struct PartitionPlanner: Sendable {
         let plan = MovePlan(
             places: places, target: target, living: living, lost: lost, full: full,
             silent: Set(nodes.map(\.id)).subtracting(up),
-            draining: living.subtracting(nodes.map(\.id)), trials: trials,
+            draining: living.subtracting(nodes.map(\.id)), trials: failures,
             replicas: state.targetReplicationFactor,
             limits: MoveLimits(
                 movesMax: CoordinatorLimits.movesMax,
@@ -150,24 +150,24 @@ package struct PartitionPlanner: Sendable {
         let renew = plan.renew.filter { step in
             step.nodes.allSatisfy { up.contains($0) || state[step.partition].nodes.contains($0) }
         }
-        let atOnce =
+        let immediate =
             plan.reorder + renew.filter { $0.partition.profile == nil }
             + renew.filter { $0.partition.profile != nil }.prefix(CoordinatorLimits.renewalsMax)
         let cancel = plan.cancel + plan.putOff
-        if plan.assign.isEmpty, plan.begin.isEmpty, atOnce.isEmpty, cancel.isEmpty {
+        if plan.assign.isEmpty, plan.begin.isEmpty, immediate.isEmpty, cancel.isEmpty {
             return (nil, target)
         }
         let command = ProtoChangePartitions.with {
             $0.epoch = state.epoch.rawValue
             $0.assign = plan.assign.map { .of($0.partition, nodes: $0.nodes) }
-            $0.begin = (plan.begin + atOnce).map { .of($0.partition, next: $0.nodes) }
-            $0.commit = atOnce.map { UInt32($0.partition.rawValue) }
+            $0.begin = (plan.begin + immediate).map { .of($0.partition, next: $0.nodes) }
+            $0.commit = immediate.map { UInt32($0.partition.rawValue) }
             $0.cancel = cancel.map { UInt32($0.rawValue) }
             // A renewed partition has lost its chunks, and only a census can identify the affected
             // objects.
             $0.isIncomplete = !renew.isEmpty
         }
-        return (Change(command: command, putOff: plan.putOff), target)
+        return (Change(command: command, deferred: plan.putOff), target)
     }
 
     /// The moves in progress. A fenced partition only looks like a move; ``PoolController`` handles
@@ -191,11 +191,11 @@ package struct PartitionPlanner: Sendable {
     }
 
     /// Every destination of the moves in progress, including those that are down.
-    package var arrivals: Set<Arrival> {
+    package var pullIDs: Set<PullID> {
         Set(
             moves.flatMap { partition, place in
                 place.receivers(among: living).map {
-                    Arrival(partition: partition, taker: $0, epoch: state.epoch(of: partition))
+                    PullID(partition: partition, taker: $0, epoch: state.epoch(of: partition))
                 }
             })
     }
@@ -205,23 +205,22 @@ package struct PartitionPlanner: Sendable {
     ///
     /// - Parameter incomplete: Those of `done` that could not copy every chunk. Their commit also
     ///   requests a census.
-    package func commit(done: Set<Arrival>, incomplete: Set<Arrival> = []) -> ProtoChangePartitions?
-    {
+    package func commit(done: Set<PullID>, incomplete: Set<PullID> = []) -> ProtoChangePartitions? {
         let ready = moves.filter { partition, place in
             let epoch = state.epoch(of: partition)
             return place.receivers(among: living).allSatisfy {
-                let arrival = Arrival(partition: partition, taker: $0, epoch: epoch)
+                let pullID = PullID(partition: partition, taker: $0, epoch: epoch)
                 return Mutation.isOn(.commitUnpulledMove)
-                    || living.contains($0) && done.contains(arrival)
+                    || living.contains($0) && done.contains(pullID)
             }
         }
         if ready.isEmpty { return nil }
         return .with {
             $0.epoch = state.epoch.rawValue
             $0.commit = ready.map { UInt32($0.0.rawValue) }
-            $0.isIncomplete = incomplete.contains { arrival in
-                arrival.epoch == state.epoch(of: arrival.partition)
-                    && ready.contains { $0.0 == arrival.partition }
+            $0.isIncomplete = incomplete.contains { pullID in
+                pullID.epoch == state.epoch(of: pullID.partition)
+                    && ready.contains { $0.0 == pullID.partition }
             }
         }
     }

@@ -50,7 +50,7 @@ struct PoolController: Sendable {
     /// Probes one node at a time, because the first response usually shows that the pool still has
     /// data.
     private func isEmpty(_ retirement: PoolRetirement) async -> Bool {
-        guard let nodes = retirement.witnesses else { return false }
+        guard let nodes = retirement.nodesToProbe else { return false }
         let request = ProtoProbePoolRequest.with {
             $0.profile = UInt32(retirement.profile.code)
             $0.atEpoch = retirement.isFenced ? retirement.state.epoch.rawValue : 0

@@ -22,7 +22,7 @@ struct PoolRetirement {
     var isFenced: Bool { state.pool(of: profile).contains(where: \.isFenced) }
 
     /// The nodes that must be empty; `nil` if the pool has to stay whatever they hold.
-    var witnesses: [NodeID]? {
+    var nodesToProbe: [NodeID]? {
         guard !state.hold.isSet, !state.activeProfiles.contains(profile) else { return nil }
         let storage = state.nodes(of: .storage)
         let lost = Set(storage.filter { $0.membership == .lost }.map(\.id))
@@ -33,11 +33,11 @@ struct PoolRetirement {
             ? nil : storage.filter { $0.isMember || $0.membership == .draining }.map(\.id)
     }
 
-    /// - Parameter emptyAt: The epoch at which all ``witnesses`` were empty; otherwise `nil`.
+    /// - Parameter emptyAt: The epoch at which all ``nodesToProbe`` were empty; otherwise `nil`.
     func command(emptyAt: Epoch?) -> ProtoChangePartitions? {
         let partitions = Array(PartitionID.all(of: profile))
         var command = ProtoChangePartitions.with { $0.epoch = state.epoch.rawValue }
-        guard let emptyAt, witnesses != nil,
+        guard let emptyAt, nodesToProbe != nil,
             partitions.allSatisfy({ state.epoch(of: $0) <= emptyAt })
         else {
             command.cancel = partitions.filter { state[$0].isFenced }.map { UInt32($0.rawValue) }

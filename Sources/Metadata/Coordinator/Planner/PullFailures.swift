@@ -8,7 +8,7 @@ import Placement
 /// nor that other nodes can, and a move needs both. Without this tracking, moves that can never
 /// finish would use up the limit on concurrent moves.
 struct PullFailures {
-    typealias Arrival = PartitionPlanner.Arrival
+    typealias PullID = PartitionPlanner.PullID
 
     /// Why a pull failed and must be retried.
     struct Reason: Equatable, Sendable {
@@ -18,42 +18,42 @@ struct PullFailures {
     }
 
     /// A streak of failures with no success in between. Times are in milliseconds.
-    private struct Span {
+    private struct Streak {
         var first: UInt64
         var last: UInt64
         var text: String
         var isLong: Bool { last - first >= CoordinatorLimits.failingMilliseconds }
     }
 
-    private var moves: [Arrival: Span] = [:]
-    private var nodes: [NodeID: Span] = [:]
-    private var putOffUntil: [PartitionID: UInt64] = [:]
+    private var moves: [PullID: Streak] = [:]
+    private var nodes: [NodeID: Streak] = [:]
+    private var deferredUntil: [PartitionID: UInt64] = [:]
     /// The nodes that are lost or removed.
     private var gone: Set<NodeID> = []
 
     /// - Parameter begunAt: When the pull started. A long pull has made progress and may well
     ///   succeed next time, so it starts a new streak.
-    mutating func failed(_ arrival: Arrival, _ reason: Reason, begunAt: UInt64, now: UInt64) {
+    mutating func failed(_ pullID: PullID, _ reason: Reason, begunAt: UInt64, now: UInt64) {
         let isNew = now - begunAt >= CoordinatorLimits.progressMilliseconds
-        func extended(_ span: Span?) -> Span {
-            Span(first: isNew ? now : span?.first ?? now, last: now, text: reason.text)
+        func extended(_ span: Streak?) -> Streak {
+            Streak(first: isNew ? now : span?.first ?? now, last: now, text: reason.text)
         }
-        moves[arrival] = extended(moves[arrival])
+        moves[pullID] = extended(moves[pullID])
         for node in reason.silent { nodes[node] = extended(nodes[node]) }
     }
 
     /// Clears the failures of nodes that have responded, or that are known to be down.
     mutating func heard(_ answering: [NodeID]) { for node in answering { nodes[node] = nil } }
 
-    mutating func succeeded(_ arrival: Arrival) {
-        moves[arrival] = nil
-        putOffUntil[arrival.partition] = nil
+    mutating func succeeded(_ pullID: PullID) {
+        moves[pullID] = nil
+        deferredUntil[pullID.partition] = nil
     }
 
     /// Defers these partitions, whose moves were cancelled in favour of others.
-    mutating func putOff(_ partitions: [PartitionID], now: UInt64) {
+    mutating func deferMoves(_ partitions: [PartitionID], now: UInt64) {
         for partition in partitions {
-            putOffUntil[partition] = now + CoordinatorLimits.putOffMilliseconds
+            deferredUntil[partition] = now + CoordinatorLimits.deferralMilliseconds
         }
     }
 
@@ -64,25 +64,25 @@ struct PullFailures {
         guard nodes != gone else { return }
         gone = nodes
         moves = [:]
-        putOffUntil = [:]
+        deferredUntil = [:]
     }
 
     /// Drops the records of moves that are no longer in progress, and all expired records.
-    mutating func keep(_ arrivals: Set<Arrival>, now: UInt64) {
-        moves = moves.filter { arrivals.contains($0.key) }
+    mutating func keep(_ pullIDs: Set<PullID>, now: UInt64) {
+        moves = moves.filter { pullIDs.contains($0.key) }
         nodes = nodes.filter { isRecent($0.value, now: now) }
-        putOffUntil = putOffUntil.filter { $0.value > now }
+        deferredUntil = deferredUntil.filter { $0.value > now }
     }
 
     /// The failing and the deferred partitions, for the planner.
     ///
     /// - Parameter busy: The pulls in flight. Their outcome is unknown, so they do not count as
     ///   failing.
-    func trials(except busy: some Collection<Arrival>, now: UInt64) -> MoveTrials {
+    func failures(except busy: some Collection<PullID>, now: UInt64) -> MoveTrials {
         let failing = Set(moves.filter { $0.value.isLong }.keys.map(\.partition))
         return MoveTrials(
             failing: failing.subtracting(busy.map(\.partition)),
-            putOff: Set(putOffUntil.filter { $0.value > now }.keys))
+            putOff: Set(deferredUntil.filter { $0.value > now }.keys))
     }
 
     /// The text of the partition's latest failure, for operators.
@@ -98,7 +98,7 @@ struct PullFailures {
     }
 
     /// A deferred node or move is retried within this time, if there is still something to move.
-    private func isRecent(_ span: Span, now: UInt64) -> Bool {
-        now - span.last < 2 * CoordinatorLimits.putOffMilliseconds
+    private func isRecent(_ span: Streak, now: UInt64) -> Bool {
+        now - span.last < 2 * CoordinatorLimits.deferralMilliseconds
     }
 }

@@ -9,7 +9,7 @@ import Placement
 /// delays neither the commit of other moves nor the start of new ones.
 struct PullQueue {
     typealias Pull = PartitionPlanner.Pull
-    typealias Arrival = PartitionPlanner.Arrival
+    typealias PullID = PartitionPlanner.PullID
 
     enum Outcome: Equatable, Sendable {
         /// The destination has every chunk that any living replica node had.
@@ -25,16 +25,16 @@ struct PullQueue {
     /// The pulls of the newest plan that have not started yet.
     private var waiting: [Pull] = []
     /// The pulls in flight, with their start times.
-    private var inFlight: [Arrival: UInt64] = [:]
+    private var inFlight: [PullID: UInt64] = [:]
     /// The pulls that have succeeded, until their moves are committed.
-    private(set) var done: Set<Arrival> = []
+    private(set) var done: Set<PullID> = []
     /// The subset of ``done`` that could not copy every chunk.
-    private(set) var incomplete: Set<Arrival> = []
+    private(set) var incomplete: Set<PullID> = []
     /// The value of `beginCount` when each pull was last started.
-    private var turns: [Arrival: Int] = [:]
+    private var turns: [PullID: Int] = [:]
     private var beginCount = 0
     /// For each full or unreachable node, the time until which it gets no pulls.
-    private var unableUntil: [NodeID: UInt64] = [:]
+    private var excludedUntil: [NodeID: UInt64] = [:]
     private var failures = PullFailures()
     /// The nodes whose heartbeats reach the leader.
     private var up: Set<NodeID> = []
@@ -47,21 +47,21 @@ struct PullQueue {
     ///   - moves: Every destination of the moves in progress. Records of other moves are dropped.
     ///   - up: The nodes whose heartbeats reach the leader.
     mutating func plan(
-        _ pulls: [Pull], for moves: Set<Arrival>, up: Set<NodeID>, now: UInt64
+        _ pulls: [Pull], for moves: Set<PullID>, up: Set<NodeID>, now: UInt64
     ) {
         self.up = up
         done.formIntersection(moves)
         incomplete.formIntersection(moves)
         turns = turns.filter { moves.contains($0.key) }
-        waiting = pulls.filter { !done.contains($0.arrival) && inFlight[$0.arrival] == nil }
+        waiting = pulls.filter { !done.contains($0.id) && inFlight[$0.id] == nil }
         failures.keep(moves, now: now)
         // The destinations of these moves are known to be down. Count the move as failing, but do
         // not report the node as unreachable.
-        for arrival in moves.subtracting(pulls.map(\.arrival)).subtracting(done)
-        where inFlight[arrival] == nil {
-            let reason = PullFailures.Reason(silent: [], text: "\(arrival.taker) is down")
-            failures.failed(arrival, reason, begunAt: now, now: now)
-            failures.heard([arrival.taker])
+        for pullID in moves.subtracting(pulls.map(\.id)).subtracting(done)
+        where inFlight[pullID] == nil {
+            let reason = PullFailures.Reason(silent: [], text: "\(pullID.taker) is down")
+            failures.failed(pullID, reason, begunAt: now, now: now)
+            failures.heard([pullID.taker])
         }
     }
 
@@ -84,14 +84,14 @@ struct PullQueue {
     /// that was tried least recently. Urgent pulls thus do not wait for others, and a pull that
     /// keeps failing blocks nothing.
     mutating func next(now: UInt64) -> Pull? {
-        let isByNeed = beginCount % 2 == 0
+        let isByUrgency = beginCount % 2 == 0
         func rank(_ index: Int) -> (Int, Int) {
             let spare = waiting[index].lossesTolerated
-            let turn = turns[waiting[index].arrival] ?? 0
-            return isByNeed ? (spare, turn) : (turn, spare)
+            let turn = turns[waiting[index].id] ?? 0
+            return isByUrgency ? (spare, turn) : (turn, spare)
         }
         var busy: [NodeID: Int] = [:]
-        for arrival in inFlight.keys { busy[arrival.taker, default: 0] += 1 }
+        for pullID in inFlight.keys { busy[pullID.taker, default: 0] += 1 }
         let free = waiting.indices.filter { index in
             let isLastCopy = waiting[index].lossesTolerated <= 0
             guard isLastCopy || inFlight.count < CoordinatorLimits.movesMax else { return false }
@@ -101,13 +101,13 @@ struct PullQueue {
         guard let index = free.min(by: { rank($0) < rank($1) }) else { return nil }
         let pull = waiting.remove(at: index)
         beginCount += 1
-        turns[pull.arrival] = beginCount
-        inFlight[pull.arrival] = now
+        turns[pull.id] = beginCount
+        inFlight[pull.id] = now
         return pull
     }
 
     mutating func ended(_ pull: Pull, _ outcome: Outcome, now: UInt64) {
-        let begunAt = inFlight.removeValue(forKey: pull.arrival) ?? now
+        let begunAt = inFlight.removeValue(forKey: pull.id) ?? now
         // Plan again at once when this destination has no more pulls of at least this urgency, so
         // that neither a fast destination nor an urgent repair waits for the other queued pulls.
         let hasMore: Bool = waiting.contains {
@@ -116,23 +116,23 @@ struct PullQueue {
         if !hasMore { nextPlanAt = 0 }
         switch outcome {
         case .done, .incomplete:
-            if outcome == .incomplete { incomplete.insert(pull.arrival) }
-            done.insert(pull.arrival)
-            failures.succeeded(pull.arrival)
+            if outcome == .incomplete { incomplete.insert(pull.id) }
+            done.insert(pull.id)
+            failures.succeeded(pull.id)
             failures.heard(pull.sources + [pull.taker])
         case .failed(var reason):
             if isCutOff(pull, reason) { reason.silent = [pull.taker] }
-            failures.failed(pull.arrival, reason, begunAt: begunAt, now: now)
+            failures.failed(pull.id, reason, begunAt: begunAt, now: now)
             if reason.silent.contains(pull.taker) {
                 if failures.unreachable(now: now).contains(pull.taker) {
-                    giveNothing(to: pull.taker, until: now + CoordinatorLimits.putOffMilliseconds)
+                    exclude(pull.taker, until: now + CoordinatorLimits.deferralMilliseconds)
                 }
             } else if pull.sources.contains(where: { !reason.silent.contains($0) }) {
                 failures.heard([pull.taker])
             }
         case .full:
             failures.heard([pull.taker])
-            giveNothing(to: pull.taker, until: now + CoordinatorLimits.fullNodeBackoffMilliseconds)
+            exclude(pull.taker, until: now + CoordinatorLimits.fullNodeBackoffMilliseconds)
         }
     }
 
@@ -143,18 +143,18 @@ struct PullQueue {
         return holders.count > 1 && holders.allSatisfy(reason.silent.contains)
     }
 
-    private mutating func giveNothing(to taker: NodeID, until end: UInt64) {
-        unableUntil[taker] = end
+    private mutating func exclude(_ taker: NodeID, until end: UInt64) {
+        excludedUntil[taker] = end
         waiting.removeAll { $0.taker == taker }
     }
 
     /// The nodes that get no pulls for now, because they were full or have long been unreachable.
-    func unable(now: UInt64) -> Set<NodeID> {
-        Set(unableUntil.filter { $0.value > now }.keys)
+    func excludedNodes(now: UInt64) -> Set<NodeID> {
+        Set(excludedUntil.filter { $0.value > now }.keys)
     }
 
     /// The failing and the deferred moves, as input for the next plan.
-    func trials(now: UInt64) -> MoveTrials { failures.trials(except: inFlight.keys, now: now) }
+    func failures(now: UInt64) -> MoveTrials { failures.failures(except: inFlight.keys, now: now) }
 
     /// - Parameter nodes: All nodes that are lost or removed.
     mutating func gaveUp(_ nodes: Set<NodeID>) { failures.gaveUp(nodes) }
@@ -172,8 +172,8 @@ struct PullQueue {
     func reason(of partition: PartitionID) -> String? { failures.reason(of: partition) }
 
     /// Defers these partitions, whose moves were cancelled in favour of others.
-    mutating func putOff(_ partitions: [PartitionID], now: UInt64) {
-        failures.putOff(partitions, now: now)
+    mutating func deferMoves(_ partitions: [PartitionID], now: UInt64) {
+        failures.deferMoves(partitions, now: now)
     }
 
     /// The nodes that moves have been unable to reach for a minute or more.
