@@ -14,13 +14,15 @@ struct FailureDomains: Sendable {
         let zoneIndex = Dictionary(uniqueKeysWithValues: names.enumerated().map { ($1, $0) })
         zoneOf = nodes.map { zoneIndex[$0.zone]! }
         zones = names.map { _ in [] }
-        var named: [[String]: Int] = [:]
+        var machineIndexByName: [[String]: Int] = [:]
         for (index, node) in nodes.enumerated() {
-            let machine = named[[node.zone, node.machine]] ?? machines.count
+            let machine = machineIndexByName[[node.zone, node.machine]] ?? machines.count
             if machine == machines.count {
                 machines.append([])
                 zones[zoneOf[index]].append(machine)
-                if !node.machine.isEmpty { named[[node.zone, node.machine]] = machine }
+                if !node.machine.isEmpty {
+                    machineIndexByName[[node.zone, node.machine]] = machine
+                }
             }
             machines[machine].append(index)
             machineOf.append(machine)

@@ -26,9 +26,10 @@ extension LayoutSolver {
                 && !holders[partition].contains($0)
         }
         if takers.contains(where: { !isFull[$0] }) { takers.removeAll { isFull[$0] } }
-        let room = takers.reduce(0) { $0 + max(0, quota[$1] - load[$1]) }
-        if room > 0 {
-            var ticket = Int(chance(partition, holders[partition].count) % UInt64(room))
+        let unfilledQuota = takers.reduce(0) { $0 + max(0, quota[$1] - load[$1]) }
+        if unfilledQuota > 0 {
+            var ticket = Int(
+                tieBreaker(partition, holders[partition].count) % UInt64(unfilledQuota))
             for node in takers {
                 ticket -= max(0, quota[node] - load[node])
                 if ticket < 0 { return node }
@@ -37,7 +38,8 @@ extension LayoutSolver {
         // No eligible node is below its quota, so choose the one that exceeds it least.
         let least = takers.min {
             let (left, right) = (load[$0] - quota[$0], load[$1] - quota[$1])
-            return left != right ? left < right : chance(partition, $0) > chance(partition, $1)
+            return left != right
+                ? left < right : tieBreaker(partition, $0) > tieBreaker(partition, $1)
         }
         guard let least else { preconditionFailure("the zone bounds always leave a taker") }
         return least
@@ -47,36 +49,36 @@ extension LayoutSolver {
     /// more than ``PlacementLimits/slackPercent`` triggers moves, until it is at its quota or no
     /// move is possible.
     mutating func balance() {
-        var isGivenUp = [Bool](repeating: false, count: ids.count)
+        var isStuck = [Bool](repeating: false, count: ids.count)
         func isOff(_ node: Int, by difference: Int) -> Bool {
             difference > max(1, quota[node] * PlacementLimits.slackPercent / 100)
         }
         for node in ids.indices where isOff(node, by: quota[node] - load[node]) {
-            while load[node] < quota[node], !isGivenUp[node] {
-                isGivenUp[node] = !pull(into: node)
+            while load[node] < quota[node], !isStuck[node] {
+                isStuck[node] = !pull(into: node)
             }
         }
         for node in ids.indices where isOff(node, by: load[node] - quota[node]) {
-            while load[node] > quota[node], !isGivenUp[node] {
-                isGivenUp[node] = !push(outOf: node)
+            while load[node] > quota[node], !isStuck[node] {
+                isStuck[node] = !push(outOf: node)
             }
         }
     }
 
     /// Moves one replica to the node from one above its quota. Returns `false` if none can move.
     private mutating func pull(into taker: Int) -> Bool {
-        let givers = ids.indices.filter { load[$0] > quota[$0] }
+        let sources = ids.indices.filter { load[$0] > quota[$0] }
             .sorted {
                 let (left, right) = (load[$0] - quota[$0], load[$1] - quota[$1])
                 return left != right ? left > right : $0 < $1
             }
-        for giver in givers {
-            if let move = directMove(from: giver, to: taker) {
+        for source in sources {
+            if let move = directMove(from: source, to: taker) {
                 perform([move])
                 return true
             }
         }
-        guard let chain = chain(from: givers, isGoal: ids.indices.map { $0 == taker }) else {
+        guard let chain = chain(from: sources, isGoal: ids.indices.map { $0 == taker }) else {
             return false
         }
         perform(chain)
@@ -84,44 +86,44 @@ extension LayoutSolver {
     }
 
     /// Moves one replica from the node to one below its quota. Returns `false` if none can move.
-    private mutating func push(outOf giver: Int) -> Bool {
+    private mutating func push(outOf source: Int) -> Bool {
         let takers = ids.indices.filter { load[$0] < quota[$0] }
             .sorted {
                 let (left, right) = (quota[$0] - load[$0], quota[$1] - load[$1])
                 return left != right ? left > right : $0 < $1
             }
         for taker in takers {
-            if let move = directMove(from: giver, to: taker) {
+            if let move = directMove(from: source, to: taker) {
                 perform([move])
                 return true
             }
         }
-        guard let chain = chain(from: [giver], isGoal: zip(load, quota).map { $0 < $1 })
+        guard let chain = chain(from: [source], isGoal: zip(load, quota).map { $0 < $1 })
         else { return false }
         perform(chain)
         return true
     }
 
-    private func directMove(from giver: Int, to taker: Int) -> LayoutMove? {
+    private func directMove(from source: Int, to taker: Int) -> LayoutMove? {
         var best: LayoutMove?
-        var bestChance: UInt64 = 0
-        for partition in partitionsOf[giver] where canMove(partition, from: giver, to: taker) {
-            let chance = chance(partition, taker)
-            if best == nil || chance > bestChance {
-                best = LayoutMove(partition: partition, giver: giver, taker: taker)
-                bestChance = chance
+        var bestRank: UInt64 = 0
+        for partition in partitionsOf[source] where canMove(partition, from: source, to: taker) {
+            let rank = tieBreaker(partition, taker)
+            if best == nil || rank > bestRank {
+                best = LayoutMove(partition: partition, source: source, taker: taker)
+                bestRank = rank
             }
         }
         return best
     }
 
     /// The shortest chain of moves through intermediate nodes, for when no direct move is allowed.
-    private func chain(from givers: [Int], isGoal: [Bool]) -> [LayoutMove]? {
+    private func chain(from sources: [Int], isGoal: [Bool]) -> [LayoutMove]? {
         var search = PathSearch(nodeCount: ids.count)
-        return search.shortest(from: givers, isGoal: isGoal) { giver, visit in
-            for partition in partitionsOf[giver] {
-                for taker in ids.indices where canMove(partition, from: giver, to: taker) {
-                    let move = LayoutMove(partition: partition, giver: giver, taker: taker)
+        return search.shortest(from: sources, isGoal: isGoal) { source, visit in
+            for partition in partitionsOf[source] {
+                for taker in ids.indices where canMove(partition, from: source, to: taker) {
+                    let move = LayoutMove(partition: partition, source: source, taker: taker)
                     if !visit(move) { return }
                 }
             }
@@ -130,14 +132,14 @@ extension LayoutSolver {
 
     private mutating func perform(_ chain: [LayoutMove]) {
         for move in chain {
-            guard let position = holders[move.partition].firstIndex(of: move.giver),
-                let listed = partitionsOf[move.giver].firstIndex(of: move.partition)
+            guard let position = holders[move.partition].firstIndex(of: move.source),
+                let listed = partitionsOf[move.source].firstIndex(of: move.partition)
             else { preconditionFailure("a move takes from a holder") }
             holders[move.partition][position] = move.taker
-            partitionsOf[move.giver].swapAt(listed, partitionsOf[move.giver].count - 1)
-            partitionsOf[move.giver].removeLast()
+            partitionsOf[move.source].swapAt(listed, partitionsOf[move.source].count - 1)
+            partitionsOf[move.source].removeLast()
             partitionsOf[move.taker].append(move.partition)
-            load[move.giver] -= 1
+            load[move.source] -= 1
             load[move.taker] += 1
         }
     }

@@ -7,24 +7,24 @@ extension LayoutSolver {
     /// first nodes stay first where possible, and the other nodes keep their relative order.
     mutating func orderFirsts(current: [[NodeID]]) {
         var firsts = Firsts(nodeCount: ids.count)
-        var open: [Int] = []
+        var unassigned: [Int] = []
         for partition in holders.indices {
             guard let first = holders[partition].first else { continue }
             if current[partition].first == ids[first] {
                 firsts.append(partition, to: first)
             } else {
-                open.append(partition)
+                unassigned.append(partition)
             }
         }
-        for partition in open {
+        for partition in unassigned {
             let node = holders[partition].min {
                 let (left, right) = (firsts.count($0) * load[$1], firsts.count($1) * load[$0])
                 return left != right
-                    ? left < right : chance(partition, $0) > chance(partition, $1)
+                    ? left < right : tieBreaker(partition, $0) > tieBreaker(partition, $1)
             }
             if let node { firsts.append(partition, to: node) }
         }
-        level(&firsts)
+        balanceFirsts(&firsts)
         for (node, partitions) in firsts.partitions.enumerated() {
             for partition in partitions {
                 guard let position = holders[partition].firstIndex(of: node) else { continue }
@@ -41,7 +41,7 @@ extension LayoutSolver {
             // Use a different hash from the one that selected these nodes, which would bias the
             // order.
             holders[partition] = holders[partition]
-                .map { (chance(holders.count + partition, $0), $0) }.sorted { $0 < $1 }.map(\.1)
+                .map { (tieBreaker(holders.count + partition, $0), $0) }.sorted { $0 < $1 }.map(\.1)
         }
     }
 
@@ -57,8 +57,8 @@ extension LayoutSolver {
 
         mutating func perform(_ chain: [LayoutMove]) {
             for move in chain {
-                if let index = partitions[move.giver].firstIndex(of: move.partition) {
-                    partitions[move.giver].remove(at: index)
+                if let index = partitions[move.source].firstIndex(of: move.partition) {
+                    partitions[move.source].remove(at: index)
                 }
                 partitions[move.taker].append(move.partition)
             }
@@ -66,7 +66,7 @@ extension LayoutSolver {
     }
 
     /// Reassigns first positions until each node's count is within the slack of its share.
-    private func level(_ firsts: inout Firsts) {
+    private func balanceFirsts(_ firsts: inout Firsts) {
         let shares = load.map { $0 / copies }
         for node in ids.indices {
             let slack = max(1, shares[node] * PlacementLimits.slackPercent / 100)
@@ -79,10 +79,10 @@ extension LayoutSolver {
                 firsts.perform(chain)
             }
             while firsts.count(node) < shares[node] - slack {
-                let givers = ids.indices.filter { firsts.count($0) > shares[$0] }
+                let sources = ids.indices.filter { firsts.count($0) > shares[$0] }
                 guard
                     let chain = chain(
-                        in: firsts, from: givers, isGoal: ids.indices.map { $0 == node })
+                        in: firsts, from: sources, isGoal: ids.indices.map { $0 == node })
                 else { break }
                 firsts.perform(chain)
             }
@@ -90,13 +90,13 @@ extension LayoutSolver {
     }
 
     private func chain(
-        in firsts: Firsts, from givers: [Int], isGoal: [Bool]
+        in firsts: Firsts, from sources: [Int], isGoal: [Bool]
     ) -> [LayoutMove]? {
         var search = PathSearch(nodeCount: ids.count)
-        return search.shortest(from: givers, isGoal: isGoal) { giver, visit in
-            for partition in firsts.partitions[giver] {
-                for taker in holders[partition] where taker != giver {
-                    let move = LayoutMove(partition: partition, giver: giver, taker: taker)
+        return search.shortest(from: sources, isGoal: isGoal) { source, visit in
+            for partition in firsts.partitions[source] {
+                for taker in holders[partition] where taker != source {
+                    let move = LayoutMove(partition: partition, source: source, taker: taker)
                     if !visit(move) { return }
                 }
             }

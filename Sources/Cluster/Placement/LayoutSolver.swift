@@ -65,7 +65,7 @@ struct LayoutSolver {
         let limits = ReplicaLimits(
             nodes: sorted, shares: shares, partitionBytes: partitionBytes, sharesDisks: sharesDisks)
         isFull = zip(sorted, limits.isShedding).map { $0.isFull || $1 }
-        quota = shares.quotas(of: sorted, limits: limits.most)
+        quota = shares.quotas(of: sorted, limits: limits.maxReplicas)
         let partitions = max(1, current.count)
         let byMachine = domains.perMachine(quota)
         zoneLower = domains.perZone(byMachine).map { $0 / partitions }
@@ -90,19 +90,19 @@ struct LayoutSolver {
 
     // MARK: Placement constraints
 
-    func holderCount(of partition: Int, zone: Int) -> Int {
+    func replicaCount(of partition: Int, zone: Int) -> Int {
         holders[partition].reduce(0) { $0 + (zoneOf[$1] == zone ? 1 : 0) }
     }
 
-    private func holderCount(of partition: Int, machine: Int) -> Int {
+    private func replicaCount(of partition: Int, machine: Int) -> Int {
         holders[partition].count { machineOf[$0] == machine }
     }
 
     /// The partition's replicas in the zone, plus those that the zone's machines still need to
     /// reach their lower bounds.
     func claimedCount(of partition: Int, zone: Int) -> Int {
-        requiredMachines[zone].reduce(holderCount(of: partition, zone: zone)) {
-            $0 + max(0, machineLower[$1] - holderCount(of: partition, machine: $1))
+        requiredMachines[zone].reduce(replicaCount(of: partition, zone: zone)) {
+            $0 + max(0, machineLower[$1] - replicaCount(of: partition, machine: $1))
         }
     }
 
@@ -113,32 +113,32 @@ struct LayoutSolver {
     func machineMayTake(_ partition: Int, on node: Int, isZoneOpen: Bool) -> Bool {
         guard hasSharedMachine else { return isZoneOpen }
         let machine = machineOf[node]
-        return holderCount(of: partition, machine: machine)
+        return replicaCount(of: partition, machine: machine)
             < (isZoneOpen ? machineUpper[machine] : machineLower[machine])
     }
 
-    private func machineMayGive(_ partition: Int, from node: Int) -> Bool {
+    private func machineMayRelease(_ partition: Int, from node: Int) -> Bool {
         let machine = machineOf[node]
         return machineLower[machine] == 0
-            || holderCount(of: partition, machine: machine) > machineLower[machine]
+            || replicaCount(of: partition, machine: machine) > machineLower[machine]
     }
 
-    /// Whether moving the partition's replica from `giver` to `taker` respects all constraints.
-    func canMove(_ partition: Int, from giver: Int, to taker: Int) -> Bool {
+    /// Whether moving the partition's replica from `source` to `taker` respects all constraints.
+    func canMove(_ partition: Int, from source: Int, to taker: Int) -> Bool {
         if isFull[taker] || holders[partition].contains(taker) { return false }
-        if machineOf[giver] == machineOf[taker] { return true }
-        guard machineMayGive(partition, from: giver),
+        if machineOf[source] == machineOf[taker] { return true }
+        guard machineMayRelease(partition, from: source),
             machineMayTake(partition, on: taker, isZoneOpen: true)
         else { return false }
-        let (from, to) = (zoneOf[giver], zoneOf[taker])
+        let (from, to) = (zoneOf[source], zoneOf[taker])
         if from == to { return true }
-        return holderCount(of: partition, zone: from) > zoneLower[from]
-            && holderCount(of: partition, zone: to) < zoneUpper[to]
+        return replicaCount(of: partition, zone: from) > zoneLower[from]
+            && replicaCount(of: partition, zone: to) < zoneUpper[to]
     }
 
     /// A deterministic hash that breaks ties. It makes a node share its partitions with many
     /// others, so that all of them take part in the repair when it is lost.
-    func chance(_ partition: Int, _ node: Int) -> UInt64 {
+    func tieBreaker(_ partition: Int, _ node: Int) -> UInt64 {
         var random = SeededRandom(seed: salt[node] ^ UInt64(partition) << 32)
         return random.next()
     }
@@ -148,7 +148,7 @@ struct LayoutSolver {
     private mutating func trim(_ partition: Int) {
         func drop(where isCandidate: (Int) -> Bool) {
             let candidates = holders[partition].filter {
-                isCandidate($0) && machineMayGive(partition, from: $0)
+                isCandidate($0) && machineMayRelease(partition, from: $0)
             }
             guard let node = candidates.max(by: { load[$0] - quota[$0] < load[$1] - quota[$1] })
             else { preconditionFailure("a partition above a bound has a holder to drop") }
@@ -156,7 +156,7 @@ struct LayoutSolver {
             load[node] -= 1
         }
         for machine in hasSharedMachine ? holders[partition].map({ machineOf[$0] }) : [] {
-            while holderCount(of: partition, machine: machine) > machineUpper[machine] {
+            while replicaCount(of: partition, machine: machine) > machineUpper[machine] {
                 drop { machineOf[$0] == machine }
             }
         }

@@ -30,12 +30,12 @@ package struct MovePlan: Equatable, Sendable {
     /// Partitions whose data cannot be recovered, because all their nodes were removed or, with
     /// erasure coding, fewer than K can return. They get these nodes without data, also in one
     /// command.
-    package private(set) var renew: [Step] = []
+    package private(set) var recreate: [Step] = []
     /// Moves in progress that cannot finish: a destination is unavailable or full, or no source is
     /// left. Cancelling keeps those nodes in the map that may return with the only copies.
     package private(set) var cancel: [PartitionID] = []
     /// Moves in progress that have been failing for long, and are cancelled to let others begin.
-    package private(set) var putOff: [PartitionID] = []
+    package private(set) var deferred: [PartitionID] = []
     /// Partitions with too few live nodes to be read. They wait for a lost node to return.
     package private(set) var stranded: [PartitionID] = []
     /// The number of partitions that need a move but must wait, because the limits are reached or
@@ -57,11 +57,11 @@ package struct MovePlan: Equatable, Sendable {
         let isShort: Bool
         let isLastCopy: Bool
         let takers: [NodeID]
-        let isPutOff: Bool
+        let isDeferred: Bool
 
         init(
             _ step: Step, of place: PartitionPlace, _ living: Set<NodeID>, _ replicas: Int,
-            _ trials: MoveTrials
+            _ failures: MoveFailures
         ) {
             let redundancy = place.redundancy(counting: living.contains)
             self.step = step
@@ -69,13 +69,13 @@ package struct MovePlan: Equatable, Sendable {
             isShort = redundancy.isShort(of: replicas)
             isLastCopy = redundancy.isExhausted(of: replicas)
             takers = PartitionPlace(nodes: place.nodes, next: step.nodes).receivers(among: living)
-            isPutOff = trials.putOff.contains(step.partition)
+            isDeferred = failures.deferred.contains(step.partition)
         }
 
         /// The priority order: deferred moves last, under-replicated partitions first, then by the
         /// fewest losses tolerated, then by partition id.
         func comes(before other: Self) -> Bool {
-            if isPutOff != other.isPutOff { return other.isPutOff }
+            if isDeferred != other.isDeferred { return other.isDeferred }
             if isShort != other.isShort { return isShort }
             return lossesTolerated != other.lossesTolerated
                 ? lossesTolerated < other.lossesTolerated : step.partition < other.step.partition
@@ -88,21 +88,21 @@ package struct MovePlan: Equatable, Sendable {
     ///   - living: Nodes whose copies count: members and draining nodes, not lost or removed ones.
     ///   - lost: Nodes marked lost. Their copies do not count, but may still exist.
     ///   - full: Nodes that were out of space at their last attempt. They keep their replicas.
-    ///   - silent: Nodes that are currently unresponsive. No move to them begins.
+    ///   - unresponsive: Nodes that are currently unresponsive. No move to them begins.
     ///   - draining: Nodes being drained. Their fragments move even if the partition is unreadable.
     ///   - replicas: The replication factor.
     package init(
         places: [PartitionPlace], target: [[NodeID]], living: Set<NodeID>,
-        lost: Set<NodeID> = [], full: Set<NodeID> = [], silent: Set<NodeID> = [],
-        draining: Set<NodeID> = [], trials: MoveTrials = MoveTrials(), replicas: Int,
+        lost: Set<NodeID> = [], full: Set<NodeID> = [], unresponsive: Set<NodeID> = [],
+        draining: Set<NodeID> = [], failures: MoveFailures = MoveFailures(), replicas: Int,
         limits: MoveLimits
     ) {
         precondition(places.count == target.count)
-        var room = MoveRoom(limits)
+        var budget = MoveBudget(limits)
         var candidates: [Candidate] = []
         var failing: [(partition: PartitionID, takers: [NodeID])] = []
         let nodes = Nodes(
-            living: living, lost: lost, draining: draining, unable: full.union(silent))
+            living: living, lost: lost, draining: draining, unable: full.union(unresponsive))
         var poolStart = 0
         for (number, place) in places.enumerated() {
             if place.profile != places[poolStart].profile { poolStart = number }
@@ -113,12 +113,12 @@ package struct MovePlan: Equatable, Sendable {
                 partition: partition,
                 nodes: Self.keeping(lost, of: place.nodes, in: target[number], upTo: replicas))
             if !place.next.isEmpty {
-                if Self.isPointless(place, living, lost, full, replicas) {
+                if Self.shouldCancel(place, living, lost, full, replicas) {
                     cancel.append(partition)
                 } else {
                     let takers = place.receivers(among: living)
-                    room.take(for: takers)
-                    if trials.failing.contains(partition) { failing.append((partition, takers)) }
+                    budget.reserve(for: takers)
+                    if failures.failing.contains(partition) { failing.append((partition, takers)) }
                 }
             } else if place.nodes.isEmpty {
                 if step.nodes.count >= place.profile?.width ?? 1 { assign.append(step) }
@@ -126,7 +126,7 @@ package struct MovePlan: Equatable, Sendable {
                 guard let step = moveSlots(of: partition, place, to: target[number], nodes) else {
                     continue
                 }
-                candidates.append(Candidate(step, of: place, living, replicas, trials))
+                candidates.append(Candidate(step, of: place, living, replicas, failures))
             } else if place.nodes != step.nodes {
                 let redundancy = place.redundancy(counting: living.contains)
                 if !redundancy.isReadable {
@@ -141,11 +141,11 @@ package struct MovePlan: Equatable, Sendable {
                 } else {
                     let partial = Self.partial(step, of: place, living, lost, full, upTo: replicas)
                     candidates.append(
-                        Candidate(partial ?? step, of: place, living, replicas, trials))
+                        Candidate(partial ?? step, of: place, living, replicas, failures))
                 }
             }
         }
-        begin(candidates, room, failing, unable: nodes.unable)
+        begin(candidates, budget, failing, unable: nodes.unable)
     }
 
     /// Plans an erasure-coded partition, in which each node holds the fragment of one slot.
@@ -164,7 +164,7 @@ package struct MovePlan: Equatable, Sendable {
         guard place.redundancy(counting: nodes.living.contains).isReadable else {
             let atBest = place.redundancy { nodes.living.contains($0) || nodes.lost.contains($0) }
             if !atBest.isReadable, let step = step(replacing: { !nodes.living.contains($0) }) {
-                renew.append(step)
+                recreate.append(step)
                 return nil
             }
             stranded.append(partition)
@@ -181,10 +181,10 @@ package struct MovePlan: Equatable, Sendable {
     /// Begins as many moves as the limits allow, in priority order. A failing move is cancelled if
     /// that lets a candidate begin which has not been deferred itself.
     private mutating func begin(
-        _ candidates: [Candidate], _ room: MoveRoom,
+        _ candidates: [Candidate], _ budget: MoveBudget,
         _ failing: [(partition: PartitionID, takers: [NodeID])], unable: Set<NodeID>
     ) {
-        var room = room
+        var budget = budget
         var failing = failing
         for candidate in candidates.sorted(by: { $0.comes(before: $1) }) {
             let takers = candidate.takers
@@ -192,20 +192,22 @@ package struct MovePlan: Equatable, Sendable {
                 waitingCount += 1
                 continue
             }
-            if !candidate.isPutOff, !room.isThere(for: takers, isLastCopy: candidate.isLastCopy),
+            if !candidate.isDeferred,
+                !budget.allowsMove(for: takers, isLastCopy: candidate.isLastCopy),
                 let index = failing.firstIndex(where: {
-                    room.isThere(for: takers, isLastCopy: candidate.isLastCopy, without: $0.takers)
+                    budget.allowsMove(
+                        for: takers, isLastCopy: candidate.isLastCopy, without: $0.takers)
                 })
             {
                 let move = failing.remove(at: index)
-                room.give(back: move.takers)
-                putOff.append(move.partition)
+                budget.release(for: move.takers)
+                deferred.append(move.partition)
             }
-            guard room.isThere(for: takers, isLastCopy: candidate.isLastCopy) else {
+            guard budget.allowsMove(for: takers, isLastCopy: candidate.isLastCopy) else {
                 waitingCount += 1
                 continue
             }
-            room.take(for: takers)
+            budget.reserve(for: takers)
             begin.append(candidate.step)
         }
     }
@@ -219,7 +221,7 @@ package struct MovePlan: Equatable, Sendable {
         if step.nodes.isEmpty || mayReturn {
             stranded.append(step.partition)
         } else {
-            renew.append(step)
+            recreate.append(step)
         }
     }
 
@@ -247,13 +249,14 @@ package struct MovePlan: Equatable, Sendable {
     private static func keeping(
         _ lost: Set<NodeID>, of holders: [NodeID], in target: [NodeID], upTo replicas: Int
     ) -> [NodeID] {
-        let room = max(0, min(replicas, holders.count) - target.count)
-        return target + holders.filter { lost.contains($0) && !target.contains($0) }.prefix(room)
+        let vacancies = max(0, min(replicas, holders.count) - target.count)
+        return target
+            + holders.filter { lost.contains($0) && !target.contains($0) }.prefix(vacancies)
     }
 
     /// Whether a move in progress should be cancelled: a destination is unavailable or full, there
     /// is no source to copy from, or the move exceeds the replication factor.
-    private static func isPointless(
+    private static func shouldCancel(
         _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>,
         _ replicas: Int
     ) -> Bool {
@@ -261,14 +264,15 @@ package struct MovePlan: Equatable, Sendable {
         return !place.hasSources(among: living) || !receivers.allSatisfy(living.contains)
             || place.profile == nil && place.next.count > replicas
             || place.next.contains {
-                isGone($0, from: place, living, lost) || full.contains($0) && receivers.contains($0)
+                blocksMove($0, from: place, living, lost)
+                    || full.contains($0) && receivers.contains($0)
             }
     }
 
     /// Whether a node in the move's `next` keeps it from finishing. A node that is not live does,
     /// unless it is a current replica node that is only lost or, with erasure coding, any current
     /// replica node.
-    private static func isGone(
+    private static func blocksMove(
         _ node: NodeID, from place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>
     ) -> Bool {
         if living.contains(node) { return false }
@@ -278,8 +282,8 @@ package struct MovePlan: Equatable, Sendable {
 
     /// Whether the plan leaves the map unchanged.
     package var isEmpty: Bool {
-        assign.isEmpty && begin.isEmpty && reorder.isEmpty && renew.isEmpty && cancel.isEmpty
-            && putOff.isEmpty
+        assign.isEmpty && begin.isEmpty && reorder.isEmpty && recreate.isEmpty && cancel.isEmpty
+            && deferred.isEmpty
     }
 
     /// The `current` argument for `Layout.target`, in which moves in progress count as complete.

@@ -1,7 +1,7 @@
-/// A step of a chain of moves: `partition` goes from `giver` to `taker`.
+/// A step of a chain of moves: `partition` goes from `source` to `taker`.
 struct LayoutMove: Equatable {
     let partition: Int
-    let giver: Int
+    let source: Int
     let taker: Int
 }
 
@@ -52,7 +52,7 @@ struct PathSearch {
         var chain: [LayoutMove] = []
         while let move = moveTo[node] {
             chain.append(move)
-            node = move.giver
+            node = move.source
         }
         return chain.reversed()
     }

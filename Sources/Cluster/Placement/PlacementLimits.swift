@@ -14,8 +14,8 @@ package enum PlacementLimits {
     package static let refusalBytes = 64 << 20
     /// Percentages of a disk's usable space: a node accepts replicas up to the first, and above the
     /// third it sheds them down to the second. See ``ReplicaLimits``.
-    package static let takingPercent = 70
-    package static let relievedPercent = 85
+    package static let acceptPercent = 70
+    package static let shedTargetPercent = 85
     package static let sheddingPercent = 90
     /// A node sheds replicas only if it exceeds its fair share by at least this percentage.
     package static let fairSlackPercent = 5
@@ -34,10 +34,10 @@ package enum PlacementLimits {
             "shares are computed in 63 bits: see Quota")
         precondition(overloadFactor > 1, "a node can carry its own share")
         precondition(
-            takingPercent < relievedPercent && relievedPercent < sheddingPercent,
+            acceptPercent < shedTargetPercent && shedTargetPercent < sheddingPercent,
             "who was relieved takes nothing back at once")
         precondition(
-            sheddingPercent - relievedPercent > slackPercent && fairSlackPercent > slackPercent,
+            sheddingPercent - shedTargetPercent > slackPercent && fairSlackPercent > slackPercent,
             "what is to be shed is more than what moves nothing by itself")
     }
 }

@@ -21,9 +21,10 @@ struct PoolShares {
         self.partitions = partitions
         self.copies = copies
         self.held = held
-        let perMachine = Quota.level(of: copies, caps: domains.machineSizes)
+        let perMachine = Quota.minimumLimit(of: copies, caps: domains.machineSizes)
         if let parity {
-            zoneMax = Quota.level(of: copies, caps: domains.zoneSizes) <= parity ? parity : copies
+            zoneMax =
+                Quota.minimumLimit(of: copies, caps: domains.zoneSizes) <= parity ? parity : copies
             machineMax = perMachine <= parity ? parity : copies
         } else {
             zoneMax = copies
@@ -62,7 +63,8 @@ struct PoolShares {
         }
         if most.reduce(0, +) < total { most = limits }
         let caps = caps(by: weights, within: most)
-        let unavoidable = Quota.level(of: total, caps: domains.perMachine(caps), unit: partitions)
+        let unavoidable = Quota.minimumLimit(
+            of: total, caps: domains.perMachine(caps), unit: partitions)
         var zone = 1
         var machine = unavoidable
         while fitting(caps, zone: zone, machine: max(machineMax, unavoidable)) < total { zone += 1 }
@@ -127,7 +129,7 @@ struct PoolShares {
         var result = level.caps.map { _ in 0 }
         for (total, members) in zip(totals, groups) {
             let caps = members.map { level.caps[$0] }
-            let most = Quota.level(of: total, caps: caps, unit: partitions) * partitions
+            let most = Quota.minimumLimit(of: total, caps: caps, unit: partitions) * partitions
             let shares = Quota.shares(
                 of: total, weights: members.map { level.weights[$0] },
                 lower: caps.map { evenly ? min($0, most - partitions) : 0 },

@@ -8,11 +8,11 @@ enum Quota {
 
     /// The smallest common limit on the shares, in `unit`s, at which `total` still fits within
     /// `caps`. For example, a total of 5 with caps [1, 4, 4] needs a limit of 2.
-    static func level(of total: Int, caps: [Int], unit: Int = 1) -> Int {
+    static func minimumLimit(of total: Int, caps: [Int], unit: Int = 1) -> Int {
         precondition(total <= caps.reduce(0, +))
-        var level = 1
-        while caps.reduce(0, { $0 + min($1, level * unit) }) < total { level += 1 }
-        return level
+        var minimumLimit = 1
+        while caps.reduce(0, { $0 + min($1, minimumLimit * unit) }) < total { minimumLimit += 1 }
+        return minimumLimit
     }
 
     /// - Parameters:

@@ -68,7 +68,7 @@ package struct DiskUse: Hashable, Sendable {
 struct ReplicaLimits {
     /// By node: the most replicas that it may hold, at most one per partition. The sum is enough
     /// for all replicas.
-    let most: [Int]
+    let maxReplicas: [Int]
     /// By node: whether it is above its limit, so that it sheds replicas and accepts none.
     let isShedding: [Bool]
 
@@ -80,12 +80,12 @@ struct ReplicaLimits {
         let held = shares.held
         let partitions = shares.partitions
         guard partitionBytes > 0 else {
-            most = nodes.map { _ in partitions }
+            maxReplicas = nodes.map { _ in partitions }
             isShedding = nodes.map { _ in false }
             return
         }
         let fair = shares.fair(by: nodes.map { Quota.weight(ofBytes: $0.usableBytes) })
-        var most: [Int] = []
+        var maxReplicas: [Int] = []
         var isShedding: [Bool] = []
         for (index, node) in nodes.enumerated() {
             func replicas(filling percent: Int) -> Int {
@@ -100,14 +100,15 @@ struct ReplicaLimits {
             isShedding.append(isOver)
             let isFilling =
                 sharesDisks && node.usedBytes != nil
-                && node.isFilled(toPercent: PlacementLimits.takingPercent)
-            let taking = isFilling ? fair[index] : replicas(filling: PlacementLimits.takingPercent)
-            most.append(
+                && node.isFilled(toPercent: PlacementLimits.acceptPercent)
+            let acceptLimit =
+                isFilling ? fair[index] : replicas(filling: PlacementLimits.acceptPercent)
+            maxReplicas.append(
                 isOver
-                    ? replicas(filling: PlacementLimits.relievedPercent)
-                    : max(held[index], taking))
+                    ? replicas(filling: PlacementLimits.shedTargetPercent)
+                    : max(held[index], acceptLimit))
         }
-        self.most = most
+        self.maxReplicas = maxReplicas
         self.isShedding = isShedding
     }
 }

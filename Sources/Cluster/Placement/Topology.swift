@@ -74,7 +74,7 @@ package struct Topology: Sendable {
         }
         for (domain, disks) in [(Domain.machine, domains.machineSizes), (.zone, domains.zoneSizes)]
         {
-            let most = Quota.level(of: profile.width, caps: disks)
+            let most = Quota.minimumLimit(of: profile.width, caps: disks)
             if disks.count > 1, most > profile.parityCount {
                 return .crowded(profile, domain, count: disks.count, fragments: most)
             }

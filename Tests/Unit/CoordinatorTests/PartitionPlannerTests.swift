@@ -282,7 +282,7 @@ import Testing
         let moving = zip(PartitionID.all, state.partitions).filter { !$0.1.next.isEmpty }
         let stuck = Set(moving.map { $0.0 })
         let planner = PartitionPlanner(
-            state: state, up: up, failures: MoveTrials(failing: stuck))
+            state: state, up: up, failures: MoveFailures(failing: stuck))
         let change = try #require(planner.change(isSettled: true))
         #expect(!change.deferred.isEmpty && stuck.isSuperset(of: change.deferred))
         #expect(change.command.cancel.count == change.deferred.count)

@@ -192,9 +192,9 @@ import Testing
         queue.deferMoves([pull.partition], now: minute)
         queue.plan([], for: [], up: [], now: minute)
         #expect(queue.failures(now: minute).failing.isEmpty)
-        #expect(queue.failures(now: minute).putOff == [pull.partition])
+        #expect(queue.failures(now: minute).deferred == [pull.partition])
         let later = minute + CoordinatorLimits.deferralMilliseconds
-        #expect(queue.failures(now: later).putOff.isEmpty)
+        #expect(queue.failures(now: later).deferred.isEmpty)
     }
 
     /// The pull only lacked the unresponsive source's confirmation that it has no more chunks.
@@ -210,13 +210,13 @@ import Testing
         }
         queue.deferMoves([putOff], now: minute)
         #expect(queue.failures(now: minute).failing == [waiting.partition])
-        #expect(queue.failures(now: minute).putOff == [putOff])
+        #expect(queue.failures(now: minute).deferred == [putOff])
         queue.gaveUp([waiting.sources[0]])
-        #expect(queue.failures(now: minute) == MoveTrials())
+        #expect(queue.failures(now: minute) == MoveFailures())
         // The reset happens only once, because later failures have another cause.
         queue.deferMoves([putOff], now: minute)
         queue.gaveUp([waiting.sources[0]])
-        #expect(queue.failures(now: minute).putOff == [putOff])
+        #expect(queue.failures(now: minute).deferred == [putOff])
     }
 
     @Test func `a pull that ran for long before it failed is retried without a penalty`() {

@@ -47,7 +47,7 @@ struct LayoutSeedTests {
         }
         for partition in lists.indices {
             for zone in solver.zoneUpper.indices {
-                let count = solver.holderCount(of: partition, zone: zone)
+                let count = solver.replicaCount(of: partition, zone: zone)
                 #expect(count <= solver.zoneUpper[zone], comment)
                 #expect(count >= solver.zoneLower[zone], comment)
             }

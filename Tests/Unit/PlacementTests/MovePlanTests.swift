@@ -14,12 +14,12 @@ struct MovePlanTests {
     private func plan(
         _ places: [PartitionPlace], _ target: [[NodeID]], lost: Set<NodeID> = [],
         removed: Set<NodeID> = [], full: Set<NodeID> = [], silent: Set<NodeID> = [],
-        trials: MoveTrials = MoveTrials(), movesMax: Int = 10, receivesMax: Int = 10
+        trials: MoveFailures = MoveFailures(), movesMax: Int = 10, receivesMax: Int = 10
     ) -> MovePlan {
         MovePlan(
             places: places, target: target,
             living: Set([a, b, c, d, e]).subtracting(lost).subtracting(removed), lost: lost,
-            full: full, silent: silent, trials: trials, replicas: 3,
+            full: full, unresponsive: silent, failures: trials, replicas: 3,
             limits: MoveLimits(movesMax: movesMax, receivesPerNodeMax: receivesMax))
     }
 
@@ -99,25 +99,25 @@ struct MovePlanTests {
             PartitionPlace(nodes: [a, b, c], next: [a, b, e]), PartitionPlace(nodes: [a, b, c]),
         ]
         let target = [[a, b, d], [a, b, e], [a, b, e]]
-        let failing = MoveTrials(failing: [first, second])
+        let failing = MoveFailures(failing: [first, second])
         // The limits allow all three moves.
-        #expect(plan(places, target, trials: failing).putOff.isEmpty)
+        #expect(plan(places, target, trials: failing).deferred.isEmpty)
         let crowded = plan(places, target, trials: failing, movesMax: 2)
-        #expect(crowded.putOff == [first] && crowded.cancel.isEmpty)
+        #expect(crowded.deferred == [first] && crowded.cancel.isEmpty)
         #expect(crowded.begin == [step(2, [a, b, e])])
         // The limit that is reached is that of destination e.
         let receiving = plan(places, target, trials: failing, receivesMax: 1)
-        #expect(receiving.putOff == [second])
+        #expect(receiving.deferred == [second])
         #expect(receiving.begin == [step(2, [a, b, e])])
         // A deferred partition does not displace another move.
-        let again = MoveTrials(failing: [first, second], putOff: [PartitionID(rawValue: 2)!])
+        let again = MoveFailures(failing: [first, second], deferred: [PartitionID(rawValue: 2)!])
         #expect(plan(places, target, trials: again, movesMax: 2).isEmpty)
     }
 
     @Test func `a deferred partition moves after all others`() {
         let places = [[a, d], [a, b, c]].map { PartitionPlace(nodes: $0) }
         let target = [[a, b], [a, b, e]]
-        let failures = MoveTrials(putOff: [PartitionID(rawValue: 0)!])
+        let failures = MoveFailures(deferred: [PartitionID(rawValue: 0)!])
         #expect(plan(places, target, lost: [d], movesMax: 1).begin == [step(0, [a, b])])
         let later = plan(places, target, lost: [d], trials: failures, movesMax: 1)
         #expect(later.begin == [step(1, [a, b, e])])
@@ -149,7 +149,7 @@ struct MovePlanTests {
     @Test func `a partition whose replica nodes were all removed is reassigned empty`() {
         let places = [PartitionPlace(nodes: [c, d]), PartitionPlace(nodes: [c, e])]
         let plan = plan(places, [[a, b], [a, b]], lost: [e], removed: [c, d])
-        #expect(plan.renew == [step(0, [a, b])])
+        #expect(plan.recreate == [step(0, [a, b])])
         // The other partition's last replica node may come back.
         #expect(plan.stranded == [PartitionID(rawValue: 1)!])
         #expect(plan.begin.isEmpty && plan.reorder.isEmpty)

@@ -56,7 +56,7 @@ struct SlotMoveTests {
         #expect(waiting.isEmpty && waiting.stranded.count == 1)
         #expect(
             begun(plan(to: [5, 6, 7, 8, 9], lost: [1, 2, 3], draining: [4])) == [1, 2, 3, 6, 5])
-        let renewed = plan(to: [4, 5, 6, 7, 8], removed: [1, 2, 3]).renew
+        let renewed = plan(to: [4, 5, 6, 7, 8], removed: [1, 2, 3]).recreate
         #expect(renewed.map(\.nodes) == [ids([6, 7, 8, 4, 5])])
     }
 

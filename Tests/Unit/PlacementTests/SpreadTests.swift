@@ -136,10 +136,10 @@ struct SpreadTests {
             let (width, limit) = (min(profile?.width ?? 3, nodes.count), profile?.parityCount ?? 1)
             let domains = FailureDomains(nodes)
             #expect(lists.allSatisfy { $0.count == width && Set($0).count == width })
-            if Quota.level(of: width, caps: domains.machineSizes) <= limit {
+            if Quota.minimumLimit(of: width, caps: domains.machineSizes) <= limit {
                 #expect(most(lists, nodes, in: \.machine) <= limit)
             }
-            if profile != nil, Quota.level(of: width, caps: domains.zoneSizes) <= limit {
+            if profile != nil, Quota.minimumLimit(of: width, caps: domains.zoneSizes) <= limit {
                 #expect(most(lists, nodes, in: \.zone) <= limit)
             }
             lists = target()

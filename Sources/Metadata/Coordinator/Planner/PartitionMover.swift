@@ -70,7 +70,7 @@ struct PartitionMover: Sendable {
         let down: Set<NodeID>
         let full: Set<NodeID>
         let disks: [NodeID: DiskUse]
-        let failures: MoveTrials
+        let failures: MoveFailures
         let isSettled: Bool
     }
 

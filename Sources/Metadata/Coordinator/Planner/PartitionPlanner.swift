@@ -51,7 +51,7 @@ package struct PartitionPlanner: Sendable {
     private let full: Set<NodeID>
     /// The disk usage of the nodes that have reported it.
     private let disks: [NodeID: DiskUse]
-    private let failures: MoveTrials
+    private let failures: MoveFailures
     /// The placement of every partition of every pool.
     private let places: [PartitionPlace]
     /// The nodes whose copies count: members and draining nodes, even if they are down.
@@ -61,7 +61,7 @@ package struct PartitionPlanner: Sendable {
 
     package init(
         state: ClusterState, up: Set<NodeID>, full: Set<NodeID> = [],
-        disks: [NodeID: DiskUse] = [:], failures: MoveTrials = MoveTrials()
+        disks: [NodeID: DiskUse] = [:], failures: MoveFailures = MoveFailures()
     ) {
         self.state = state
         self.up = up
@@ -138,8 +138,8 @@ package struct PartitionPlanner: Sendable {
         let target = state.poolProfiles.flatMap { self.target(of: $0, on: nodes.map(layoutNode)) }
         let plan = MovePlan(
             places: places, target: target, living: living, lost: lost, full: full,
-            silent: Set(nodes.map(\.id)).subtracting(up),
-            draining: living.subtracting(nodes.map(\.id)), trials: failures,
+            unresponsive: Set(nodes.map(\.id)).subtracting(up),
+            draining: living.subtracting(nodes.map(\.id)), failures: failures,
             replicas: state.targetReplicationFactor,
             limits: MoveLimits(
                 movesMax: CoordinatorLimits.movesMax,
@@ -147,13 +147,13 @@ package struct PartitionPlanner: Sendable {
                 lastCopyExtra: CoordinatorLimits.lastCopyMovesMax))
         // A renewal reassigns a partition whose data is permanently lost. Like a reordering it
         // copies nothing, so it begins and commits in one command.
-        let renew = plan.renew.filter { step in
+        let renew = plan.recreate.filter { step in
             step.nodes.allSatisfy { up.contains($0) || state[step.partition].nodes.contains($0) }
         }
         let immediate =
             plan.reorder + renew.filter { $0.partition.profile == nil }
             + renew.filter { $0.partition.profile != nil }.prefix(CoordinatorLimits.renewalsMax)
-        let cancel = plan.cancel + plan.putOff
+        let cancel = plan.cancel + plan.deferred
         if plan.assign.isEmpty, plan.begin.isEmpty, immediate.isEmpty, cancel.isEmpty {
             return (nil, target)
         }
@@ -167,7 +167,7 @@ package struct PartitionPlanner: Sendable {
             // objects.
             $0.isIncomplete = !renew.isEmpty
         }
-        return (Change(command: command, deferred: plan.putOff), target)
+        return (Change(command: command, deferred: plan.deferred), target)
     }
 
     /// The moves in progress. A fenced partition only looks like a move; ``PoolController`` handles

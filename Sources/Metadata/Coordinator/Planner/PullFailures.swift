@@ -78,11 +78,11 @@ struct PullFailures {
     ///
     /// - Parameter busy: The pulls in flight. Their outcome is unknown, so they do not count as
     ///   failing.
-    func failures(except busy: some Collection<PullID>, now: UInt64) -> MoveTrials {
+    func failures(except busy: some Collection<PullID>, now: UInt64) -> MoveFailures {
         let failing = Set(moves.filter { $0.value.isLong }.keys.map(\.partition))
-        return MoveTrials(
+        return MoveFailures(
             failing: failing.subtracting(busy.map(\.partition)),
-            putOff: Set(deferredUntil.filter { $0.value > now }.keys))
+            deferred: Set(deferredUntil.filter { $0.value > now }.keys))
     }
 
     /// The text of the partition's latest failure, for operators.

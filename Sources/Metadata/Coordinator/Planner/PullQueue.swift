@@ -154,7 +154,9 @@ struct PullQueue {
     }
 
     /// The failing and the deferred moves, as input for the next plan.
-    func failures(now: UInt64) -> MoveTrials { failures.failures(except: inFlight.keys, now: now) }
+    func failures(now: UInt64) -> MoveFailures {
+        failures.failures(except: inFlight.keys, now: now)
+    }
 
     /// - Parameter nodes: All nodes that are lost or removed.
     mutating func gaveUp(_ nodes: Set<NodeID>) { failures.gaveUp(nodes) }

@@ -18,33 +18,33 @@ package struct MoveLimits: Sendable {
 
 /// The recent failures of moves, as input to ``MovePlan``. The caller tracks them, because the
 /// cluster map does not record them.
-package struct MoveTrials: Hashable, Sendable {
+package struct MoveFailures: Hashable, Sendable {
     /// Partitions whose moves are in progress but keep failing. They may be cancelled to let others
     /// begin.
     package var failing: Set<PartitionID>
     /// Partitions whose moves were recently cancelled that way. They begin after all others.
-    package var putOff: Set<PartitionID>
+    package var deferred: Set<PartitionID>
 
-    package init(failing: Set<PartitionID> = [], putOff: Set<PartitionID> = []) {
+    package init(failing: Set<PartitionID> = [], deferred: Set<PartitionID> = []) {
         self.failing = failing
-        self.putOff = putOff
+        self.deferred = deferred
     }
 }
 
 /// Counts the moves in progress, in total and per destination, against ``MoveLimits``.
-struct MoveRoom {
+struct MoveBudget {
     private let limits: MoveLimits
     private var moveCount = 0
     private var receives: [NodeID: Int] = [:]
 
     init(_ limits: MoveLimits) { self.limits = limits }
 
-    mutating func take(for takers: [NodeID]) {
+    mutating func reserve(for takers: [NodeID]) {
         moveCount += 1
         for node in takers { receives[node, default: 0] += 1 }
     }
 
-    mutating func give(back takers: [NodeID]) {
+    mutating func release(for takers: [NodeID]) {
         moveCount -= 1
         for node in takers { receives[node, default: 0] -= 1 }
     }
@@ -52,7 +52,8 @@ struct MoveRoom {
     /// Whether one more move to these nodes is within the limits.
     ///
     /// - Parameter others: The destinations of a move that would be cancelled to allow this one.
-    func isThere(for takers: [NodeID], isLastCopy: Bool, without others: [NodeID]? = nil) -> Bool {
+    func allowsMove(for takers: [NodeID], isLastCopy: Bool, without others: [NodeID]? = nil) -> Bool
+    {
         let extra = isLastCopy ? limits.lastCopyExtra : 0
         return moveCount - (others == nil ? 0 : 1) < limits.movesMax + extra
             && takers.allSatisfy {
