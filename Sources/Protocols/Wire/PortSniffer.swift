@@ -34,7 +34,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
         var more = unwrapInboundIn(data)
         bytes.writeBuffer(&more)
         guard !isDecided else { return }
-        switch FirstBytes.look(at: bytes) {
+        switch ProtocolDetector.detect(in: bytes) {
         case .needMore: break
         case .garbage: refuse(context, "neither TLS nor HTTP")
         case .http:
@@ -43,13 +43,13 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
                 return
             }
             guard countClient(context) else { return }
-            hand(over: context) { http(context.channel) }
+            handOver(context) { http(context.channel) }
         case .direct(let preface):
             guard let wire = configuration.sharedWire?(preface.node) ?? configuration.wire else {
                 refuse(context, "the node protocol is not served here")
                 return
             }
-            hand(over: context) {
+            handOver(context) {
                 context.eventLoop.makeCompletedFuture {
                     try wire.directSessions.accept(context.channel, token: preface.token)
                 }
@@ -60,7 +60,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
                 refuse(context, "the node protocol is not served here")
                 return
             }
-            hand(over: context) {
+            handOver(context) {
                 context.eventLoop.makeCompletedFuture { try wire.initialize(context.channel) }
             }
         case .tls(let alpn, _) where alpn.contains(EnrolmentChannel.alpn):
@@ -68,7 +68,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
                 refuse(context, "nodes join at coordinators only")
                 return
             }
-            hand(over: context) {
+            handOver(context) {
                 context.eventLoop.makeCompletedFuture { try enrolment.initialize(context.channel) }
             }
         case .tls:
@@ -77,7 +77,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
                 return
             }
             guard countClient(context) else { return }
-            hand(over: context) {
+            handOver(context) {
                 do {
                     try HTTPSPipeline.install(
                         on: context.channel, context: tls(),
@@ -116,20 +116,20 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
         return true
     }
 
-    private func hand(
-        over context: ChannelHandlerContext, _ initialize: () -> EventLoopFuture<Void>
+    private func handOver(
+        _ context: ChannelHandlerContext, _ initialize: () -> EventLoopFuture<Void>
     ) {
         isDecided = true
         timer?.cancel()
         initialize().assumeIsolated().whenComplete { result in
             switch result {
-            case .success: self.leave(context)
+            case .success: self.replayAndRemove(context)
             case .failure(let error): self.refuse(context, "\(error)")
             }
         }
     }
 
-    private func leave(_ context: ChannelHandlerContext) {
+    private func replayAndRemove(_ context: ChannelHandlerContext) {
         guard context.channel.isActive else { return }
         context.fireChannelRead(wrapInboundOut(bytes))
         bytes = ByteBuffer()

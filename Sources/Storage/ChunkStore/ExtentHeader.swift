@@ -31,7 +31,7 @@ struct ExtentHeader: Equatable, Sendable {
     static let fragmentVersion: UInt16 = 2
     static let fragmentInfoBytes = 8
     static let fixedBytes = 64
-    private static let mark: UInt32 = 0x4354_5344
+    private static let magic: UInt32 = 0x4354_5344
     private static let kindChunk: UInt16 = 1
 
     var chunk: ChunkID
@@ -79,7 +79,7 @@ struct ExtentHeader: Equatable, Sendable {
         precondition(owner.count <= Limits.ownerRecordBytesMax)
         var writer = RecordWriter(capacity: headerBytes)
         writer.append(UInt32(0))
-        writer.append(Self.mark)
+        writer.append(Self.magic)
         writer.append(fragment == nil ? Self.version : Self.fragmentVersion)
         writer.append(Self.kindChunk)
         writer.append(UInt16(headerBytes))
@@ -105,10 +105,10 @@ struct ExtentHeader: Equatable, Sendable {
     static func decode(_ raw: UnsafeRawBufferPointer) throws(HeaderProblem) -> ExtentHeader {
         guard raw.count >= fixedBytes else { throw .blank }
         let checksum: UInt32 = raw.value(at: 0)
-        let mark: UInt32 = raw.value(at: 4)
-        if checksum == 0, mark == 0 { throw .blank }
+        let magic: UInt32 = raw.value(at: 4)
+        if checksum == 0, magic == 0 { throw .blank }
         let headerBytes = Int(raw.value(UInt16.self, at: 12))
-        guard mark == Self.mark, headerBytes >= fixedBytes, headerBytes <= raw.count,
+        guard magic == Self.magic, headerBytes >= fixedBytes, headerBytes <= raw.count,
             checksum == CRC32C.of(raw.part(4..<headerBytes))
         else { throw .damaged }
         let version: UInt16 = raw.value(at: 8)

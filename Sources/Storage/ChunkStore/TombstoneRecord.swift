@@ -43,7 +43,7 @@ struct TombstoneRecord: Equatable, Sendable {
     func append(to writer: inout RecordWriter) {
         let start = writer.bytes.count
         writer.append(UInt32(0))
-        writer.append(Self.mark(kind))
+        writer.append(Self.magic(kind))
         writer.append(milliseconds)
         writer.append(chunk.bytes)
         writer.append(UInt64(place?.extent.offset ?? 0))
@@ -62,9 +62,9 @@ struct TombstoneRecord: Equatable, Sendable {
         _ raw: UnsafeRawBufferPointer
     ) throws(HeaderProblem) -> (record: TombstoneRecord, byteCount: Int) {
         let checksum: UInt32 = raw.value(at: 0)
-        let mark: UInt32 = raw.value(at: 4)
-        if checksum == 0, mark == 0 { throw .blank }
-        guard let (kind, count) = kind(ofMark: mark), raw.count >= count,
+        let magic: UInt32 = raw.value(at: 4)
+        if checksum == 0, magic == 0 { throw .blank }
+        guard let (kind, count) = kind(ofMagic: magic), raw.count >= count,
             checksum == CRC32C.of(raw.part(4..<count))
         else { throw .damaged }
         let record = TombstoneRecord(
@@ -85,17 +85,17 @@ struct TombstoneRecord: Equatable, Sendable {
         return Place(extent: extent, identity: StorageIdentity(bytes: raw.part(48..<64))!)
     }
 
-    private static func mark(_ kind: Kind) -> UInt32 {
+    private static func magic(_ kind: Kind) -> UInt32 {
         switch kind {
         case .deleted: 0x3254_5344
         case .dropped: 0x3244_5344
         }
     }
 
-    private static func kind(ofMark mark: UInt32) -> (Kind, Int)? {
-        switch mark {
-        case Self.mark(.deleted): (.deleted, byteCount)
-        case Self.mark(.dropped): (.dropped, byteCount)
+    private static func kind(ofMagic magic: UInt32) -> (Kind, Int)? {
+        switch magic {
+        case Self.magic(.deleted): (.deleted, byteCount)
+        case Self.magic(.dropped): (.dropped, byteCount)
         case 0x5454_5344: (.deleted, byteCountOfVersion1)
         case 0x4454_5344: (.dropped, byteCountOfVersion1)
         default: nil

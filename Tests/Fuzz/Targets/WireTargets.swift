@@ -75,10 +75,10 @@ private func feedFrames(_ input: [UInt8]) {
 
 /// A longer beginning never changes what was said of a shorter one.
 private func feedFirstBytes(_ input: [UInt8]) {
-    var verdict = FirstBytes.Verdict.needMore
+    var verdict = ProtocolDetector.Verdict.needMore
     let step = max(1, input.count / 64)
     for count in Array(stride(from: 0, to: input.count, by: step)) + [input.count] {
-        let next = FirstBytes.look(at: ByteBuffer(bytes: input[..<count]))
+        let next = ProtocolDetector.detect(in: ByteBuffer(bytes: input[..<count]))
         check(verdict == .needMore || next == verdict, "\(verdict), then \(next)")
         verdict = next
     }

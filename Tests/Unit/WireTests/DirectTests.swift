@@ -87,10 +87,12 @@ import Testing
 
     @Test func `the preface is distinguished from other protocols`() {
         let preface = DirectPreface(node: NodeID(high: 1, low: 2), token: Array(0..<32))
-        #expect(FirstBytes.look(at: preface.bytes) == .direct(preface))
+        #expect(ProtocolDetector.detect(in: preface.bytes) == .direct(preface))
         for length in 1..<preface.bytes.readableBytes {
-            #expect(preface.bytes.getSlice(at: 0, length: length).map(FirstBytes.look) == .needMore)
+            #expect(
+                preface.bytes.getSlice(at: 0, length: length).map(ProtocolDetector.detect)
+                    == .needMore)
         }
-        #expect(FirstBytes.look(at: ByteBuffer(string: "delete")) == .garbage)
+        #expect(ProtocolDetector.detect(in: ByteBuffer(string: "delete")) == .garbage)
     }
 }

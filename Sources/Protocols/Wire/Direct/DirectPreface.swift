@@ -13,14 +13,14 @@ import NIOCore
 /// The server then sends frames: a transfer's number (8 bytes) and length (4), little-endian, and
 /// that many bytes. The first frame is empty, and confirms the token.
 struct DirectPreface: Equatable, Sendable {
-    static let mark: [UInt8] = Array("dstd".utf8)
+    static let magic: [UInt8] = Array("dstd".utf8)
     static let tokenBytes: Int = 32
     static let frameHeaderBytes: Int = 12
 
     let node: NodeID
     let token: [UInt8]
 
-    var bytes: ByteBuffer { ByteBuffer(bytes: Self.mark + node.bytes + token) }
+    var bytes: ByteBuffer { ByteBuffer(bytes: Self.magic + node.bytes + token) }
 
     static func frameHeader(transfer: UInt64, length: Int) -> ByteBuffer {
         var header = ByteBufferAllocator().buffer(capacity: frameHeaderBytes)
@@ -28,12 +28,12 @@ struct DirectPreface: Equatable, Sendable {
         return header
     }
 
-    static func look(at buffer: ByteBuffer) -> FirstBytes.Verdict {
+    static func detect(in buffer: ByteBuffer) -> ProtocolDetector.Verdict {
         var buffer = buffer
-        guard mark.starts(with: buffer.readableBytesView.prefix(mark.count)) else {
+        guard magic.starts(with: buffer.readableBytesView.prefix(magic.count)) else {
             return .garbage
         }
-        guard buffer.readBytes(length: mark.count) != nil,
+        guard buffer.readBytes(length: magic.count) != nil,
             let node = buffer.readBytes(length: NodeID.byteCount).flatMap({ NodeID(bytes: $0) }),
             let token = buffer.readBytes(length: tokenBytes)
         else { return .needMore }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Wire
 
-@Suite struct FirstBytesTests {
+@Suite struct ProtocolDetectorTests {
     /// What BoringSSL sends first.
     private static func clientHello(alpn: [String]) throws -> ByteBuffer {
         var configuration = TLSConfiguration.makeClientConfiguration()
@@ -42,13 +42,13 @@ import Testing
 
     @Test func `the ALPN protocols that a client offers are detected`() throws {
         #expect(
-            FirstBytes.look(at: try Self.clientHello(alpn: ["dst/1"]))
+            ProtocolDetector.detect(in: try Self.clientHello(alpn: ["dst/1"]))
                 == .tls(alpn: ["dst/1"], serverName: "example.org"))
         #expect(
-            FirstBytes.look(at: try Self.clientHello(alpn: ["h2", "http/1.1"]))
+            ProtocolDetector.detect(in: try Self.clientHello(alpn: ["h2", "http/1.1"]))
                 == .tls(alpn: ["h2", "http/1.1"], serverName: "example.org"))
         #expect(
-            FirstBytes.look(at: try Self.clientHello(alpn: []))
+            ProtocolDetector.detect(in: try Self.clientHello(alpn: []))
                 == .tls(alpn: [], serverName: "example.org"))
     }
 
@@ -57,31 +57,32 @@ import Testing
         let hello = Self.recut(try Self.clientHello(alpn: ["dst/1"]), into: size)
         for count in 0..<hello.readableBytes {
             let piece = hello.getSlice(at: hello.readerIndex, length: count)!
-            #expect(FirstBytes.look(at: piece) == .needMore, "\(count)")
+            #expect(ProtocolDetector.detect(in: piece) == .needMore, "\(count)")
         }
-        #expect(FirstBytes.look(at: hello) == .tls(alpn: ["dst/1"], serverName: "example.org"))
+        #expect(
+            ProtocolDetector.detect(in: hello) == .tls(alpn: ["dst/1"], serverName: "example.org"))
     }
 
     @Test func `a hello split into one-byte records is garbage`() throws {
         let hello = Self.recut(try Self.clientHello(alpn: ["dst/1"]), into: 1)
-        #expect(FirstBytes.look(at: hello) == .garbage)
+        #expect(ProtocolDetector.detect(in: hello) == .garbage)
     }
 
     @Test func `HTTP is detected by its method`() {
         for text in ["GET / HTTP/1.1\r\n", "PUT /a", "DELETE /x", "OPTIONS * "] {
-            #expect(FirstBytes.look(at: ByteBuffer(string: text)) == .http)
+            #expect(ProtocolDetector.detect(in: ByteBuffer(string: text)) == .http)
         }
-        #expect(FirstBytes.look(at: ByteBuffer(string: "GE")) == .needMore)
-        #expect(FirstBytes.look(at: ByteBuffer()) == .needMore)
+        #expect(ProtocolDetector.detect(in: ByteBuffer(string: "GE")) == .needMore)
+        #expect(ProtocolDetector.detect(in: ByteBuffer()) == .needMore)
     }
 
     @Test func `any other input is classified as garbage as early as possible`() {
         for text in ["get / HTTP/1.1", "\u{0}", " GET", "SSH-2.0-OpenSSH", "AAAAAAAAAAAAAAAAAAAA"] {
-            #expect(FirstBytes.look(at: ByteBuffer(string: text)) == .garbage, "\(text)")
+            #expect(ProtocolDetector.detect(in: ByteBuffer(string: text)) == .garbage, "\(text)")
         }
-        #expect(FirstBytes.look(at: ByteBuffer(bytes: [22, 9])) == .garbage)
-        #expect(FirstBytes.look(at: ByteBuffer(bytes: [22, 3, 1, 0, 0])) == .garbage)
-        #expect(FirstBytes.look(at: ByteBuffer(bytes: [22, 3, 1, 0, 4, 2])) == .garbage)
+        #expect(ProtocolDetector.detect(in: ByteBuffer(bytes: [22, 9])) == .garbage)
+        #expect(ProtocolDetector.detect(in: ByteBuffer(bytes: [22, 3, 1, 0, 0])) == .garbage)
+        #expect(ProtocolDetector.detect(in: ByteBuffer(bytes: [22, 3, 1, 0, 4, 2])) == .garbage)
     }
 
     private static let sample = Result {
@@ -96,16 +97,16 @@ import Testing
             hello[Int.random(in: 0..<hello.count, using: &random)] = .random(
                 in: 0...255, using: &random)
         }
-        _ = FirstBytes.look(at: ByteBuffer(bytes: hello))
+        _ = ProtocolDetector.detect(in: ByteBuffer(bytes: hello))
         let garbage = (0..<500).map { _ in UInt8.random(in: 0...255, using: &random) }
-        _ = FirstBytes.look(at: ByteBuffer(bytes: [22, 3, 1] + garbage))
+        _ = ProtocolDetector.detect(in: ByteBuffer(bytes: [22, 3, 1] + garbage))
     }
 
     @Test func `a hello that never ends is garbage after sixteen KiB`() {
         var bytes = ByteBuffer(bytes: [22, 3, 1, 0x40, 0, 1, 0, 0x3f, 0xff])
         bytes.writeRepeatingByte(0, count: WireLimits.sniffBytesMax - 100)
-        #expect(FirstBytes.look(at: bytes) == .needMore)
+        #expect(ProtocolDetector.detect(in: bytes) == .needMore)
         bytes.writeRepeatingByte(0, count: 200)
-        #expect(FirstBytes.look(at: bytes) == .garbage)
+        #expect(ProtocolDetector.detect(in: bytes) == .garbage)
     }
 }

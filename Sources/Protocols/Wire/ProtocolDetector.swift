@@ -5,7 +5,7 @@ import NIOCore
 ///
 /// A TLS ClientHello (RFC 8446 section 4.1.2) may be split into several records, which arrive in
 /// pieces of any size.
-enum FirstBytes {
+enum ProtocolDetector {
     enum Verdict: Equatable {
         case needMore
         /// The application protocols that the client offers (RFC 7301), in its order, and the
@@ -22,16 +22,17 @@ enum FirstBytes {
     private static let serverNameExtension: UInt16 = 0
     private static let alpnExtension: UInt16 = 16
 
-    static func look(at buffer: ByteBuffer) -> Verdict {
+    static func detect(in buffer: ByteBuffer) -> Verdict {
         guard let first = buffer.getInteger(at: buffer.readerIndex, as: UInt8.self) else {
             return .needMore
         }
-        if first == handshakeRecord { return lookAtTLS(buffer) }
-        return first == DirectPreface.mark[0] ? DirectPreface.look(at: buffer) : lookAtHTTP(buffer)
+        if first == handshakeRecord { return detectTLS(buffer) }
+        return first == DirectPreface.magic[0]
+            ? DirectPreface.detect(in: buffer) : detectHTTP(buffer)
     }
 
     /// Matches a method in capital letters and a space. The HTTP parser validates the rest.
-    private static func lookAtHTTP(_ buffer: ByteBuffer) -> Verdict {
+    private static func detectHTTP(_ buffer: ByteBuffer) -> Verdict {
         for (index, byte) in buffer.readableBytesView.prefix(16).enumerated() {
             if (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) { continue }
             return byte == UInt8(ascii: " ") && index > 0 ? .http : .garbage
@@ -39,7 +40,7 @@ enum FirstBytes {
         return buffer.readableBytes < 16 ? .needMore : .garbage
     }
 
-    private static func lookAtTLS(_ buffer: ByteBuffer) -> Verdict {
+    private static func detectTLS(_ buffer: ByteBuffer) -> Verdict {
         var records = buffer
         var handshake = ByteBuffer()
         // Only a client that tries to waste CPU time splits a ClientHello into more records.
