@@ -88,7 +88,7 @@ struct StatusService: Sendable {
 
     private func addUsage(of range: RangeID, to group: inout ProtoGroupStatus) async throws {
         func read(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
-            let bytes = try await consensus.localAnswer(range, try query.serializedBytes())
+            let bytes = try await consensus.localQuery(range, try query.serializedBytes())
             return try ProtoRangeAnswer(serializedBytes: bytes)
         }
         guard case .usage(let usage) = try await read(.with { $0.usage = .init() }).kind else {
@@ -117,7 +117,7 @@ struct StatusService: Sendable {
 
     private func localState(nodesOnly: Bool = false) async throws -> ProtoChanges {
         let query = ProtoSystemQuery.with { $0.getChanges.nodesOnly = nodesOnly }
-        let bytes = try await consensus.localAnswer(.system, try query.serializedBytes())
+        let bytes = try await consensus.localQuery(.system, try query.serializedBytes())
         var state = try ProtoSystemAnswer(serializedBytes: bytes).changes
         state.accessKeys = []
         state.buckets = []

@@ -21,7 +21,7 @@ struct Progress: Hashable, Sendable {
     var next: LogIndex
     private(set) var state = State.probe
     /// While probing: an append is in flight. A heartbeat reply allows another.
-    var isProbeOut = false
+    var isProbeInFlight = false
     /// The entries from `next` are not in memory, and the caller is reading them from disk.
     var isWaitingForDisk = false
     /// When the leader sent the latest message that the member replied to; `nil` before any reply.
@@ -51,7 +51,7 @@ struct Progress: Hashable, Sendable {
     func canSend(_ configuration: RaftConfiguration) -> Bool {
         if isWaitingForDisk { return false }
         switch state {
-        case .probe: return !isProbeOut
+        case .probe: return !isProbeInFlight
         case .snapshot: return false
         case .replicate:
             return window.count < configuration.inflightAppendsMax
@@ -62,7 +62,7 @@ struct Progress: Hashable, Sendable {
     /// Records that an append with entries up to `last` was sent.
     mutating func sent(through last: LogIndex, bytes: Int) {
         switch state {
-        case .probe: isProbeOut = true
+        case .probe: isProbeInFlight = true
         case .snapshot: break
         case .replicate:
             guard last >= next else { return }
@@ -76,10 +76,10 @@ struct Progress: Hashable, Sendable {
     /// - Returns: Whether `match` advanced.
     mutating func matched(_ index: LogIndex) -> Bool {
         window.release(through: index)
-        let isNews = index > match
-        if isNews { match = index }
+        let didAdvance = index > match
+        if didAdvance { match = index }
         if next <= match { next = match.next }
-        return isNews
+        return didAdvance
     }
 
     mutating func becomeReplicate() {
@@ -97,7 +97,7 @@ struct Progress: Hashable, Sendable {
 
     private mutating func change(to state: State) {
         self.state = state
-        isProbeOut = false
+        isProbeInFlight = false
         isWaitingForDisk = false
         window = InflightWindow()
     }
@@ -105,11 +105,11 @@ struct Progress: Hashable, Sendable {
     /// Records a heartbeat reply. `last` is the leader's last index.
     ///
     /// - Returns: Whether to send an append, even an empty one, to detect lost messages.
-    mutating func heartbeatAnswered(last: LogIndex) -> Bool {
+    mutating func recordHeartbeatReply(last: LogIndex) -> Bool {
         defer { matchAtHeartbeat = match }
         switch state {
         case .probe:
-            isProbeOut = false
+            isProbeInFlight = false
             return true
         case .replicate: return match < last && matchAtHeartbeat == match
         case .snapshot: return false

@@ -5,7 +5,7 @@ enum Quorum {
 
     /// The greatest value that a majority of `values` equals or exceeds; `nil` if there are none.
     /// For the voters' match indexes, this is the highest index that a majority has stored.
-    static func reached<Value: Comparable>(_ values: some Sequence<Value>) -> Value? {
+    static func majorityValue<Value: Comparable>(_ values: some Sequence<Value>) -> Value? {
         var best: Value?
         var count = 0
         for _ in values { count += 1 }
@@ -18,13 +18,13 @@ enum Quorum {
         return best
     }
 
-    enum Outcome: Hashable, Sendable { case won, lost, open }
+    enum Outcome: Hashable, Sendable { case won, lost, undecided }
 
     static func outcome(granted: Int, refused: Int, voters: Int) -> Outcome {
         precondition(granted + refused <= voters)
         if voters == 0 { return .lost }
         if granted >= majority(of: voters) { return .won }
         if voters - refused < majority(of: voters) { return .lost }
-        return .open
+        return .undecided
     }
 }

@@ -86,7 +86,7 @@ extension RaftNode {
 
     /// Starts a pre-vote, which checks that this node could win an election before any term is
     /// incremented (Raft thesis §9.6).
-    mutating func campaignRehearsal(now: UInt64) {
+    mutating func startPreVote(now: UInt64) {
         if role == .candidate { lateVotes = votes }
         role = .preCandidate
         leader = nil
@@ -116,7 +116,7 @@ extension RaftNode {
         let request = RaftMessage.VoteRequest(
             isPreVote: isPreVote, isForced: isForced, last: log.last)
         for voter in membership.voters where voter != id {
-            send(.vote(request), to: voter, term: term, isPromise: !isPreVote)
+            send(.vote(request), to: voter, term: term, needsPersist: !isPreVote)
         }
     }
 
@@ -126,7 +126,7 @@ extension RaftNode {
         case (.won, .preCandidate): campaign(isForced: false, now: now)
         case (.won, .candidate): becomeLeader(now: now)
         case (.lost, .preCandidate), (.lost, .candidate): role = .follower
-        case (.open, _), (_, .follower), (_, .leader): break
+        case (.undecided, _), (_, .follower), (_, .leader): break
         }
     }
 
@@ -146,7 +146,7 @@ extension RaftNode {
             hardState.votedFor = message.from
             resetElectionDeadline(now: now)
         }
-        send(.voteReply(reply), to: message.from, isPromise: true)
+        send(.voteReply(reply), to: message.from, needsPersist: true)
     }
 
     private func grants(

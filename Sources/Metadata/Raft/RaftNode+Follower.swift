@@ -20,7 +20,7 @@ extension RaftNode {
         if installing == nil {
             // `heartbeat.commit` never exceeds what this node acknowledged as durable in this term,
             // so a shorter log has lost data.
-            if heartbeat.commit > log.last.index { forgotten = heartbeat.commit }
+            if heartbeat.commit > log.last.index { missingAckedIndex = heartbeat.commit }
             learnCommit(min(heartbeat.commit, log.last.index))
         }
         send(.heartbeatReply(.init(stamp: heartbeat.stamp)), to: node)
@@ -37,21 +37,21 @@ extension RaftNode {
         // Dropping the request is safe: the leader resends it after a heartbeat.
         if installing != nil || isBehindApplying { return }
         guard request.previous.index >= commit else {
-            answer(.matched(commit), to: node, stamp: request.stamp)
+            sendAppendReply(.matched(commit), to: node, stamp: request.stamp)
             return
         }
         let known = log.term(at: request.previous.index)
         let isKnown = known != nil && Mutation.isOn(.acceptAnyPrevious)
         guard known == request.previous.term || isKnown else {
-            answer(
+            sendAppendReply(
                 .rejected(previous: request.previous.index, hint: hint(for: request.previous)),
                 to: node, stamp: request.stamp)
             return
         }
         let matched = request.previous.index + request.entries.count
-        take(request.entries)
+        appendEntries(request.entries)
         learnCommit(min(request.commit, matched))
-        answer(.matched(matched), to: node, stamp: request.stamp)
+        sendAppendReply(.matched(matched), to: node, stamp: request.stamp)
     }
 
     /// Whether an entry of the leader's log conflicts with this node's committed entries. If so,
@@ -69,13 +69,14 @@ extension RaftNode {
         reportedCommit = max(reportedCommit ?? .zero, commit)
     }
 
-    private mutating func answer(
+    private mutating func sendAppendReply(
         _ outcome: RaftMessage.AppendReply.Outcome, to node: NodeID, stamp: RaftMessage.Stamp
     ) {
-        var isPromise = false
-        if case .matched = outcome { isPromise = true }
+        var needsPersist = false
+        if case .matched = outcome { needsPersist = true }
         send(
-            .appendReply(.init(outcome: outcome, stamp: stamp)), to: node, isPromise: isPromise)
+            .appendReply(.init(outcome: outcome, stamp: stamp)), to: node,
+            needsPersist: needsPersist)
     }
 
     /// The latest position at which the leader's log may match this one. They always match at the
@@ -94,12 +95,12 @@ extension RaftNode {
 
     /// Appends the entries, truncating the log only at a real conflict: a delayed message must not
     /// remove newer entries (Raft thesis §3.5).
-    private mutating func take(_ entries: [RaftEntry]) {
+    private mutating func appendEntries(_ entries: [RaftEntry]) {
         for entry in entries {
             if entry.index <= log.last.index {
                 if log.term(at: entry.index) == entry.term { continue }
                 if Mutation.isOn(.keepConflictingSuffix) { continue }
-                cutOff(from: entry.index)
+                truncateLog(from: entry.index)
             }
             log.append(entry)
             unappliedBytes += entry.byteCount
@@ -109,7 +110,7 @@ extension RaftNode {
         }
     }
 
-    private mutating func cutOff(from index: LogIndex) {
+    private mutating func truncateLog(from index: LogIndex) {
         precondition(index > commit, "what is committed stays")
         unappliedBytes -= log.truncate(from: index)
         _ = memberships.truncate(from: index)
@@ -133,11 +134,11 @@ extension RaftNode {
         guard installing == nil, mark.position.term <= term else { return }
         if contradictsCommitted(mark.position) { return }
         if mark.position.index <= commit {
-            answer(.matched(commit), to: node, stamp: .zero)
+            sendAppendReply(.matched(commit), to: node, stamp: .zero)
         } else if log.term(at: mark.position.index) == mark.position.term {
             // The log already contains every entry that the snapshot covers.
             learnCommit(mark.position.index)
-            answer(.matched(mark.position.index), to: node, stamp: .zero)
+            sendAppendReply(.matched(mark.position.index), to: node, stamp: .zero)
         } else {
             installing = mark
             isInstallHandedOut = false
@@ -162,6 +163,6 @@ extension RaftNode {
         for slot in pendingWrites.indices {
             pendingWrites[slot].last = min(pendingWrites[slot].last, index)
         }
-        if let leader { answer(.matched(index), to: leader, stamp: .zero) }
+        if let leader { sendAppendReply(.matched(index), to: leader, stamp: .zero) }
     }
 }

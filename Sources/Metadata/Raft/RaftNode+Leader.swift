@@ -38,7 +38,9 @@ extension RaftNode {
             becomeFollower(term: term, leader: nil, now: now)
             return
         }
-        if !mayLead && transfer == nil || isDiskStuck(now: now) && canOthersGoOn(now: now) {
+        if !mayLead && transfer == nil
+            || isDiskStuck(now: now) && canMajorityContinueWithoutLeader(now: now)
+        {
             becomeFollower(term: term, leader: nil, now: now)
             return
         }
@@ -49,16 +51,16 @@ extension RaftNode {
     /// Whether a majority would make more progress without this leader. That holds if its members
     /// are responsive, and each has entries that the leader's disk lacks or is waiting for that
     /// disk to supply older entries or a snapshot. Otherwise a slow leader is better than none.
-    private func canOthersGoOn(now: UInt64) -> Bool {
+    private func canMajorityContinueWithoutLeader(now: UInt64) -> Bool {
         if commit > durable { return true }
-        let able = progress.count { peer in
+        let readyCount = progress.count { peer in
             guard peer.isVoter, peer.node != id, let ackedAt = peer.ackedAt,
                 now < ackedAt + timeoutMilliseconds
             else { return false }
-            let isUnfed = peer.isWaitingForDisk || peer.state == .snapshot
-            return peer.match > durable || isUnfed
+            let isWaitingForLeaderDisk = peer.isWaitingForDisk || peer.state == .snapshot
+            return peer.match > durable || isWaitingForLeaderDisk
         }
-        return able >= Quorum.majority(of: membership.voters.count)
+        return readyCount >= Quorum.majority(of: membership.voters.count)
     }
 
     /// Whether this leader's disk is much slower than those of a majority.
@@ -74,7 +76,7 @@ extension RaftNode {
     /// counts from when the leader began to track it.
     func quorumAckedAt(now: UInt64) -> UInt64 {
         let id = id
-        return Quorum.reached(
+        return Quorum.majorityValue(
             progress.lazy.filter(\.isVoter).map { $0.node == id ? now : $0.ackedAt ?? $0.since })
             ?? 0
     }
@@ -239,7 +241,7 @@ extension RaftNode {
         progress[slot].becomeProbe(next: min(next, log.last.index.next))
         // Probe only after the next heartbeat reply. That gives the follower time to install the
         // snapshot, or spaces out retries after a failure.
-        progress[slot].isProbeOut = true
+        progress[slot].isProbeInFlight = true
     }
 
     // MARK: Replies
@@ -254,26 +256,26 @@ extension RaftNode {
         switch reply.outcome {
         case .matched(let index):
             let wasBlocked = !progress[slot].canSend(configuration)
-            let isNews = progress[slot].matched(index)
+            let didAdvance = progress[slot].matched(index)
             switch progress[slot].state {
             case .probe: progress[slot].becomeReplicate()
             case .snapshot where index.next >= log.firstOnDisk: progress[slot].becomeReplicate()
             case .snapshot, .replicate: break
             }
             if progress[slot].next <= log.last.index || wasBlocked { isAppendWanted = true }
-            if isNews {
+            if didAdvance {
                 advanceCommit(now: now)
                 continueTransfer(slot: slot)
             }
         case .rejected(let previous, let hint):
-            backUp(slot: slot, rejected: previous, hint: hint)
+            handleRejection(slot: slot, rejected: previous, hint: hint)
         }
         concludeReads()
     }
 
     /// Moves a follower's `next` back after a rejection. Both sides skip a whole term of
     /// conflicting entries at a time (Raft thesis §3.5).
-    private mutating func backUp(slot: Int, rejected: LogIndex, hint: LogPosition) {
+    private mutating func handleRejection(slot: Int, rejected: LogIndex, hint: LogPosition) {
         let peer = progress[slot]
         switch peer.state {
         case .snapshot: return
@@ -293,18 +295,18 @@ extension RaftNode {
     mutating func receive(_ reply: RaftMessage.HeartbeatReply, from node: NodeID, now: UInt64) {
         guard role == .leader, let slot = slot(of: node) else { return }
         progress[slot].acknowledge(reply.stamp)
-        if progress[slot].heartbeatAnswered(last: log.last.index) {
+        if progress[slot].recordHeartbeatReply(last: log.last.index) {
             if progress[slot].state == .probe {
                 isAppendWanted = true
             } else if !progress[slot].isWaitingForDisk {
-                findOut(slot: slot, now: now)
+                checkForLostAppends(slot: slot, now: now)
             }
         }
         concludeReads()
     }
 
     /// Checks for lost appends when a follower replies to heartbeats but acknowledges no entries.
-    private mutating func findOut(slot: Int, now: UInt64) {
+    private mutating func checkForLostAppends(slot: Int, now: UInt64) {
         let isInMemory = progress[slot].next > log.start.index
         if isInMemory {
             sendAppend(slot: slot, isEmpty: true, now: now)
@@ -329,7 +331,7 @@ extension RaftNode {
         let matches = progress.lazy.filter { $0.isVoter || Mutation.isOn(.countLearners) }
             .map(\.match)
         let reached =
-            (Mutation.isOn(.commitByOne) ? matches.max() : Quorum.reached(matches)) ?? .zero
+            (Mutation.isOn(.commitByOne) ? matches.max() : Quorum.majorityValue(matches)) ?? .zero
         guard reached > commit, reached >= termStart || Mutation.isOn(.commitOlderTerm)
         else { return }
         commit = reached
@@ -339,6 +341,6 @@ extension RaftNode {
         }
         concludeReads()
         guard memberships.currentIndex <= commit else { return }
-        if !membership.isVoter(id) { leaveAsRemoved(now: now) }
+        if !membership.isVoter(id) { stepDownAfterRemoval(now: now) }
     }
 }

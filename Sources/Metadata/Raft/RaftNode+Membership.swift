@@ -74,12 +74,12 @@ extension RaftNode {
     /// Steps down once this leader's own removal is committed (Raft thesis §4.2.2). To avoid
     /// waiting for an election timeout, it sends `timeoutNow` to the fully caught-up voter that
     /// acknowledged last.
-    mutating func leaveAsRemoved(now: UInt64) {
+    mutating func stepDownAfterRemoval(now: UInt64) {
         isHeartbeatWanted = true
         sendAll(now: now)
-        let heir = progress.filter { $0.isVoter && $0.match == log.last.index }
+        let successor = progress.filter { $0.isVoter && $0.match == log.last.index }
             .max { ($0.ackedAt ?? 0, $0.node) < ($1.ackedAt ?? 0, $1.node) }
-        if let heir { send(.timeoutNow, to: heir.node) }
+        if let successor { send(.timeoutNow, to: successor.node) }
         becomeFollower(term: term, leader: nil, now: now)
     }
 

@@ -21,7 +21,7 @@ extension RaftNode {
         guard !pendingReads.isEmpty else { return }
         let id = id
         let confirmed =
-            Quorum.reached(
+            Quorum.majorityValue(
                 progress.lazy.filter(\.isVoter).map { $0.node == id ? .max : $0.ackedRound })
             ?? 0
         while let read = pendingReads.first,
@@ -47,7 +47,7 @@ extension RaftNode {
         let id = id
         let now = now.milliseconds
         let isLax = Mutation.isOn(.leaseWithoutResponses)
-        let acked = Quorum.reached(
+        let acked = Quorum.majorityValue(
             progress.lazy.filter(\.isVoter).map { $0.node == id || isLax ? now : $0.ackedAt ?? 0 })
         guard let acked, now < acked + configuration.leaseMilliseconds else { return nil }
         return MonotonicTime(milliseconds: acked + configuration.leaseMilliseconds)

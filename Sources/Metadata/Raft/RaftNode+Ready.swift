@@ -84,13 +84,13 @@ extension RaftNode {
 
     /// Queues a message for the next ready.
     ///
-    /// - Parameter isPromise: The message reports a vote or stored entries, so it may be sent only
+    /// - Parameter needsPersist: The message reports a vote or stored entries, so it may be sent only
     ///   once they are durable.
     mutating func send(
-        _ kind: RaftMessage.Kind, to node: NodeID, term: Term? = nil, isPromise: Bool = false
+        _ kind: RaftMessage.Kind, to node: NodeID, term: Term? = nil, needsPersist: Bool = false
     ) {
         let message = RaftMessage(from: id, to: node, term: term ?? self.term, kind: kind)
-        if isPromise {
+        if needsPersist {
             outbox.messagesAfterPersist.append(message)
         } else {
             outbox.messagesNow.append(message)

@@ -9,9 +9,9 @@ extension RaftNode {
         guard message.to == id, message.from != id else { return }
         let now = now.milliseconds
         if message.term > term {
-            guard takeNewerTerm(of: message, now: now) else { return }
+            guard handleNewerTerm(of: message, now: now) else { return }
         } else if message.term < term {
-            answerOlderTerm(of: message)
+            replyToOlderTerm(of: message)
             return
         }
         switch message.kind {
@@ -35,7 +35,7 @@ extension RaftNode {
     /// Handles a message with a newer term, usually by becoming a follower in that term.
     ///
     /// - Returns: `false` if the message must be ignored.
-    private mutating func takeNewerTerm(of message: RaftMessage, now: UInt64) -> Bool {
+    private mutating func handleNewerTerm(of message: RaftMessage, now: UInt64) -> Bool {
         switch message.kind {
         case .vote(let request):
             // A node in contact with a leader ignores vote requests. This stops disruptive
@@ -54,7 +54,7 @@ extension RaftNode {
 
     /// Replies with the current term, so that a stale leader or candidate steps down (Raft thesis
     /// §3.3).
-    private mutating func answerOlderTerm(of message: RaftMessage) {
+    private mutating func replyToOlderTerm(of message: RaftMessage) {
         switch message.kind {
         case .append, .heartbeat, .snapshot:
             send(.heartbeatReply(.init(stamp: .zero)), to: message.from)
@@ -79,7 +79,7 @@ extension RaftNode {
             tickLeader(now: now)
         } else if now >= electionDeadline {
             if canCampaign, !isVotePending, !isDiskStuck(now: now) {
-                campaignRehearsal(now: now)
+                startPreVote(now: now)
             } else {
                 resetElectionDeadline(now: now)
             }

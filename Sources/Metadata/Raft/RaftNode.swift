@@ -67,7 +67,7 @@ package struct RaftNode: Hashable, Sendable {
     /// An entry that this node once acknowledged but that is beyond the end of its log. The disk
     /// was restored from an older copy or lost synced data, so votes may be lost too. When this is
     /// set, the caller must stop the node permanently.
-    package internal(set) var forgotten: LogIndex?
+    package internal(set) var missingAckedIndex: LogIndex?
     /// An index at which the leader's log conflicts with this node's committed entries, which
     /// requires a quorum restored from older copies. Nothing was discarded; the caller must stop.
     package internal(set) var diverged: LogIndex?

@@ -2,7 +2,7 @@ import Core
 import Raft
 
 /// The term of an entry and its location in the segment files.
-struct EntryPlace: Hashable {
+struct EntryLocation: Hashable {
     var term: Term
     var segment: UInt32
     var offset: UInt32
@@ -20,36 +20,36 @@ struct EntryPlace: Hashable {
 struct GroupLog {
     private(set) var hardState = HardState.empty
     private(set) var mark = SnapshotMark(position: .zero, membership: .none)
-    /// The log index of `places[0]`. It directly follows the mark, except while recovery replays
+    /// The log index of `locations[0]`. It directly follows the mark, except while recovery replays
     /// entries whose predecessors were in a removed segment; a later mark then covers that gap.
     private var first = LogIndex.zero.next
-    private var places = Places()
+    private var locations = EntryLocations()
     /// Memberships among the live entries, ascending.
     private var memberships: [(index: LogIndex, membership: Membership)] = []
 
-    var lastIndex: LogIndex { (first + places.count).previous }
+    var lastIndex: LogIndex { (first + locations.count).previous }
 
     var last: LogPosition {
-        guard let place = places.last else { return mark.position }
+        guard let place = locations.last else { return mark.position }
         return LogPosition(index: lastIndex, term: place.term)
     }
 
     /// Whether no entries are missing between the mark and the last entry.
-    var isWhole: Bool { first == mark.position.index.next }
+    var isContiguous: Bool { first == mark.position.index.next }
 
     /// The oldest segment that holds a live entry.
-    var firstSegment: UInt32? { places.first?.segment }
+    var firstSegment: UInt32? { locations.first?.segment }
 
     mutating func set(_ state: HardState) { hardState = state }
 
     /// Appends the entry, after removing any entries from its index on.
     ///
     /// - Returns: `false`, without any change, if the entry is not contiguous with the others.
-    mutating func append(_ entry: RaftEntry, at place: EntryPlace) -> Bool {
+    mutating func append(_ entry: RaftEntry, at place: EntryLocation) -> Bool {
         precondition(entry.index > mark.position.index, "an entry in front of the mark")
         guard entry.index >= first, entry.index <= lastIndex.next else { return false }
         cut(from: entry.index)
-        places.append(place)
+        locations.append(place)
         if case .membership(let membership) = entry.payload {
             memberships.append((entry.index, membership))
         }
@@ -59,13 +59,13 @@ struct GroupLog {
     /// During recovery, drops all entries so that the log continues at `index`.
     mutating func skip(to index: LogIndex) {
         precondition(index > mark.position.index)
-        places.removeAll()
+        locations.removeAll()
         memberships = []
         first = index
     }
 
     private mutating func cut(from index: LogIndex) {
-        places.removeLast(lastIndex.next - index)
+        locations.removeLast(lastIndex.next - index)
         while let last = memberships.last, last.index >= index { memberships.removeLast() }
     }
 
@@ -76,29 +76,29 @@ struct GroupLog {
         let index = mark.position.index
         memberships.removeAll { $0.index <= index }
         if index >= lastIndex {
-            places.removeAll()
+            locations.removeAll()
             first = index.next
         } else if index >= first {
-            places.removeFirst(index.next - first)
+            locations.removeFirst(index.next - first)
             first = index.next
         }
     }
 
     mutating func reset(to mark: SnapshotMark) {
         self.mark = mark
-        places.removeAll()
+        locations.removeAll()
         memberships = []
         first = mark.position.index.next
     }
 
-    func place(at index: LogIndex) -> EntryPlace? {
+    func location(at index: LogIndex) -> EntryLocation? {
         guard index >= first, index <= lastIndex else { return nil }
-        return places[index - first]
+        return locations[index - first]
     }
 
     /// The term at `index`; `nil` unless that is a live entry or the mark.
     func term(at index: LogIndex) -> Term? {
-        index == mark.position.index ? mark.position.term : place(at: index)?.term
+        index == mark.position.index ? mark.position.term : location(at: index)?.term
     }
 
     /// The membership in effect at `index`.
@@ -108,17 +108,17 @@ struct GroupLog {
 }
 
 /// An array that is cheap to shorten at both ends.
-private struct Places {
-    private var array: [EntryPlace] = []
+private struct EntryLocations {
+    private var array: [EntryLocation] = []
     private var removed = 0
 
     var count: Int { array.count - removed }
-    var first: EntryPlace? { count > 0 ? array[removed] : nil }
-    var last: EntryPlace? { count > 0 ? array[array.count - 1] : nil }
+    var first: EntryLocation? { count > 0 ? array[removed] : nil }
+    var last: EntryLocation? { count > 0 ? array[array.count - 1] : nil }
 
-    subscript(index: Int) -> EntryPlace { array[removed + index] }
+    subscript(index: Int) -> EntryLocation { array[removed + index] }
 
-    mutating func append(_ place: EntryPlace) { array.append(place) }
+    mutating func append(_ place: EntryLocation) { array.append(place) }
 
     mutating func removeAll() {
         array = []

@@ -34,10 +34,10 @@ struct LogRecovery {
             return
         }
         let head = try checkHead(first, number: number)
-        if let before = segments.last, before.end != Int(head.endBefore) {
+        if let before = segments.last, before.end != Int(head.previousEnd) {
             throw .corrupt(
                 file: before.file.name, offset: before.end,
-                what: "corrupt record; the segment should end at \(head.endBefore)")
+                what: "corrupt record; the segment should end at \(head.previousEnd)")
         }
         let salt = first.header.salt
         durable = 0
@@ -84,12 +84,12 @@ struct LogRecovery {
         var fields = ByteReader(
             record.bytes, from: record.payload.lowerBound, to: record.payload.upperBound)
         guard record.header.kind == RecordHeader.Kind.segmentHead.rawValue,
-            let found = fields.next(UInt32.self), let endBefore = fields.next(UInt32.self)
+            let found = fields.next(UInt32.self), let previousEnd = fields.next(UInt32.self)
         else { throw .corrupt(file: name, offset: 0, what: "missing segment header") }
         guard found == number else {
             throw .corrupt(file: name, offset: 0, what: "the file was named \(Segment.name(found))")
         }
-        return SegmentHead(number: found, endBefore: endBefore)
+        return SegmentHead(number: found, previousEnd: previousEnd)
     }
 
     /// An invalid record at the end of the last segment counts as a torn write, unless a later
@@ -168,7 +168,7 @@ struct LogRecovery {
             guard let slot = groups.index(forKey: range),
                 entry.index > groups.values[slot].mark.position.index
             else { return false }
-            let place = EntryPlace(
+            let place = EntryLocation(
                 term: entry.term, segment: segment, offset: UInt32(offset), bytes: UInt32(bytes))
             if groups.values[slot].append(entry, at: place) { return true }
             // The preceding entries may have been in a removed segment. A later mark must then
@@ -180,7 +180,7 @@ struct LogRecovery {
     }
 
     private func checkGroups() throws(RaftLogError) {
-        for (range, group) in groups.sorted(by: { $0.key < $1.key }) where !group.isWhole {
+        for (range, group) in groups.sorted(by: { $0.key < $1.key }) where !group.isContiguous {
             throw .corrupt(
                 file: segments.first?.file.name ?? "", offset: 0,
                 what: "\(range) lacks the entries after \(group.mark.position.index)")

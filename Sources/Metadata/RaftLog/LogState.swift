@@ -53,7 +53,7 @@ struct LogState {
         // became durable before them, a power cut would leave a gap in the segment numbers.
         if !segments.isEmpty { try attempt { () throws(DiskError) in try disk.syncDirectory() } }
         try attempt { () throws(DiskError) in
-            try segments.last?.confirm(from: recovery.durable)
+            try segments.last?.rewrite(from: recovery.durable)
         }
         // Always start a new segment, so that nothing is ever appended after a torn tail.
         try beginSegment()
@@ -87,7 +87,7 @@ struct LogState {
 
     /// Copies the group's entries to the end of the log. They must be in one record, which a power
     /// cut keeps or drops as a whole: replaying only the first of them would truncate the rest.
-    mutating func renew(_ range: RangeID) throws(RaftLogError) {
+    mutating func relocateEntries(_ range: RangeID) throws(RaftLogError) {
         guard !isPoisoned else { throw .poisoned }
         guard let group = groups[range], let oldest = group.firstSegment, oldest < current.number
         else { return }
@@ -120,7 +120,7 @@ struct LogState {
             if error.isFull { throw .full }
             throw poison(error)
         }
-        for (item, place) in pending { take(item, place, in: segment) }
+        for (item, place) in pending { applyWritten(item, place, in: segment) }
         segments[segments.count - 1].end += record.count
         itemCount += pending.count
         metrics.recordCount += 1
@@ -130,11 +130,11 @@ struct LogState {
     }
 
     /// Applies an item that was just written to the in-memory state of its group.
-    private mutating func take(_ item: LogItem, _ place: Range<Int>, in segment: Segment) {
+    private mutating func applyWritten(_ item: LogItem, _ place: Range<Int>, in segment: Segment) {
         switch item {
         case .entry(let range, let entry):
             metrics.entryCount += 1
-            let place = EntryPlace(
+            let place = EntryLocation(
                 term: entry.term, segment: segment.number,
                 offset: UInt32(segment.end + place.lowerBound), bytes: UInt32(place.count))
             let isAppended = groups[range]?.append(entry, at: place) ?? false
@@ -245,7 +245,7 @@ struct LogState {
         var entries: [RaftEntry] = []
         var bytes = 0
         var index = from
-        while let place = group.place(at: index) {
+        while let place = group.location(at: index) {
             bytes += Int(place.bytes)
             if bytes > bytesMax && !entries.isEmpty { break }
             entries.append(try read(range, index, place))
@@ -255,7 +255,7 @@ struct LogState {
     }
 
     private func read(
-        _ range: RangeID, _ index: LogIndex, _ place: EntryPlace
+        _ range: RangeID, _ index: LogIndex, _ place: EntryLocation
     ) throws(RaftLogError) -> RaftEntry {
         guard let first = segments.first, place.segment >= first.number else {
             preconditionFailure("a live entry in a removed segment")

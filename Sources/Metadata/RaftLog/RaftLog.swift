@@ -119,8 +119,8 @@ package final class RaftLog: Sendable {
     /// Copies the group's entries to the end of the log, so that the next ``sync()`` can remove
     /// their old segments. Meant for uncommitted entries, which cannot be truncated. Does nothing
     /// if they total more than a quarter of a segment.
-    package func renew(_ range: RangeID) throws(RaftLogError) {
-        try state.withLock { (state) throws(RaftLogError) in try state.renew(range) }
+    package func relocateEntries(_ range: RangeID) throws(RaftLogError) {
+        try state.withLock { (state) throws(RaftLogError) in try state.relocateEntries(range) }
     }
 
     /// Removes the group and all its state from this log.

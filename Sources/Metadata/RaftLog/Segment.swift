@@ -13,7 +13,7 @@ struct Segment {
     /// Rewrites the records from `start` on, so that the next sync really stores them. After a
     /// failed sync in an earlier process, the page cache may still serve those bytes but treat them
     /// as clean, so that no later sync would write them.
-    func confirm(from start: Int) throws(DiskError) {
+    func rewrite(from start: Int) throws(DiskError) {
         if Mutation.isOn(.logNotConfirmed) { return }
         for offset in stride(from: start, to: end, by: RaftLogLimits.scanBytes) {
             let bytes = try file.read(offset..<min(offset + RaftLogLimits.scanBytes, end))
@@ -48,7 +48,7 @@ struct Segment {
 struct SegmentHead: Hashable {
     static let byteCount = 8
     var number: UInt32
-    var endBefore: UInt32
+    var previousEnd: UInt32
 }
 
 /// Reads and verifies a segment's records during recovery, through a read-ahead buffer (`window`).

@@ -34,7 +34,7 @@ extension RaftWorld {
     /// Passes the member's state to the checker after each step.
     private mutating func observe(_ slot: Int) throws(RaftChecker.Failure) {
         guard let node = members[slot].node else { return }
-        if let index = node.forgotten ?? node.diverged {
+        if let index = node.missingAckedIndex ?? node.diverged {
             throw RaftChecker.Failure(text: "\(node.id) takes its log for one without \(index)")
         }
         if node.commitIndex > members[slot].commitSeen {

@@ -55,7 +55,7 @@ import Testing
         #expect(proposal.members.map(\.node) == [outcome.node])
         #expect(proposal.incarnation == outcome.incarnation)
         #expect(proposal.settings == SurvivorFixture.settings)
-        #expect(BeginningRecord(directory: path).isThere)
+        #expect(GroupsStartedMarker(directory: path).exists)
         let log = try RaftLog(
             disk: ReadOnlyLogDisk(real: FileDisk(directory: path + "/raft-log")), seed: 1)
         for range in SurvivorFixture.ranges {

@@ -114,7 +114,7 @@ struct ConsensusTests {
             let leader = try #require(await cluster.leader())
             let isFenced = await TestCluster.wait {
                 _ = await cluster.get("x")
-                return leader.metrics.fencedReads > 0
+                return leader.metrics.leaseReads > 0
             }
             #expect(isFenced)
         }
@@ -229,7 +229,7 @@ struct ConsensusTests {
             #expect(state?.leader == leader.me)
             #expect(state?.logFirstIndex == 1)
             #expect((state?.appliedIndex ?? 0) >= 2)
-            let answer = try await leader.localAnswer(testRange, Array("get x".utf8))
+            let answer = try await leader.localQuery(testRange, Array("get x".utf8))
             #expect(answer == Array("1".utf8))
         }
     }

@@ -26,7 +26,7 @@ final class FakeConsensus: Consensus {
 
     init(_ content: Content = Content()) { self.content = Mutex(content) }
 
-    func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
+    func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
         let changes = content.withLock { content -> ProtoChanges? in
             guard content.failureCount == 0 else {
                 content.failureCount -= 1

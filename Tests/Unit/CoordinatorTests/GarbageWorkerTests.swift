@@ -207,7 +207,7 @@ private final class GarbageQueue: Consensus {
         return .done(answer(range, query))
     }
 
-    func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
+    func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
         answer(range, query)
     }
 

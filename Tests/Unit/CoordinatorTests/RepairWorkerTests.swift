@@ -50,7 +50,7 @@ private final class RepairQueue: Consensus {
         return .done(bytes)
     }
 
-    func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] { [] }
+    func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] { [] }
     func isLeader(_ range: RangeID) -> Bool { true }
     func featureVersion(of range: RangeID) -> Int { 1 }
     var now: NIODeadline { .now() }

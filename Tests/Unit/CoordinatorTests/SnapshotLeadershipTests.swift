@@ -15,7 +15,7 @@ import Testing
             group.balance.pauseMilliseconds = 0
             switch cause {
             case .balancing: return group.balanceIfDue(now: now) != nil
-            case .slowDisk: return group.leaveSlowDisk(now: now)
+            case .slowDisk: return group.transferOffSlowDisk(now: now)
             }
         }
     }
@@ -53,7 +53,7 @@ import Testing
                         guard let group = loop.group(testRange) else { return false }
                         return group.snapshotFloors[newcomer.id] != nil
                             && group.node.status.peers.allSatisfy {
-                                group.isFollowing($0, now: now)
+                                group.isReplicating($0, now: now)
                             }
                     }
                 }

@@ -105,7 +105,7 @@ private final class LoneRange: Consensus {
         return .done(answer)
     }
 
-    func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] { [] }
+    func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] { [] }
     func isLeader(_ range: RangeID) -> Bool { true }
     func featureVersion(of range: RangeID) -> Int { 1 }
     var now: NIODeadline { .now() }

@@ -154,7 +154,7 @@ enum LogOperation {
         case .append(let writes): try log.append(writes)
         case .truncate(let range, let mark): try log.truncate(range, to: mark)
         case .reset(let range, let mark): try log.reset(range, to: mark)
-        case .renew(let range): try log.renew(range)
+        case .renew(let range): try log.relocateEntries(range)
         case .remove(let range): try log.remove(range)
         }
     }

@@ -28,7 +28,7 @@ struct ModelTests {
                 try log.sync()
                 possible = [model]
             case 95:
-                try log.renew(work.ranges.randomElement(using: &work.random)!)
+                try log.relocateEntries(work.ranges.randomElement(using: &work.random)!)
             case 96:
                 let found = try LogModel.read(log)
                 #expect(found == model)

@@ -133,7 +133,7 @@ struct RaftLogTests {
         try log.truncate(a, to: mark(400))
         try log.sync()
         #expect(log.metrics.segmentCount > 3)
-        try log.renew(b)
+        try log.relocateEntries(b)
         #expect(log.metrics.segmentCount > 3, "not before it is durable again")
         try log.sync()
         #expect(log.metrics.segmentCount <= 2)

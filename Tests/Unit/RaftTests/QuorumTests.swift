@@ -12,11 +12,11 @@ import Testing
         }
         // The middle value, or the lower of the two middle values if the count is even.
         let sorted = values.sorted()
-        #expect(Quorum.reached(values) == sorted[(values.count - 1) / 2])
+        #expect(Quorum.majorityValue(values) == sorted[(values.count - 1) / 2])
     }
 
     @Test func `an empty set of voters has no majority value`() {
-        #expect(Quorum.reached([Int]()) == nil)
+        #expect(Quorum.majorityValue([Int]()) == nil)
     }
 
     @Test func `an election is won by a majority, and lost once a majority is impossible`() {
@@ -31,7 +31,7 @@ import Testing
                     } else if (granted + open) * 2 <= voters {
                         #expect(outcome == .lost)
                     } else {
-                        #expect(outcome == .open)
+                        #expect(outcome == .undecided)
                     }
                 }
             }

@@ -55,13 +55,13 @@ import Testing
         group.run(milliseconds: 500)
         group.restart(2)
         group.run(milliseconds: 500)
-        #expect(group[2].forgotten == nil)
+        #expect(group[2].missingAckedIndex == nil)
         group.crash(2)
         group.members[1].disk = older
         group.restart(2)
         group.run(milliseconds: 500)
-        #expect(group[2].forgotten == group[1].lastPosition.index)
-        #expect(group[3].forgotten == nil)
+        #expect(group[2].missingAckedIndex == group[1].lastPosition.index)
+        #expect(group[3].missingAckedIndex == nil)
     }
 
     @Test func `a survivor does not follow two members restored from older disks`() throws {

@@ -61,7 +61,7 @@ final class CensusService: Sendable {
     private func refresh(_ range: RangeID) async -> ProtoCensusStatus? {
         do {
             let query = ProtoRangeQuery.with { $0.getCensus = ProtoGetCensus() }
-            let bytes = try await context.consensus.localAnswer(range, try query.serializedBytes())
+            let bytes = try await context.consensus.localQuery(range, try query.serializedBytes())
             let status = try ProtoRangeAnswer(serializedBytes: bytes).census
             statuses.withLock { $0[range] = status }
             return status

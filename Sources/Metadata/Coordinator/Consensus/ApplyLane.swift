@@ -112,12 +112,12 @@ final class ApplyLane: Sendable {
             return (true, true)
         }
         if isFirst { _ = thread.offer { self.run() } }
-        if !isTaken { Self.drop([job]) }
+        if !isTaken { Self.respondUncertain([job]) }
     }
 
     /// Responds `uncertain` to the proposers of entries that are committed but will not be applied
     /// here in time. A retry with the same command id gets the result.
-    private static func drop(_ jobs: [Job]) {
+    private static func respondUncertain(_ jobs: [Job]) {
         for case .apply(let items) in jobs {
             for item in items { item.done?(.uncertain) }
         }
@@ -127,7 +127,7 @@ final class ApplyLane: Sendable {
     ///
     /// - Parameter isClosing: Whether to close the store as well.
     func end(isClosing: Bool) async {
-        Self.drop(takeAll())
+        Self.respondUncertain(takeAll())
         await checkpointer?.end()
         try? await thread.run { [store] in if isClosing { store.close() } }
         thread.stop()
@@ -173,31 +173,31 @@ final class ApplyLane: Sendable {
                 return (jobs, state.health.isSuspended)
             }
             if jobs.isEmpty { return }
-            if isSuspended { return hold(Self.joined(jobs)) }
-            perform(Self.joined(jobs))
+            if isSuspended { return requeue(Self.merged(jobs)) }
+            perform(Self.merged(jobs))
         }
     }
 
     /// Merges consecutive apply jobs, so that they share one transaction.
-    private static func joined(_ jobs: [Job]) -> [Job] {
-        var joined: [Job] = []
+    private static func merged(_ jobs: [Job]) -> [Job] {
+        var merged: [Job] = []
         var items: [Item] = []
         for job in jobs {
             if case .apply(let more) = job {
                 items.append(contentsOf: more)
                 continue
             }
-            if !items.isEmpty { joined.append(.apply(items)) }
+            if !items.isEmpty { merged.append(.apply(items)) }
             items = []
-            joined.append(job)
+            merged.append(job)
         }
-        return items.isEmpty ? joined : joined + [.apply(items)]
+        return items.isEmpty ? merged : merged + [.apply(items)]
     }
 
     /// Returns jobs to the front of the queue while the replica is suspended. Their proposers get
     /// `uncertain` at once instead of waiting for a rebuild.
-    private func hold(_ jobs: [Job]) {
-        Self.drop(jobs)
+    private func requeue(_ jobs: [Job]) {
+        Self.respondUncertain(jobs)
         let held = jobs.map { job -> Job in
             guard case .apply(let items) = job else { return job }
             return .apply(items.map { Item(entry: $0.entry, done: nil) })
@@ -236,12 +236,12 @@ final class ApplyLane: Sendable {
                 $0.isSuspended = true
                 $0.damage = "\(error)"
             }
-            hold(jobs)
+            requeue(jobs)
             inbox.post(.applied(range, .healthChanged))
             return inbox.report(error, of: range)
         }
         // The lane applies nothing more, so queued and future proposers get `uncertain`.
-        Self.drop(jobs + takeAll())
+        Self.respondUncertain(jobs + takeAll())
         inbox.post(.failed(.whileRunning(range, error)))
     }
 
@@ -250,7 +250,7 @@ final class ApplyLane: Sendable {
         let through = state.withLock { $0.skipsThrough }
         let known = items.prefix { $0.entry.index.rawValue <= through }
         guard let last = known.last?.entry.position else { return items }
-        Self.drop([.apply(Array(known))])
+        Self.respondUncertain([.apply(Array(known))])
         state.withLock { $0.position = last.index.rawValue }
         inbox.post(.applied(range, .applied(last)))
         return Array(items.dropFirst(known.count))

@@ -13,7 +13,7 @@ package protocol Consensus: Sendable {
     func query(_ range: RangeID, _ query: [UInt8], deadline: NIODeadline) async -> ConsensusOutcome
 
     /// Runs a query on the local replica, which may be stale.
-    func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8]
+    func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8]
 
     /// Whether this node leads the group and has applied an entry of its own term.
     func isLeader(_ range: RangeID) -> Bool

@@ -15,7 +15,7 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
     case directory(String)
     /// The log lacks entries that this node has acknowledged, and so perhaps votes too. The remedy
     /// is that of ``logLost(_:)``.
-    case forgotten(RangeID, String)
+    case logRolledBack(RangeID, String)
     /// This node has committed entries that the leader lacks. Its data may be the only copy.
     case aheadOfLeader(RangeID)
     /// The host started, but cannot continue.
@@ -42,7 +42,7 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
                 + "supports only up to \(known): upgrade dstnode on this node"
         case .catalogue(let range, let error): "the catalogue of \(range) can't be opened: \(error)"
         case .directory(let what): what
-        case .forgotten(let range, let what):
+        case .logRolledBack(let range, let what):
             "the Raft log of \(range) \(what): an older copy of the disk was restored, or the disk lost "
                 + "synced writes"
         case .aheadOfLeader(let range):

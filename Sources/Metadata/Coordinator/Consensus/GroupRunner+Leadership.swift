@@ -27,7 +27,7 @@ extension GroupRunner {
     }
 
     private func isCaughtUp(_ peer: RaftStatus.Peer, now: MonotonicTime) -> Bool {
-        isFollowing(peer, now: now)
+        isReplicating(peer, now: now)
             && peer.match + RaftHostLimits.caughtUpEntries >= node.lastPosition.index
     }
 
@@ -35,7 +35,7 @@ extension GroupRunner {
     /// operator who stops the next coordinator relies on this one.
     var isBehind: Bool {
         if suspendedAt != nil { return true }
-        return look { node in
+        return withNode { node in
             if node.isLeader { return false }
             guard let leaderCommit = node.reportedCommit else { return true }
             return node.commitIndex + RaftHostLimits.caughtUpEntries < leaderCommit
@@ -47,14 +47,14 @@ extension GroupRunner {
         guard status.role == .leader else { return isBehind ? [node.id] : [] }
         let behind = status.peers.filter { peer in
             peer.isVoter
-                && !(isFollowing(peer, now: now)
+                && !(isReplicating(peer, now: now)
                     && peer.match + RaftHostLimits.caughtUpEntries >= status.commit)
         }
         return Set(behind.map(\.node))
     }
 
     /// Whether the peer has responded within an election timeout and is not receiving a snapshot.
-    func isFollowing(_ peer: RaftStatus.Peer, now: MonotonicTime) -> Bool {
+    func isReplicating(_ peer: RaftStatus.Peer, now: MonotonicTime) -> Bool {
         guard !peer.isReceivingSnapshot, let ackedAt = peer.ackedAt else { return false }
         return now.milliseconds < ackedAt + node.configuration.electionTimeoutMilliseconds
     }
@@ -64,7 +64,7 @@ extension GroupRunner {
     private func hasSnapshotInProgress(now: MonotonicTime) -> Bool {
         node.status.peers.contains { peer in
             if peer.isReceivingSnapshot { return true }
-            guard let floor = snapshotFloors[peer.node], isFollowing(peer, now: now) else {
+            guard let floor = snapshotFloors[peer.node], isReplicating(peer, now: now) else {
                 return false
             }
             return peer.match < floor || !isCaughtUp(peer, now: now)
@@ -93,16 +93,16 @@ extension GroupRunner {
     /// different places, therefore take turns.
     ///
     /// - Returns: `false` if this node does not lead, no other node can, or it has just tried.
-    func leaveToOthers(now: MonotonicTime) -> Bool {
+    func transferAway(now: MonotonicTime) -> Bool {
         guard node.isLeader else { return false }
-        if let leftAt {
-            let end = leftAt.milliseconds + RaftHostLimits.damagedPauseMilliseconds
+        if let transferredAwayAt {
+            let end = transferredAwayAt.milliseconds + RaftHostLimits.damagedPauseMilliseconds
             guard now.milliseconds >= end else { return false }
         }
         guard beginHandOver(.departure(staying: Set(node.membership.voters)), now: now) else {
             return false
         }
-        leftAt = now
+        transferredAwayAt = now
         return true
     }
 
@@ -110,15 +110,15 @@ extension GroupRunner {
     /// slows a disk down, and would slow the next leader's too.
     ///
     /// - Returns: Whether a leadership transfer has begun.
-    func leaveSlowDisk(now: MonotonicTime) -> Bool {
-        !hasSnapshotInProgress(now: now) && leaveToOthers(now: now)
+    func transferOffSlowDisk(now: MonotonicTime) -> Bool {
+        !hasSnapshotInProgress(now: now) && transferAway(now: now)
     }
 
     /// Adopts the apply lane's suspension state. A node must not lead while its state machine is
     /// suspended, that is, damaged or waiting to be rebuilt.
     ///
     /// - Parameter successors: Where leadership may be transferred; `nil`: to any voter.
-    func followSuspension(successors: Set<NodeID>? = nil, now: MonotonicTime) {
+    func updateSuspension(successors: Set<NodeID>? = nil, now: MonotonicTime) {
         let isSuspended = handle.lane.health.isSuspended
         guard isSuspended != (suspendedAt != nil) else { return }
         suspendedAt = isSuspended ? now : nil
@@ -132,10 +132,10 @@ extension GroupRunner {
 
     /// Updates whether this node may lead. Called at least once per round of the ``StallMonitor``
     /// during a stall, and once after it.
-    func followStall(_ isStalled: Bool, now: MonotonicTime) {
+    func updateStall(_ isStalled: Bool, now: MonotonicTime) {
         let time = now.milliseconds
         stalled = isStalled ? stalled ?? StalledMember(now: time) : nil
-        let (isLeader, lastContact) = look { ($0.isLeader, $0.lastLeaderContact) }
+        let (isLeader, lastContact) = withNode { ($0.isLeader, $0.lastLeaderContact) }
         let mayLead = stalled?.mayLead(
             isLeader: isLeader, lastLeaderContact: lastContact, now: time)
         node.mayLead = suspendedAt == nil && mayLead != false
@@ -191,7 +191,7 @@ extension GroupRunner {
         let preferred = voters[Int(range.rawValue) % voters.count]
         // A follower whose disk does not keep up would give the leadership back.
         guard let peer = successors(now: now).first(where: { $0.node == preferred }),
-            peer.match >= earlierCommit
+            peer.match >= previousTickCommit
         else {
             return nil
         }
@@ -199,7 +199,7 @@ extension GroupRunner {
     }
 
     func consensusState(now: MonotonicTime) -> ConsensusState {
-        let status = look { $0.status }
+        let status = withNode { $0.status }
         var learners: [NodeID: Bool] = [:]
         for learner in status.membership.learners { learners[learner] = false }
         for peer in status.peers where !peer.isVoter {

@@ -65,7 +65,7 @@ extension GroupRunner {
             applied = mark.position
             checkpoint.durable = mark.position.index
             effects.log.append(.reset(range, mark))
-        case .healthChanged: followSuspension(now: now)
+        case .healthChanged: updateSuspension(now: now)
         }
     }
 
@@ -105,7 +105,7 @@ extension GroupRunner {
                 LogIndex(rawValue: applied.index.rawValue - min(applied.index.rawValue, kept)))
         }
         if !isPinning || !isLowOnSpace {
-            for peer in node.status.peers where isFollowing(peer, now: now) {
+            for peer in node.status.peers where isReplicating(peer, now: now) {
                 index = min(index, peer.match)
             }
         }
@@ -136,7 +136,9 @@ extension GroupRunner {
             let peer = peers.first { $0.node == receiver }
             snapshotFloors[receiver] = peer.flatMap { peer in
                 if peer.isReceivingSnapshot { return floor }
-                let end = (peer.ackedAt ?? 0) + RaftHostLimits.snapshotFloor(forBytes: storeBytes)
+                let end =
+                    (peer.ackedAt ?? 0)
+                    + RaftHostLimits.snapshotFloorTimeoutMilliseconds(forBytes: storeBytes)
                 return peer.match < index && now.milliseconds < end ? max(floor, peer.match) : nil
             }
         }

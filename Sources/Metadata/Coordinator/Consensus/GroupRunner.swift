@@ -22,9 +22,9 @@ final class GroupRunner {
     /// Proposals that are in the log and not applied, by index; all of the current term.
     var pending: [LogIndex: Pending] = [:]
     /// Queries that wait for a heartbeat round to confirm the leadership, by read-index token.
-    var confirming: [UInt64: [HostRequest]] = [:]
+    var awaitingReadIndex: [UInt64: [HostRequest]] = [:]
     /// Queries that wait for their read index to be applied, in ascending order.
-    var waiting: [(index: LogIndex, request: HostRequest)] = []
+    var awaitingApply: [(index: LogIndex, request: HostRequest)] = []
     private var nextToken: UInt64 = 1
 
     private var backlog = FollowerBacklog()
@@ -44,12 +44,12 @@ final class GroupRunner {
     var isHandingOver = false
     var balance: BalanceState
     /// When leadership was last transferred because of local damage or a slow disk.
-    var leftAt: MonotonicTime?
+    var transferredAwayAt: MonotonicTime?
     /// When the state machine was suspended (it neither applies nor serves); `nil` while it runs.
     var suspendedAt: MonotonicTime?
     var isDamageLogged = false
     /// The commit index at the previous tick.
-    var earlierCommit = LogIndex.zero
+    var previousTickCommit = LogIndex.zero
     /// Set while a component that the group needs has stalled.
     var stalled: StalledMember?
 
@@ -74,13 +74,13 @@ final class GroupRunner {
         self.policy = policy
         storeBytes = handle.store.byteCount
         self.checkpoint = CheckpointState(lastAt: now, durable: applied.index)
-        followSuspension(now: now)
+        updateSuspension(now: now)
         sampleProgress()
     }
 
     /// Reads the core in place. Evaluating a computed property of `node` copies the whole value
     /// first, with about fifteen reference counts, which is too costly for every turn.
-    func look<Value>(_ body: (borrowing RaftNode) -> Value) -> Value {
+    func withNode<Value>(_ body: (borrowing RaftNode) -> Value) -> Value {
         func borrow(_ node: inout RaftNode) -> Value { body(node) }
         return borrow(&node)
     }
@@ -94,18 +94,18 @@ final class GroupRunner {
         takeProposals(now: now, &effects)
         takeQueries(now: now, &effects)
         var rounds = 0
-        while look({ $0.hasReady }), rounds < RaftHostLimits.readyRoundsMax {
+        while withNode({ $0.hasReady }), rounds < RaftHostLimits.readyRoundsMax {
             perform(node.ready(now: now), &effects)
             rounds += 1
         }
         if !backlog.isEmpty, !mayKeepBacklog { applyBacklog() }
         // Remaining output waits for the next turn, where it is batched with newer work.
-        if look({ $0.hasReady }) { isDirty = true }
+        if withNode({ $0.hasReady }) { isDirty = true }
         // Delete received snapshots that the core did not accept.
-        for snapshot in received { effects.uselessFiles.append(snapshot.path) }
+        for snapshot in received { effects.filesToDelete.append(snapshot.path) }
         received = []
         // Do not wait for the stall monitor's next round: the node could be re-elected before it.
-        if stalled != nil, !node.isLeader { followStall(true, now: now) }
+        if stalled != nil, !node.isLeader { updateStall(true, now: now) }
         failLostProposals(&effects)
         releaseReads(&effects)
         publish(now: now, &effects)
@@ -154,7 +154,7 @@ final class GroupRunner {
     /// Only a follower of a data range that is being written to lets committed entries collect.
     private var mayKeepBacklog: Bool {
         guard range != .system, !backlog.isDue else { return false }
-        return look { !$0.isLeader && $0.commitIndex < $0.lastPosition.index }
+        return withNode { !$0.isLeader && $0.commitIndex < $0.lastPosition.index }
     }
 
     func applyBacklog() {
@@ -163,12 +163,12 @@ final class GroupRunner {
 
     /// Updates the thread-safe ``GroupHandle``, including its lease for direct reads.
     private func publish(now: MonotonicTime, _ effects: inout HostEffects) {
-        let (term, isLeader, voters) = look { ($0.term, $0.isLeader, $0.membership.voters) }
-        handle.lastIndex.store(look { $0.lastPosition.index.rawValue }, ordering: .releasing)
+        let (term, isLeader, voters) = withNode { ($0.term, $0.isLeader, $0.membership.voters) }
+        handle.lastIndex.store(withNode { $0.lastPosition.index.rawValue }, ordering: .releasing)
         let isCurrent = applied.term == term
         let isServing = isLeader && isCurrent && suspendedAt == nil
         let isOpen = isServing && !isHandingOver
-        handle.fence.open(until: isOpen ? look { $0.leaseEnd(now: now) } : nil)
+        handle.fence.open(until: isOpen ? withNode { $0.leaseEnd(now: now) } : nil)
         let state = GroupHandle.Published(
             isServing: isServing, term: term.rawValue, leader: node.leader, voters: voters,
             isBehind: isBehind)
@@ -185,7 +185,7 @@ final class GroupRunner {
     // MARK: Proposals
 
     private func takeProposals(now: MonotonicTime, _ effects: inout HostEffects) {
-        let (isLeader, commit) = look { ($0.isLeader, $0.commitIndex) }
+        let (isLeader, commit) = withNode { ($0.isLeader, $0.commitIndex) }
         if isLeader {
             batching.committed(through: commit, now: now)
         } else {
@@ -194,14 +194,14 @@ final class GroupRunner {
         guard !proposals.isEmpty, !batching.holds(proposals.count, now: now) else { return }
         var taken: [HostRequest] = []
         swap(&taken, &proposals)
-        let room = RaftHostLimits.proposalsPendingMax - pending.count
-        if taken.count > room {
-            for request in taken[max(room, 0)...] { effects.answer(request, .overloaded) }
-            taken.removeLast(taken.count - max(room, 0))
+        let capacity = RaftHostLimits.proposalsPendingMax - pending.count
+        if taken.count > capacity {
+            for request in taken[max(capacity, 0)...] { effects.answer(request, .overloaded) }
+            taken.removeLast(taken.count - max(capacity, 0))
         }
         guard !taken.isEmpty else { return }
         guard node.isLeader, !isHandingOver, suspendedAt == nil else {
-            for request in taken { effects.answer(request, .notLeader(hint)) }
+            for request in taken { effects.answer(request, .notLeader(leaderHint)) }
             return
         }
         do {
@@ -238,7 +238,7 @@ final class GroupRunner {
     }
 
     /// The leader to redirect to. Never this node, which is refusing the request.
-    private var hint: NodeID? { node.leader == node.id ? nil : node.leader }
+    private var leaderHint: NodeID? { node.leader == node.id ? nil : node.leader }
 
     func outcome(of error: RaftError) -> ConsensusOutcome {
         switch error {
@@ -255,7 +255,7 @@ final class GroupRunner {
     /// leader may or may not commit them, so the caller retries there with the same command id.
     private func failLostProposals(_ effects: inout HostEffects) {
         guard !pending.isEmpty else { return }
-        let (isLeader, term) = look { ($0.isLeader, $0.term) }
+        let (isLeader, term) = withNode { ($0.isLeader, $0.term) }
         guard !isLeader || pending.contains(where: { $0.value.term != term }),
             !Mutation.isOn(.ackByIndex)
         else { return }
@@ -267,21 +267,22 @@ final class GroupRunner {
 
     /// Responds `uncertain` to requests whose deadline has passed.
     func expire(now: NIODeadline, _ effects: inout HostEffects) {
-        if pending.isEmpty, confirming.isEmpty, waiting.isEmpty { return }
+        if pending.isEmpty, awaitingReadIndex.isEmpty, awaitingApply.isEmpty { return }
         for (index, proposal) in pending where proposal.deadline <= now {
             pending[index] = nil
             effects.answers.append((proposal.done, .uncertain))
         }
-        for (token, requests) in confirming where requests.contains(where: { $0.deadline <= now }) {
+        for (token, requests) in awaitingReadIndex
+        where requests.contains(where: { $0.deadline <= now }) {
             for request in requests where request.deadline <= now {
                 effects.answer(request, .uncertain)
             }
-            confirming[token] = requests.filter { $0.deadline > now }
+            awaitingReadIndex[token] = requests.filter { $0.deadline > now }
         }
-        for read in waiting where read.request.deadline <= now {
+        for read in awaitingApply where read.request.deadline <= now {
             effects.answer(read.request, .uncertain)
         }
-        waiting.removeAll { $0.request.deadline <= now }
+        awaitingApply.removeAll { $0.request.deadline <= now }
     }
 
     /// Completes every outstanding request when the host shuts down.
@@ -289,7 +290,7 @@ final class GroupRunner {
         for (_, proposal) in pending { effects.answers.append((proposal.done, .uncertain)) }
         pending = [:]
         // These never entered the log, so the next leader can safely run them.
-        for request in proposals { effects.answer(request, .notLeader(hint)) }
+        for request in proposals { effects.answer(request, .notLeader(leaderHint)) }
         proposals = []
         refuseReads(&effects)
         handle.fence.open(until: nil)
@@ -299,12 +300,14 @@ final class GroupRunner {
     // MARK: Reads
 
     private func refuseReads(_ effects: inout HostEffects) {
-        for request in queries { effects.answer(request, .notLeader(hint)) }
-        for request in confirming.values.joined() { effects.answer(request, .notLeader(hint)) }
-        for read in waiting { effects.answer(read.request, .notLeader(hint)) }
+        for request in queries { effects.answer(request, .notLeader(leaderHint)) }
+        for request in awaitingReadIndex.values.joined() {
+            effects.answer(request, .notLeader(leaderHint))
+        }
+        for read in awaitingApply { effects.answer(read.request, .notLeader(leaderHint)) }
         queries = []
-        confirming = [:]
-        waiting = []
+        awaitingReadIndex = [:]
+        awaitingApply = []
     }
 
     /// Gives the queued queries a read index: at once under a lease, otherwise after a heartbeat
@@ -314,52 +317,53 @@ final class GroupRunner {
         var taken: [HostRequest] = []
         swap(&taken, &queries)
         guard node.isLeader, !isHandingOver else {
-            for request in taken { effects.answer(request, .notLeader(hint)) }
+            for request in taken { effects.answer(request, .notLeader(leaderHint)) }
             return
         }
-        let waitingCount = waiting.count + confirming.values.reduce(0) { $0 + $1.count }
+        let waitingCount =
+            awaitingApply.count + awaitingReadIndex.values.reduce(0) { $0 + $1.count }
         guard waitingCount + taken.count <= RaftHostLimits.readsPendingMax else {
             for request in taken { effects.answer(request, .overloaded) }
             return
         }
         if let index = node.leaseReadIndex(now: now) {
-            for request in taken { waiting.append((index, request)) }
+            for request in taken { awaitingApply.append((index, request)) }
             return
         }
         let token = nextToken
         nextToken += 1
         do {
             try node.readIndex(token: token, now: now)
-            confirming[token] = taken
+            awaitingReadIndex[token] = taken
         } catch {
             for request in taken { effects.answer(request, outcome(of: error)) }
         }
     }
 
     private func confirmed(_ state: RaftReady.ReadState, _ effects: inout HostEffects) {
-        guard let requests = confirming.removeValue(forKey: state.token) else { return }
+        guard let requests = awaitingReadIndex.removeValue(forKey: state.token) else { return }
         for request in requests {
             if let index = state.index {
-                waiting.append((index, request))
+                awaitingApply.append((index, request))
             } else {
-                effects.answer(request, .notLeader(hint))
+                effects.answer(request, .notLeader(leaderHint))
             }
         }
     }
 
     /// Passes the queries whose read index has been applied to the reader threads.
     private func releaseReads(_ effects: inout HostEffects) {
-        guard !waiting.isEmpty else { return }
+        guard !awaitingApply.isEmpty else { return }
         let index = applied.index
         var kept: [(index: LogIndex, request: HostRequest)] = []
-        for read in waiting {
+        for read in awaitingApply {
             if read.index <= index {
                 effects.reads.append((read.request, handle))
             } else {
                 kept.append(read)
             }
         }
-        waiting = kept
+        awaitingApply = kept
     }
 }
 

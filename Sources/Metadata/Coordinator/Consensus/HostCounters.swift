@@ -13,7 +13,7 @@ package struct RaftHostMetrics: Hashable, Sendable {
     package var messagesMalformed: UInt64 = 0
     package var requestsRefused: UInt64 = 0
     /// Queries served under a leader lease, bypassing the event loop.
-    package var fencedReads: UInt64 = 0
+    package var leaseReads: UInt64 = 0
     /// Comparisons of replicas that this node has led, and the differing replicas they found.
     package var comparisons: UInt64 = 0
     package var differences: UInt64 = 0
@@ -26,11 +26,11 @@ package struct RaftHostMetrics: Hashable, Sendable {
 /// Collects ``RaftHostMetrics`` from any thread.
 final class HostCounters: Sendable {
     private let state = Mutex(RaftHostMetrics())
-    private let fencedReads = Atomic<UInt64>(0)
+    private let leaseReads = Atomic<UInt64>(0)
 
     var value: RaftHostMetrics {
         var value = state.withLock { $0 }
-        value.fencedReads = fencedReads.load(ordering: .relaxed)
+        value.leaseReads = leaseReads.load(ordering: .relaxed)
         return value
     }
 
@@ -58,5 +58,5 @@ final class HostCounters: Sendable {
             $0.differences += UInt64(differences)
         }
     }
-    func readWasFenced() { fencedReads.wrappingAdd(1, ordering: .relaxed) }
+    func readUsedLease() { leaseReads.wrappingAdd(1, ordering: .relaxed) }
 }

@@ -14,7 +14,7 @@ struct HostEffects {
     /// Queries whose read index has been applied, ready for a reader thread.
     var reads: [(request: HostRequest, handle: GroupHandle)] = []
     /// Received snapshot files that the Raft core did not accept, to be deleted.
-    var uselessFiles: [String] = []
+    var filesToDelete: [String] = []
     /// How long each proposal that was committed in this turn has taken.
     var commitMicroseconds: [UInt64] = []
 

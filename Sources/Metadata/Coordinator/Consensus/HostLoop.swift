@@ -47,7 +47,7 @@ final class HostLoop {
     private var lastTick: MonotonicTime
     private var isEnded = false
     /// The group whose entries keep the oldest segment of a long or full log from being deleted.
-    private var pin: RangeID?
+    private var pinningRange: RangeID?
     /// The log's segment count at its last report.
     private var segmentCount = 0
     private var isLowOnSpace = false
@@ -57,7 +57,7 @@ final class HostLoop {
     private var writtenAt: MonotonicTime
     private var heldReplies = HeldReplies()
 
-    struct Surroundings {
+    struct Dependencies {
         var eventLoop: any EventLoop
         var inbox: HostInbox
         var log: LogLane
@@ -75,7 +75,7 @@ final class HostLoop {
     init(
         me: NodeID, groups: [GroupRunner], tickMilliseconds: UInt64,
         maintenanceMilliseconds: UInt64, isBalancing: Bool, hasSmallReserve: Bool,
-        slowsDownAlone: Bool, in around: Surroundings
+        slowsDownAlone: Bool, in dependencies: Dependencies
     ) {
         self.me = me
         self.isBalancing = isBalancing
@@ -84,19 +84,19 @@ final class HostLoop {
         self.maintenanceTicks = max(1, maintenanceMilliseconds / tickMilliseconds)
         self.groups = groups
         self.tickMilliseconds = tickMilliseconds
-        eventLoop = around.eventLoop
-        inbox = around.inbox
-        log = around.log
-        diskSpace = around.diskSpace
-        readers = around.readers
-        transport = around.transport
-        clocks = around.clocks
-        observer = around.observer
-        logger = around.logger
-        snapshots = around.snapshots
-        counters = around.counters
-        fail = around.fail
-        lastTick = around.clocks.monotonic
+        eventLoop = dependencies.eventLoop
+        inbox = dependencies.inbox
+        log = dependencies.log
+        diskSpace = dependencies.diskSpace
+        readers = dependencies.readers
+        transport = dependencies.transport
+        clocks = dependencies.clocks
+        observer = dependencies.observer
+        logger = dependencies.logger
+        snapshots = dependencies.snapshots
+        counters = dependencies.counters
+        fail = dependencies.fail
+        lastTick = dependencies.clocks.monotonic
         writtenAt = lastTick
         for (slot, group) in groups.enumerated() { groupSlots[group.range] = slot }
     }
@@ -124,7 +124,7 @@ final class HostLoop {
     /// Whether this node leads every group as its only member, so needs no heartbeats or elections.
     private var leadsAlone: Bool {
         groups.allSatisfy { group in
-            group.look {
+            group.withNode {
                 $0.isLeader && $0.membership.voters.count + $0.membership.learners.count == 1
             }
         }
@@ -136,7 +136,9 @@ final class HostLoop {
         return !fullDiskWait.isWaiting
             && lastTick.milliseconds > writtenAt.milliseconds + tickMilliseconds
             && groups.allSatisfy { group in
-                group.look { !$0.isTickDue(now: next) && $0.appliedIndex == $0.lastPosition.index }
+                group.withNode {
+                    !$0.isTickDue(now: next) && $0.appliedIndex == $0.lastPosition.index
+                }
             }
     }
 
@@ -192,7 +194,7 @@ final class HostLoop {
     /// group without a leader for that long, which stops reads too.
     func isLogTooSlow(forSyncs count: UInt64, now: MonotonicTime) -> Bool {
         groups.contains { group in
-            group.look { node in
+            group.withNode { node in
                 guard let since = node.oldestPendingWriteAt else { return false }
                 let limit = node.configuration.electionTimeoutMilliseconds / count
                 return now.milliseconds >= since + limit
@@ -201,7 +203,7 @@ final class HostLoop {
     }
 
     private var oldestPendingWriteAt: UInt64? {
-        groups.lazy.compactMap { $0.look { $0.oldestPendingWriteAt } }.min()
+        groups.lazy.compactMap { $0.withNode { $0.oldestPendingWriteAt } }.min()
     }
 
     /// Pauses balancing while log syncs are slow, and transfers leadership if ``SlowLog`` says so.
@@ -213,14 +215,14 @@ final class HostLoop {
         }
         var isBehind = false
         for group in groups {
-            let (isLagging, durable, commit) = group.look {
+            let (isLagging, durable, commit) = group.withNode {
                 ($0.isDiskLagging(now: now), $0.durableIndex, $0.commitIndex)
             }
-            if isLagging, durable < group.earlierCommit { isBehind = true }
-            group.earlierCommit = commit
+            if isLagging, durable < group.previousTickCommit { isBehind = true }
+            group.previousTickCommit = commit
         }
         guard slowLog.tick(isBehind: isBehind),
-            groups.count(where: { $0.leaveSlowDisk(now: now) }) > 0
+            groups.count(where: { $0.transferOffSlowDisk(now: now) }) > 0
         else { return }
         log.slowUntil.store(now.milliseconds + SlowLog.noteMilliseconds, ordering: .relaxed)
         logger.warning("the disk of the Raft log is slow: transferring leadership")
@@ -229,9 +231,11 @@ final class HostLoop {
     private func tickGroups(now: MonotonicTime) {
         lastTick = now
         // All groups send heartbeats when the first is due, so they share one message per peer.
-        let isBeating = groups.contains { $0.look { $0.isLeader && $0.isTickDue(now: now) } }
+        let isHeartbeatDue = groups.contains {
+            $0.withNode { $0.isLeader && $0.isTickDue(now: now) }
+        }
         for group in groups {
-            let isDue = group.look { $0.isTickDue(now: now) || isBeating && $0.isLeader }
+            let isDue = group.withNode { $0.isTickDue(now: now) || isHeartbeatDue && $0.isLeader }
             guard isDue else { continue }
             group.node.tick(now: now)
             group.node.announceCommit()
@@ -258,7 +262,7 @@ final class HostLoop {
             if let damage = group.unrepairedDamage(now: now) {
                 return stop(.damaged(group.range, damage))
             }
-            group.checkpointIfDue(isPinning: pin == group.range, now: now)
+            group.checkpointIfDue(isPinning: pinningRange == group.range, now: now)
             group.sampleProgress()
             if isBalancing, now.milliseconds >= balancingResumesAt,
                 let node = group.balanceIfDue(now: now)
@@ -321,17 +325,18 @@ final class HostLoop {
                 }
                 group.node.step(message.message, now: now)
                 group.isDirty = true
-                if let index = group.node.forgotten {
+                if let index = group.node.missingAckedIndex {
                     let last = group.node.lastPosition.index
                     let what = "ends at \(last), and this node has acknowledged \(index)"
-                    return stop(.forgotten(group.range, what))
+                    return stop(.logRolledBack(group.range, what))
                 }
                 if group.node.diverged != nil { return stop(.aheadOfLeader(group.range)) }
             }
         case .log(let report): receive(report, now: now, &effects)
         case .applied(let range, let report):
             group(range)?.receive(
-                report, isPinning: pin == range, isLowOnSpace: lacksSpaceForSnapshots, now: now,
+                report, isPinning: pinningRange == range, isLowOnSpace: lacksSpaceForSnapshots,
+                now: now,
                 &effects)
         case .snapshotReceived(let snapshot):
             group(snapshot.range)?.receive(snapshot, now: now)
@@ -353,12 +358,12 @@ final class HostLoop {
         fullDiskWait.record(report, now: now)
         // Up to three segments are normal. Only a longer or full log forces compaction.
         let isPinning = report.isFull || report.metrics.segmentCount > 3
-        pin = isPinning ? report.pin?.range : nil
+        pinningRange = isPinning ? report.pin?.range : nil
         if hasSmallReserve {
             if now.milliseconds >= freeSpaceDueAt { measureFreeSpace(now: now) }
             // Small segments fill faster than maintenance releases them, one group at a time.
             if report.metrics.segmentCount > segmentCount {
-                pin.flatMap(group)?.checkpointIfDue(isPinning: true, now: now)
+                pinningRange.flatMap(group)?.checkpointIfDue(isPinning: true, now: now)
             }
         }
         segmentCount = report.metrics.segmentCount
@@ -389,9 +394,9 @@ final class HostLoop {
         group.handle.lane.updateHealth {
             $0.record(error, suspends: isOnlyVoter && !group.handle.store.hasChecksums)
         }
-        group.followSuspension(now: now)
-        let isLeaving = group.suspendedAt == nil && group.leaveToOthers(now: now)
-        guard isLeaving || !group.isDamageLogged else { return }
+        group.updateSuspension(now: now)
+        let isTransferring = group.suspendedAt == nil && group.transferAway(now: now)
+        guard isTransferring || !group.isDamageLogged else { return }
         group.isDamageLogged = true
         logger.error(
             "the local catalogue replica is damaged: check the disk",
@@ -436,7 +441,7 @@ final class HostLoop {
         if !effects.log.isEmpty { writtenAt = now }
         let mayHold =
             now.milliseconds >= writtenAt.milliseconds + HeldReplies.idleAfterMilliseconds
-            && groups.contains { $0.look { $0.isLeader } }
+            && groups.contains { $0.withNode { $0.isLeader } }
         effects.messages = heldReplies.pass(effects.messages, mayHold: mayHold, isTick: isTick)
         perform(effects)
     }
@@ -450,7 +455,7 @@ final class HostLoop {
             counters.add(commitMicroseconds: effects.commitMicroseconds)
         }
         for read in effects.reads {
-            readers.answer(
+            readers.execute(
                 read.request.bytes, from: read.handle, deadline: read.request.deadline,
                 done: read.request.done)
         }
@@ -467,6 +472,6 @@ final class HostLoop {
             inbox.post(
                 .snapshotSent(job.range, to: job.node, mark: nil, isDelivered: false))
         }
-        for path in effects.uselessFiles { SnapshotFile.remove(path) }
+        for path in effects.filesToDelete { SnapshotFile.remove(path) }
     }
 }

@@ -157,7 +157,7 @@ final class LogLane: Sendable {
         _ requests: [Request], _ report: inout Report
     ) throws(RaftLogError) -> [Request] {
         do throws(RaftLogError) {
-            report.resets = try cut(requests)
+            report.resets = try truncateAndReset(requests)
         } catch .full {
             try log.sync()
             return requests
@@ -192,7 +192,7 @@ final class LogLane: Sendable {
     /// - Returns: The groups that were reset. Their queued writes are obsolete: a group accepts no
     ///   entries between receiving a snapshot and learning of the reset, so all predate the
     ///   snapshot.
-    private func cut(_ requests: [Request]) throws(RaftLogError) -> [RangeID] {
+    private func truncateAndReset(_ requests: [Request]) throws(RaftLogError) -> [RangeID] {
         for case .truncate(let range, let mark) in requests { try log.truncate(range, to: mark) }
         var resets: [RangeID] = []
         for case .reset(let range, let mark) in requests {
@@ -211,7 +211,7 @@ final class LogLane: Sendable {
     /// Leaves the log unchanged if the disk is full or the entries cannot be read.
     private func renew(_ range: RangeID) throws(RaftLogError) {
         do throws(RaftLogError) {
-            try log.renew(range)
+            try log.relocateEntries(range)
         } catch {
             switch error {
             case .full, .corrupt: return

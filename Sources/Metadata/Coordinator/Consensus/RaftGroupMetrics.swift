@@ -40,7 +40,7 @@ extension RaftHost {
 
 extension GroupRunner {
     func sampleProgress() {
-        let status = look { $0.status }
+        let status = withNode { $0.status }
         let commit = status.commit.rawValue
         let slowest = status.peers.filter(\.isVoter).map(\.match.rawValue).min() ?? commit
         let applied = applied.index.rawValue
@@ -52,7 +52,7 @@ extension GroupRunner {
     }
 
     func countElections(from before: GroupHandle.Published, to state: GroupHandle.Published) {
-        let hasCampaigned = look { $0.role == .candidate || $0.role == .leader }
+        let hasCampaigned = withNode { $0.role == .candidate || $0.role == .leader }
         handle.progress.withLock {
             if hasCampaigned, state.term > before.term { $0.elections += 1 }
             guard state.leader != nil, state.term > $0.lastTermWithLeader else { return }

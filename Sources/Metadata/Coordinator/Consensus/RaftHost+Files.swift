@@ -48,7 +48,7 @@ extension RaftHost {
                 disk: configuration.logDisk ?? FileDisk(directory: logs),
                 segmentBytes: configuration.segmentBytes, seed: configuration.seed)
         } catch { throw .log(error) }
-        if BeginningRecord(directory: configuration.directory).isThere,
+        if GroupsStartedMarker(directory: configuration.directory).exists,
             let lost = configuration.groups.map(\.range).filter({ log.group($0) == nil }).min()
         {
             throw .logLost(lost)
@@ -76,7 +76,7 @@ extension RaftHost {
     /// Makes all new groups durable with one sync, then records that they have started. Blocks.
     private static func begin(_ log: RaftLog, in directory: String) throws(RaftHostError) {
         do { try log.sync() } catch { throw .log(error) }
-        do { try BeginningRecord(directory: directory).write() } catch {
+        do { try GroupsStartedMarker(directory: directory).write() } catch {
             throw .directory("\(error)")
         }
     }

@@ -35,7 +35,7 @@ extension RaftHost: LogHistory {
         await onLoop(or: nil) { loop in
             var survey = LogSurvey()
             for group in loop.groups {
-                survey.voters.formUnion(group.look { $0.membership.voters })
+                survey.voters.formUnion(group.withNode { $0.membership.voters })
                 survey.applied.append(
                     .with {
                         $0.range = group.range.rawValue
@@ -45,7 +45,7 @@ extension RaftHost: LogHistory {
             }
             for position in positions {
                 let range = RangeID(rawValue: position.range)
-                if loop.group(range)?.look({ $0.contains(LogPosition(position)) }) == false {
+                if loop.group(range)?.withNode({ $0.contains(LogPosition(position)) }) == false {
                     survey.lacking.insert(range)
                 }
             }

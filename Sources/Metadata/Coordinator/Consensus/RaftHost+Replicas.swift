@@ -62,7 +62,7 @@ extension RaftHost: ReplicaControl {
         }
         let clocks = clocks
         await onLoop(or: ()) {
-            $0.group(range)?.followSuspension(successors: successors, now: clocks.monotonic)
+            $0.group(range)?.updateSuspension(successors: successors, now: clocks.monotonic)
         }
         let files = QuarantineFiles(directory: directory, range: range, me: me)
         try await lane.onThread { if lane.health.isQuarantined { try files.writeMarker() } }

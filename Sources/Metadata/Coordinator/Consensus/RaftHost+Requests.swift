@@ -58,8 +58,8 @@ extension RaftHost: Consensus {
     ) {
         guard let handle = handles[range] else { return done(.noSuchRange) }
         if handle.fence.isOpen({ clocks.monotonic }) || Mutation.isOn(.readFromFollower) {
-            counters.readWasFenced()
-            return readers.answer(query, from: handle, deadline: deadline, done: done)
+            counters.readUsedLease()
+            return readers.execute(query, from: handle, deadline: deadline, done: done)
         }
         let request = HostRequest(
             range: range, bytes: query, deadline: deadline, begun: now, done: done)
@@ -85,12 +85,12 @@ extension RaftHost: Consensus {
         }
     }
 
-    package func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
+    package func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
         guard let handle = handles[range], !handle.lane.health.isSuspended else {
             throw RaftHostError.stopped("this node has no usable replica of \(range)")
         }
         let outcome = await withCheckedContinuation { continuation in
-            readers.answer(query, from: handle, deadline: .distantFuture) {
+            readers.execute(query, from: handle, deadline: .distantFuture) {
                 continuation.resume(returning: $0)
             }
         }
@@ -140,10 +140,12 @@ extension RaftHost: Consensus {
     package func handOver(_ reason: HandOverReason) async {
         let start: UInt64 = clocks.monotonic.milliseconds
         let limit: UInt64 = RaftHostLimits.handOverMilliseconds
-        guard await beginHandOver(reason), await leads(until: start + limit / 2) else { return }
+        guard await beginHandOver(reason), await stillLeads(until: start + limit / 2) else {
+            return
+        }
         // Raft sends TimeoutNow only once, and a successor that has just restarted misses it.
         _ = await beginHandOver(reason)
-        _ = await leads(until: start + limit)
+        _ = await stillLeads(until: start + limit)
     }
 
     /// - Returns: Whether any leadership transfer has begun.
@@ -157,7 +159,7 @@ extension RaftHost: Consensus {
     /// Waits until this node leads no group, or until the monotonic time `end`.
     ///
     /// - Returns: `true` if it still leads a group at `end`; `false` otherwise, or if cancelled.
-    private func leads(until end: UInt64) async -> Bool {
+    private func stillLeads(until end: UInt64) async -> Bool {
         while ranges.contains(where: isLeader) {
             guard clocks.monotonic.milliseconds < end else { return true }
             guard (try? await clocks.sleep(for: .milliseconds(10))) != nil else { break }

@@ -42,7 +42,7 @@ extension RaftHost: RunningConsensus {
                 refusal(of: range, seenIndex: seenIndex) == nil,
                 handle.fence.isOpen({ self.clocks.monotonic })
             else { return done(nil) }
-            counters.readWasFenced()
+            counters.readUsedLease()
             readers.lookUp(query, from: handle, deadline: deadline, on: loop) { outcome in
                 if case .done(let answer) = outcome { done(answer) } else { done(nil) }
             }
@@ -147,7 +147,7 @@ extension RaftHost: RunningConsensus {
         guard case .getObject = kind, let handle = handles[range],
             handle.fence.isOpen({ clocks.monotonic })
         else { return query(range, bytes, deadline: call.deadline, done: done) }
-        counters.readWasFenced()
+        counters.readUsedLease()
         readers.lookUp(bytes, from: handle, deadline: call.deadline, on: call.eventLoop, done: done)
     }
 }

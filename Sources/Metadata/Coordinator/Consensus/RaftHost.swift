@@ -108,7 +108,7 @@ package final class RaftHost: Sendable {
     let snapshotThread: DiskThread
     private let snapshotJobs: AsyncStream<SnapshotJob>
     private let failures: AsyncStream<RaftHostError>
-    private let endOfFailures: AsyncStream<RaftHostError>.Continuation
+    private let failureContinuation: AsyncStream<RaftHostError>.Continuation
     private let isClosed = Atomic<Bool>(false)
 
     fileprivate init(_ parts: Parts) {
@@ -129,7 +129,7 @@ package final class RaftHost: Sendable {
         sender = parts.sender
         snapshotJobs = parts.snapshotJobs
         failures = parts.failures
-        endOfFailures = parts.endOfFailures
+        failureContinuation = parts.failureContinuation
     }
 
     /// Whether this node leads the group and has applied an entry of its own term.
@@ -172,7 +172,7 @@ package final class RaftHost: Sendable {
 
     private func end(isClosing: Bool) async {
         guard !isClosed.exchange(true, ordering: .sequentiallyConsistent) else { return }
-        endOfFailures.finish()
+        failureContinuation.finish()
         refusalCheck.withLock { $0 = nil }
         let loop = loop
         _ = try? await eventLoop.submit {
@@ -211,9 +211,9 @@ private struct Parts: Sendable {
     var snapshotThread: DiskThread
     var sender: SnapshotSender
     var snapshotJobs: AsyncStream<SnapshotJob>
-    var endOfJobs: AsyncStream<SnapshotJob>.Continuation
+    var jobContinuation: AsyncStream<SnapshotJob>.Continuation
     var failures: AsyncStream<RaftHostError>
-    var endOfFailures: AsyncStream<RaftHostError>.Continuation
+    var failureContinuation: AsyncStream<RaftHostError>.Continuation
 }
 
 extension RaftHost {
@@ -238,10 +238,10 @@ extension RaftHost {
                 observer: observer, health: group.health, position: group.applied.index)
             handles[group.range] = GroupHandle(range: group.range, lane: lane)
         }
-        let (jobs, endOfJobs) = AsyncStream.makeStream(
+        let (jobs, jobContinuation) = AsyncStream.makeStream(
             of: SnapshotJob.self,
             bufferingPolicy: .bufferingOldest(RaftHostLimits.snapshotJobsMax))
-        let (failures, endOfFailures) = AsyncStream.makeStream(
+        let (failures, failureContinuation) = AsyncStream.makeStream(
             of: RaftHostError.self, bufferingPolicy: .bufferingOldest(1))
         let directory = configuration.directory + "/snapshots"
         let parts = Parts(
@@ -261,8 +261,8 @@ extension RaftHost {
             sender: SnapshotSender(
                 directory: directory, handles: handles, transport: transport, inbox: inbox,
                 thread: thread, diskSpace: configuration.diskSpace, clocks: clocks, logger: logger),
-            snapshotJobs: jobs, endOfJobs: endOfJobs, failures: failures,
-            endOfFailures: endOfFailures)
+            snapshotJobs: jobs, jobContinuation: jobContinuation, failures: failures,
+            failureContinuation: failureContinuation)
         try await thread.run { try parts.receiver.clearDirectory() }
         try await start(parts, configuration, transport, observer, logger)
         // On a sole voter, this checkpoint writes the spare copy of the system range.
@@ -306,13 +306,13 @@ extension RaftHost {
                 isBalancing: configuration.isBalancing,
                 hasSmallReserve: configuration.hasSmallReserve,
                 slowsDownAlone: configuration.slowsDownAlone,
-                in: HostLoop.Surroundings(
+                in: HostLoop.Dependencies(
                     eventLoop: parts.eventLoop, inbox: parts.inbox, log: parts.log,
                     diskSpace: configuration.diskSpace, readers: parts.readers,
                     transport: transport,
                     clocks: parts.clocks, observer: observer, logger: logger,
-                    snapshots: parts.endOfJobs, counters: parts.counters,
-                    fail: { parts.endOfFailures.yield($0) }))
+                    snapshots: parts.jobContinuation, counters: parts.counters,
+                    fail: { parts.failureContinuation.yield($0) }))
             parts.loop.value = loop
             loop.start(parts.loop)
         }.get()

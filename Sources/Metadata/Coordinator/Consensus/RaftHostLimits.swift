@@ -54,7 +54,7 @@ package enum RaftHostLimits {
     static let reusableBytesMin = 16 << 20
     /// How many milliseconds entries are kept for a follower that was sent a snapshot and has not
     /// responded since.
-    static func snapshotFloor(forBytes bytes: Int) -> UInt64 {
+    static func snapshotFloorTimeoutMilliseconds(forBytes bytes: Int) -> UInt64 {
         max(60_000, bytes > resumption.stepBytes ? resumption.milliseconds : 0)
     }
     /// Pause after a snapshot could not be sent.

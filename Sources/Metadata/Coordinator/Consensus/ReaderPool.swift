@@ -7,7 +7,7 @@ import Synchronization
 /// loops. Callers ensure linearizability first, by a leader lease or a read index.
 final class ReaderPool: Sendable {
     /// A round-robin counter over the threads.
-    private final class Turn: Sendable {
+    private final class RoundRobin: Sendable {
         private let number = Atomic<Int>(0)
 
         func next(of count: Int) -> Int {
@@ -36,13 +36,13 @@ final class ReaderPool: Sendable {
                 name: "read-\($0)", jobCountMax: RaftHostLimits.readerJobsMax / count)
         }
         self.threads = threads
-        let turn = Turn()
+        let turn = RoundRobin()
         offerInTurn = { threads[turn.next(of: count)].offer($0) }
         lookups = LookupBatcher(
             read: { Self.read($0, now: eventLoop.now, inbox: inbox) }, offer: offerInTurn)
     }
 
-    func answer(
+    func execute(
         _ query: [UInt8], from group: GroupHandle, deadline: NIODeadline,
         done: @escaping ConsensusCompletion
     ) {

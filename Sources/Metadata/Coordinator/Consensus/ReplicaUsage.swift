@@ -43,17 +43,17 @@ extension RaftHost {
         }
         var usage = ReplicaUsage(fileBytes: try await onReaderThread { store.byteCount })
         guard range != .system else { return usage }
-        func ask(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
-            try ProtoRangeAnswer(serializedBytes: await localAnswer(range, query.serializedBytes()))
+        func fetch(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
+            try ProtoRangeAnswer(serializedBytes: await localQuery(range, query.serializedBytes()))
         }
-        let rows = try await ask(.with { $0.usage = .init() }).usage
+        let rows = try await fetch(.with { $0.usage = .init() }).usage
         usage.rows = rows
         guard rows.garbageCount > 0 else { return usage }
         let first = ProtoRangeQuery.with {
             $0.listGarbage.knownRow = .max
             $0.listGarbage.limit = 1
         }
-        let oldest = try await ask(first).garbage.rows.first
+        let oldest = try await fetch(first).garbage.rows.first
         usage.oldestGarbage = oldest.map { WallTime(milliseconds: $0.queuedMs) }
         return usage
     }

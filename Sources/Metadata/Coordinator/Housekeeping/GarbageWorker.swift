@@ -80,7 +80,7 @@ struct GarbageWorker: Sendable {
         if cursor.isSampleDue(at: clocks.monotonic, grace: graceMilliseconds) {
             let query = ProtoRangeQuery.with { $0.listGarbage.limit = 1 }
             let answer = try ProtoRangeAnswer(
-                serializedBytes: try await consensus.localAnswer(
+                serializedBytes: try await consensus.localQuery(
                     range, try query.serializedBytes()))
             cursor.recordSample(answer.garbage.newestRow, at: clocks.monotonic)
         }

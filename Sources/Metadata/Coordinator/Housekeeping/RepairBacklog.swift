@@ -13,7 +13,7 @@ struct RepairCount: Equatable, Sendable {
         _ range: RangeID, _ consensus: any Consensus, now: WallTime
     ) async throws -> Self {
         func queryLocally(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
-            let bytes = try await consensus.localAnswer(range, try query.serializedBytes())
+            let bytes = try await consensus.localQuery(range, try query.serializedBytes())
             return try ProtoRangeAnswer(serializedBytes: bytes)
         }
         var count = Self()

@@ -61,7 +61,7 @@ struct Witnesses: Witnessing {
         var backoff = Backoff(from: .milliseconds(1), to: .milliseconds(128))
         while let store = consensus.store(of: range), consensus.now < deadline {
             if store.appliedIndex >= request.index {
-                return Data(try await consensus.localAnswer(range, Array(request.query)))
+                return Data(try await consensus.localQuery(range, Array(request.query)))
             }
             try await context.clocks.sleep(for: backoff.next())
         }
@@ -101,7 +101,7 @@ struct Witnesses: Witnessing {
             func agrees(_ answer: Data) throws -> Bool {
                 try ProtoRangeAnswer(serializedBytes: answer).unnamed.chunks == [chunk]
             }
-            guard try agrees(Data(await consensus.localAnswer(range, Array(query)))) else {
+            guard try agrees(Data(await consensus.localQuery(range, Array(query)))) else {
                 return false
             }
             _ = try await confirm(query, of: range, heedsHold: false, agrees: agrees)
@@ -138,7 +138,7 @@ struct Witnesses: Witnessing {
             failure = .disputed
             // If the local result is unchanged, no write explains the difference, so one of the two
             // replicas is damaged.
-            if try agrees(Data(await consensus.localAnswer(range, Array(query)))) {
+            if try agrees(Data(await consensus.localQuery(range, Array(query)))) {
                 checks.requestComparison(of: range)
             }
         }

@@ -25,7 +25,7 @@ actor DiskMarks {
     func raise(_ node: NodeID, to mark: UInt64) async throws -> UInt64 {
         if marks[node]?.isLoaded != true {
             let query = ProtoSystemQuery.with { $0.getDiskMark.node = node.data }
-            let bytes = try await context.consensus.localAnswer(.system, query.serializedBytes())
+            let bytes = try await context.consensus.localQuery(.system, query.serializedBytes())
             let stored = try ProtoSystemAnswer(serializedBytes: bytes).diskMark
             marks[node] = Mark(
                 value: max(stored, marks[node]?.value ?? 0), isLoaded: true, stored: stored)

@@ -66,7 +66,7 @@ final class SystemMirror: Sendable {
         let query = try ProtoSystemQuery.with { $0.getChanges.since = since }
             .serializedData()
         let answer = try ProtoSystemAnswer(
-            serializedBytes: try await consensus.localAnswer(.system, Array(query)))
+            serializedBytes: try await consensus.localQuery(.system, Array(query)))
         guard answer.failure == .none else {
             throw SystemMirrorError.unanswered(answer.failure.summary(answer.detail))
         }

@@ -50,7 +50,7 @@ struct ReplicationController: Sendable {
     private func census(of range: RangeID) async -> ProtoCensusStatus? {
         do {
             let query = ProtoRangeQuery.with { $0.getCensus = ProtoGetCensus() }
-            let bytes = try await context.consensus.localAnswer(range, try query.serializedBytes())
+            let bytes = try await context.consensus.localQuery(range, try query.serializedBytes())
             return try ProtoRangeAnswer(serializedBytes: bytes).census
         } catch {
             context.logger.debug(

@@ -235,7 +235,7 @@ package struct CatalogueRebuild: Sendable {
         var record = FormationRecord()
         record.phase = .formed(proposal)
         try FormationStore(directory: directory.stagingPath).save(record)
-        try BeginningRecord(directory: directory.stagingPath).write()
+        try GroupsStartedMarker(directory: directory.stagingPath).write()
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
         try DurableFile.replace(

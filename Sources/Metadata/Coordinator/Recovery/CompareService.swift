@@ -42,7 +42,7 @@ struct CompareService: Sendable {
     /// Reads the replica itself, because the mirror is briefly empty after a start.
     private func timeline() async throws -> UInt64 {
         let query = ProtoSystemQuery.with { $0.getChanges.since = mirror.own.revision }
-        let answer = try await consensus.localAnswer(.system, try query.serializedBytes())
+        let answer = try await consensus.localQuery(.system, try query.serializedBytes())
         return try ProtoSystemAnswer(serializedBytes: answer).changes.timeline
     }
 }

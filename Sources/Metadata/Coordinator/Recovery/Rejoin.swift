@@ -23,7 +23,7 @@ package struct Rejoin: Sendable {
     /// `error`.
     package static func cures(_ error: any Error) -> Bool {
         switch error as? RaftHostError {
-        case .logLost, .forgotten, .damaged, .log(.corrupt): true
+        case .logLost, .logRolledBack, .damaged, .log(.corrupt): true
         default: false
         }
     }
@@ -73,7 +73,7 @@ package struct Rejoin: Sendable {
     /// counts as one whose log was lost, so the reset is repeated after a crash. Blocks.
     package func reset(for proposal: FormationProposal) throws {
         let files = FileManager.default
-        let beginning = BeginningRecord(directory: directory.path)
+        let beginning = GroupsStartedMarker(directory: directory.path)
         let aside: String = directory.path(of: Self.folder)
         try beginning.write()
         try files.createDirectory(atPath: aside, withIntermediateDirectories: true)

@@ -39,7 +39,7 @@ extension RaftHost {
             let now = clocks.monotonic
             let canVote = !loop.isLogTooSlow(forSyncs: 1, now: now)
             for group in loop.groups {
-                group.followStall(ranges.contains(group.range), now: now)
+                group.updateStall(ranges.contains(group.range), now: now)
                 group.transferIfStalled(canVote: canVote, now: now)
             }
         }

@@ -97,7 +97,7 @@ final class ConsensusMetrics: Sendable {
             Sample("raft.proposals", [], host.proposeLatency.count, isCounter: true),
             Sample("raft.messages.dropped", [], host.messagesDropped, isCounter: true),
             Sample("raft.requests.refused", [], host.requestsRefused, isCounter: true),
-            Sample("raft.lease.reads", [], host.fencedReads, isCounter: true),
+            Sample("raft.lease.reads", [], host.leaseReads, isCounter: true),
             Sample("catalogue.comparisons", [], host.comparisons, isCounter: true),
             Sample("catalogue.differences", [], host.differences, isCounter: true),
             Sample("catalogue.rebuilds", [], host.rebuilds, isCounter: true),

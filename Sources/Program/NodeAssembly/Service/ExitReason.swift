@@ -95,7 +95,7 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
     private static func reason(_ error: RaftHostError) -> (Kind, String) {
         switch error {
         case .catalogue(_, .unsupportedFeatureVersion), .aheadOfLeader: (.setUp, "\(error)")
-        case .logLost, .damaged, .forgotten, .log(.corrupt), .log(.unsupportedVersion),
+        case .logLost, .damaged, .logRolledBack, .log(.corrupt), .log(.unsupportedVersion),
             .catalogue(_, .damaged), .catalogue(_, .gap), .catalogue(_, .foreign),
             .catalogue(_, .unknownSchema):
             (.setUp, "\(error): \(replaceCoordinator)")

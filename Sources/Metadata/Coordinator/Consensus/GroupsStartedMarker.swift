@@ -6,12 +6,12 @@ import Foundation
 /// second time in old terms, and lack entries that it has acknowledged.
 ///
 /// Only the file's existence matters. Its text is for operators.
-struct BeginningRecord {
+struct GroupsStartedMarker {
     private let path: String
 
     init(directory: String) { path = directory + "/groups-have-begun" }
 
-    var isThere: Bool { FileManager.default.fileExists(atPath: path) }
+    var exists: Bool { FileManager.default.fileExists(atPath: path) }
 
     /// Must be removed only together with the node's identity.
     func remove() throws {
@@ -22,7 +22,7 @@ struct BeginningRecord {
     /// Call this once the log of every group is durable, and before any group votes or accepts
     /// entries. A data directory from a release without the marker gets it at the next start.
     func write() throws(DurableFileError) {
-        guard !isThere else { return }
+        guard !exists else { return }
         let text = """
             This coordinator takes part in its cluster. Where raft-log/ or catalogue/ is lost, it \
             must come back as a new node, in a new directory. Keep this one unless the cluster has \
