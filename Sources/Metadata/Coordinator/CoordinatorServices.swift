@@ -68,7 +68,7 @@ struct CoordinatorServices: Sendable {
     func addRoutes(to routes: inout WireRoutes) {
         let consensus = context.consensus
         let mirror = context.mirror
-        let compare = CompareService(consensus: consensus, history: consensus, mirror: mirror)
+        let compare = MarkCompareService(consensus: consensus, history: consensus, mirror: mirror)
         let control = ControlService(
             consensus: consensus, mirror: mirror, upgrade: upgrade, rollback: rollback)
         routes.on(.watch) { call in
@@ -136,7 +136,7 @@ struct CoordinatorServices: Sendable {
             return reply
         }
         if let upgrade = await upgrade.status() { reply.upgrade = upgrade }
-        reply.unresolvedRollback = await rollback.unresolved ?? ""
+        reply.unresolvedRollback = await rollback.refusalReason ?? ""
         return reply
     }
 }

@@ -55,7 +55,8 @@ extension SimulatedProcess {
         self.coordinator = coordinator
         unreadiness = { await coordinator.unreadiness() }
         return {
-            do { try await coordinator.run() } catch  where node.isCorrupted && Rejoin.cures(error)
+            do { try await coordinator.run() } catch
+                where node.isCorrupted && Rejoin.resolves(error)
             {
                 try await self.prepareRejoin(base)
                 throw error

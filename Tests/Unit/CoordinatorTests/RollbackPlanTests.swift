@@ -47,19 +47,20 @@ import Testing
         var replies: [UInt64: ProtoCompareReply] = [
             1: reply([0], leadsWithout: [1]), 2: reply([0]),
         ]
-        #expect(finding(seen, replies) == .init(ranges: [1], absent: [Self.node(3)]))
+        #expect(finding(seen, replies) == .init(ranges: [1], unresponsive: [Self.node(3)]))
         replies[3] = reply([0])
         #expect(finding(seen, replies) == .init(ranges: [1]))
         replies[3] = reply([0, 1])
-        #expect(finding(seen, replies) == .init(ranges: [1], holders: [Self.node(3)]))
+        #expect(finding(seen, replies) == .init(ranges: [1], newerNodes: [Self.node(3)]))
     }
 
     @Test func `a node with newer entries still counts after it stops, and during an election`() {
         let seen = mark(position(1, 9))
-        let earlier = RollbackPlan.Finding(ranges: [1], holders: [Self.node(3)])
+        let earlier = RollbackPlan.Finding(ranges: [1], newerNodes: [Self.node(3)])
         #expect(finding(seen, [1: reply([]), 2: reply([])], after: earlier) == earlier)
         #expect(
-            finding(seen, [1: reply([]), 3: reply([1])], after: earlier)?.holders == earlier.holders
+            finding(seen, [1: reply([]), 3: reply([1])], after: earlier)?.newerNodes
+                == earlier.newerNodes
         )
     }
 
@@ -67,7 +68,7 @@ import Testing
         let seen = mark(timeline: 7, position(1, 9))
         #expect(finding(seen, [1: reply([1]), 2: reply([1]), 3: reply([1])]) == .init())
         let found = finding(seen, [1: reply([1]), 2: reply([1]), 3: reply([], timeline: 7)])
-        #expect(found?.holders == [Self.node(3)])
+        #expect(found?.newerNodes == [Self.node(3)])
     }
 
     @Test func `a mark advances only in ranges that this replica has`() {

@@ -113,12 +113,12 @@ package struct CatalogueRebuild: Sendable {
         let timeline = ProtoBeginTimeline.with {
             $0.timeline = incarnation
             $0.cause = origin.kind == .restore ? .restore : .recover
-            $0.reason = Self.fitting(origin.reason)
+            $0.reason = Self.truncated(origin.reason)
             $0.soleCoordinator = row(of: me, version: node.version)
         }
         var marks: [(RangeID, SnapshotMark)] = []
         for range in Self.ranges(of: state) {
-            let mark = try staged.handOver(
+            let mark = try staged.makeSoleVoter(
                 range, to: me.node, timeline: range == .system ? timeline : nil)
             marks.append((range, mark))
             try directory.afterStep("hand over \(range)")
@@ -243,7 +243,7 @@ package struct CatalogueRebuild: Sendable {
         try directory.afterStep("write the records")
     }
 
-    private static func fitting(_ text: String) -> String {
+    private static func truncated(_ text: String) -> String {
         var text = String(text.prefix(CatalogueLimits.textBytesMax))
         while text.utf8.count > CatalogueLimits.textBytesMax { text.removeLast() }
         return text

@@ -21,7 +21,7 @@ package struct Rejoin: Sendable {
 
     /// Whether rejoining under a new identity, with data from the other coordinators, fixes
     /// `error`.
-    package static func cures(_ error: any Error) -> Bool {
+    package static func resolves(_ error: any Error) -> Bool {
         switch error as? RaftHostError {
         case .logLost, .logRolledBack, .damaged, .log(.corrupt): true
         default: false

@@ -19,24 +19,25 @@ actor RollbackDetector {
     private let consensus: any Consensus
     private let history: any LogHistory
     private let mirror: SystemMirror
-    private let local: CompareService
+    private let local: MarkCompareService
     private let upgrade: UpgradeController
     private let pool: WirePool
     private let clocks: any Clocks
     private let logger: Logger
 
     /// The marks that this replica lacks, merged. Usually the replica is only lagging.
-    private var suspect: ProtoCatalogueMark?
+    private var suspectMark: ProtoCatalogueMark?
     /// For each range, a log index that this replica lacked and another replica had.
     private var heldElsewhere: [UInt32: UInt64] = [:]
     /// Set while a rollback is certain and unresolved.
     private var finding: RollbackPlan.Finding?
     /// Why no new timeline could begin, although no other coordinator can have the newer catalogue.
-    private var obstacle: String?
+    private var timelineBlocker: String?
 
     static let pause = Duration.milliseconds(250)
     static let compareDeadline = TimeAmount.seconds(1)
-    private static let lead = "the catalogue is older than storage nodes and gateways have seen"
+    private static let problemPrefix =
+        "the catalogue is older than storage nodes and gateways have seen"
 
     init(
         me: NodeID, consensus: any Consensus, history: any LogHistory, mirror: SystemMirror,
@@ -46,7 +47,7 @@ actor RollbackDetector {
         self.consensus = consensus
         self.history = history
         self.mirror = mirror
-        self.local = CompareService(consensus: consensus, history: history, mirror: mirror)
+        self.local = MarkCompareService(consensus: consensus, history: history, mirror: mirror)
         self.upgrade = upgrade
         self.pool = pool
         self.clocks = clocks
@@ -54,21 +55,23 @@ actor RollbackDetector {
     }
 
     /// Why requests are refused, and what to do; `nil` if they are not.
-    var unresolved: String? {
+    var refusalReason: String? {
         guard let finding else { return nil }
         let state = mirror.state
         let accept = "to go on without the newer changes, run `dstnode hold set --accept-rollback`"
-        if !finding.holders.isEmpty {
-            return "\(Self.lead), and \(state.names(of: finding.holders)) has the newer one, so "
+        if !finding.newerNodes.isEmpty {
+            return
+                "\(Self.problemPrefix), and \(state.names(of: finding.newerNodes)) has the newer one, so "
                 + "requests are refused. Stop all coordinators and run `dstnode recover` on that "
                 + "one; or, \(accept)"
         }
-        if !finding.absent.isEmpty {
-            return "\(Self.lead). Requests are refused until these coordinators answer, which "
-                + "may have the newer one: \(state.names(of: finding.absent)). Start them; if "
+        if !finding.unresponsive.isEmpty {
+            return
+                "\(Self.problemPrefix). Requests are refused until these coordinators answer, which "
+                + "may have the newer one: \(state.names(of: finding.unresponsive)). Start them; if "
                 + "one exits because it is newer, run `dstnode recover` on it; or, \(accept)"
         }
-        return "\(Self.lead): " + (obstacle ?? "putting the cluster on hold")
+        return "\(Self.problemPrefix): " + (timelineBlocker ?? "putting the cluster on hold")
     }
 
     /// Checks the mark of a watch against the state that the leader has just read.
@@ -94,18 +97,18 @@ actor RollbackDetector {
         if seen.timeline > changes.timeline || !survey.lacking.isEmpty,
             !Mutation.isOn(.rollbackUndetected)
         {
-            suspect = suspect.map { RollbackPlan.merged($0, seen) } ?? seen
+            suspectMark = suspectMark.map { RollbackPlan.merged($0, seen) } ?? seen
             if seen.timeline > changes.timeline
                 || survey.lacking.contains(where: consensus.isLeader)
             {
-                throw WireFailure(.forbidden, unresolved ?? Self.lead)
+                throw WireFailure(.forbidden, refusalReason ?? Self.problemPrefix)
             }
             if finding == nil, await !isMerelyLagging(behind: seen, survey) {
                 throw WireFailure(
                     .unavailable, "no coordinator that answers has what this node has seen")
             }
         }
-        if let unresolved { throw WireFailure(.forbidden, unresolved) }
+        if let refusalReason { throw WireFailure(.forbidden, refusalReason) }
         return RollbackPlan.advanced(seen, by: survey, featureVersion: changes.featureVersion)
     }
 
@@ -113,7 +116,7 @@ actor RollbackDetector {
     func run() async throws {
         while !Task.isCancelled {
             try await clocks.tick(every: Self.pause)
-            if let suspect { await investigate(suspect) }
+            if let suspectMark { await investigate(suspectMark) }
         }
     }
 
@@ -122,11 +125,12 @@ actor RollbackDetector {
     ///
     /// - Returns: The reason for a failure; `nil` on success.
     func accept() async -> String? {
-        guard let finding, let suspect else {
+        guard let finding, let suspectMark else {
             return "the cluster is not waiting for a decision about an older catalogue"
         }
         return await beginTimeline(
-            after: suspect, removing: finding.holders.union(finding.absent), isForced: true)
+            after: suspectMark, removing: finding.newerNodes.union(finding.unresponsive),
+            isForced: true)
     }
 
     /// Asks the coordinators which of them have the mark's entries. Begins a new timeline if none
@@ -134,30 +138,30 @@ actor RollbackDetector {
     private func investigate(_ mark: ProtoCatalogueMark) async {
         guard consensus.isLeader(.system), mirror.state.cluster != nil,
             let survey = await history.survey([])
-        else { return forget() }
+        else { return reset() }
         let asked = survey.voters.union(mark.voters.compactMap { NodeID(bytes: $0) }).union([me])
         let replies = await compare(.with { $0.positions = mark.positions }, on: asked)
-        guard let timeline = replies[me]?.timeline, suspect != nil else { return }
+        guard let timeline = replies[me]?.timeline, suspectMark != nil else { return }
         guard mark.timeline >= timeline,
             let found = RollbackPlan.finding(
                 for: mark, timeline: timeline, replies: replies, earlier: finding)
         else {
             // This may drop a mark that arrived meanwhile, but the next watch sends it again.
-            return forget()
+            return reset()
         }
-        let before = unresolved
+        let before = refusalReason
         finding = found
-        if found.holders.isEmpty, found.absent.isEmpty {
-            obstacle = await beginTimeline(after: mark, removing: [], isForced: false)
+        if found.newerNodes.isEmpty, found.unresponsive.isEmpty {
+            timelineBlocker = await beginTimeline(after: mark, removing: [], isForced: false)
         }
-        if let unresolved, unresolved != before {
-            logger.error("catalogue rollback detected", metadata: ["state": "\(unresolved)"])
+        if let refusalReason, refusalReason != before {
+            logger.error("catalogue rollback detected", metadata: ["state": "\(refusalReason)"])
         }
         let stop = ProtoCompareRequest.with {
             $0.isAheadOfLeader = true
             $0.positions = mark.positions.filter { found.ranges.contains($0.range) }
         }
-        _ = await compare(stop, on: found.holders.intersection(replies.keys))
+        _ = await compare(stop, on: found.newerNodes.intersection(replies.keys))
     }
 
     /// Whether other replicas have the marked entries that this one lacks. It does not wait for the
@@ -179,10 +183,10 @@ actor RollbackDetector {
         return true
     }
 
-    private func forget() {
-        suspect = nil
+    private func reset() {
+        suspectMark = nil
         finding = nil
-        obstacle = nil
+        timelineBlocker = nil
     }
 
     /// - Returns: The replies of the nodes that responded.
@@ -235,7 +239,7 @@ actor RollbackDetector {
         }
         guard let result else { return "the system range did not confirm the hold: try again" }
         guard result.failure == .none else { return result.failure.summary(result.detail) }
-        forget()
+        reset()
         await mirror.reached(revision: result.revision)
         logger.warning(
             "cluster put on hold: the catalogue was rolled back to an older copy",

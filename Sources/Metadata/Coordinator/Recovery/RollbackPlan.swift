@@ -13,9 +13,9 @@ enum RollbackPlan {
         /// Ranges whose leader lacks the mark's entry.
         var ranges: Set<UInt32> = []
         /// Coordinators that have the missing entries.
-        var holders: Set<NodeID> = []
+        var newerNodes: Set<NodeID> = []
         /// Voters listed in the mark that did not respond, and so may have the missing entries.
-        var absent: Set<NodeID> = []
+        var unresponsive: Set<NodeID> = []
     }
 
     /// A node's mark, or an empty one if it belongs to an earlier incarnation or timeline.
@@ -77,11 +77,11 @@ enum RollbackPlan {
         }
         // If all coordinators have the positions by now, new entries have replaced the lost ones.
         if complete.count < replies.count {
-            finding.holders.subtract(replies.keys)
-            finding.holders.formUnion(complete.keys)
+            finding.newerNodes.subtract(replies.keys)
+            finding.newerNodes.formUnion(complete.keys)
         }
-        finding.absent = Set(mark.voters.compactMap { NodeID(bytes: $0) })
-            .subtracting(replies.keys).subtracting(finding.holders)
+        finding.unresponsive = Set(mark.voters.compactMap { NodeID(bytes: $0) })
+            .subtracting(replies.keys).subtracting(finding.newerNodes)
         return finding
     }
 

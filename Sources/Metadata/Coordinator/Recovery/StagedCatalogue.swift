@@ -99,7 +99,7 @@ struct StagedCatalogue {
     ///
     /// - Parameter timeline: For the system range.
     /// - Returns: Where the new Raft log starts.
-    func handOver(
+    func makeSoleVoter(
         _ range: RangeID, to voter: NodeID, timeline: ProtoBeginTimeline?
     ) throws -> SnapshotMark {
         try withStore(range) { store in

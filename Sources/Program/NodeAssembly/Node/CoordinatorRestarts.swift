@@ -38,7 +38,7 @@ enum CoordinatorRestarts {
                 case RaftHostError.catalogue(.system, .damaged)
                 where sinceRepair > repeatMilliseconds:
                     repairs.append(now)
-                case _ where Rejoin.cures(error):
+                case _ where Rejoin.resolves(error):
                     guard try await rejoin(base.renewed(), after: error) else { return }
                     repairs.append(now)
                 default: throw error

@@ -7,7 +7,7 @@ import Wire
 /// Serves `catalogue.compare`: reports whether this coordinator's Raft logs have the entries of a
 /// *mark*, the newest committed positions that a storage node or gateway has seen.
 /// `RollbackDetector` uses it to tell a rolled-back catalogue from a lagging replica.
-struct CompareService: Sendable {
+struct MarkCompareService: Sendable {
     let consensus: any Consensus
     let history: any LogHistory
     let mirror: SystemMirror
