@@ -105,7 +105,8 @@ struct StatusService: Sendable {
 
     /// For each chunk that is still referenced, its partition and the nodes that lack it.
     static func shortfalls(in rows: [ProtoRepairRow]) -> [ProtoPartitionNodes] {
-        Dictionary(grouping: rows.filter { !$0.isUnnamed }, by: \.chunk).compactMap { id, rows in
+        Dictionary(grouping: rows.filter { !$0.isUnreferenced }, by: \.chunk).compactMap {
+            id, rows in
             ChunkID(bytes: id).map { chunk in
                 .with {
                     $0.partition = UInt32(chunk.partition.rawValue)

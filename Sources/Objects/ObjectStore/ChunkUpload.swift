@@ -21,9 +21,9 @@ struct ChunkWriteContext: Sendable {
     }
 
     /// Deletes chunks that will never be referenced, with the requests batched per node.
-    func discard(_ unnamed: [(id: ChunkID, nodes: [NodeID])]) {
+    func discard(_ unreferenced: [(id: ChunkID, nodes: [NodeID])]) {
         var byNode: [NodeID: [ChunkID]] = [:]
-        for chunk in unnamed {
+        for chunk in unreferenced {
             for node in chunk.nodes { byNode[node, default: []].append(chunk.id) }
         }
         for (node, ids) in byNode {

@@ -126,15 +126,15 @@ extension ObjectService {
             claims: BodyClaims(
                 contentMD5: request.contentMD5, checksum: actual ?? expected,
                 declared: request.declaredChecksum, needsDefaultCRC: expected == nil))
-        var part = try await name(
-            stored, asPart: request.number, of: request.address, in: bucket, encryption)
+        var part = try await commitPart(
+            stored, number: request.number, of: request.address, in: bucket, encryption)
         part.kms = KMSInfo(upload.head)
         return part
     }
 
     /// Commits a stored body as a part.
-    package func name(
-        _ stored: StoredBody, asPart number: Int, of address: UploadAddress, in bucket: BucketInfo,
+    package func commitPart(
+        _ stored: StoredBody, number: Int, of address: UploadAddress, in bucket: BucketInfo,
         _ encryption: BodyEncryption
     ) async throws(ObjectStoreError) -> PartInfo {
         var part = ProtoPart()
@@ -151,7 +151,7 @@ extension ObjectService {
         command.upload = address.upload.data
         command.part = encryption.encrypt(part)
         command.missing = stored.missing
-        _ = try await name(stored, in: bucket, by: .putPart(command))
+        _ = try await commitBody(stored, in: bucket, by: .putPart(command))
         return PartInfo(command.part, encryption)
     }
 

@@ -57,7 +57,7 @@ extension ObjectService {
         command.precondition = request.conditions.proto
         command.missing = stored.missing
         let head = command.head
-        let result = try await name(
+        let result = try await commitBody(
             stored, in: bucket, by: .putObject(command), conditions: request.conditions)
         return encryption.decrypt(try ObjectInfo(written: head, tags: request.tags, result))
     }
@@ -93,7 +93,7 @@ extension ObjectService {
 
     /// Commits the command that references a stored body. Deletes the body's chunks if the command
     /// is rejected.
-    package func name(
+    package func commitBody(
         _ stored: StoredBody, in bucket: BucketInfo, by kind: ProtoRangeCommand.OneOf_Kind,
         conditions: WriteConditions = WriteConditions()
     ) async throws(ObjectStoreError) -> ProtoRangeResult {

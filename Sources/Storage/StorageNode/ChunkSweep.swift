@@ -35,7 +35,7 @@ struct ChunkSweep: Sendable {
 
     let me: NodeID
     let store: ChunkStore
-    let questions: any SweepAsking
+    let sweepClient: any SweepQuerying
     let probe: any TombstoneProbing
     let map: @Sendable () -> ClusterState
     /// Whether the leader has confirmed ``map`` within the last seconds.
@@ -76,7 +76,7 @@ struct ChunkSweep: Sendable {
         guard !start.ranges.isEmpty, !start.hold.isSet else { return }
         var fence = UInt32.max
         for bounds in start.ranges {
-            fence = min(fence, try await questions.unnamed([], in: bounds.range).fence)
+            fence = min(fence, try await sweepClient.findUnreferenced([], in: bounds.range).fence)
         }
         let (brake, found) = try await count(bornBefore: fence, since: start)
         lastCount.record(brake)
@@ -109,7 +109,7 @@ struct ChunkSweep: Sendable {
             try checkCatalogue(since: start)
             let elapsed = clocks.monotonic.milliseconds - begun
             for range in pending
-            where try await questions.isChecked(
+            where try await sweepClient.isChecked(
                 range, within: elapsed, of: start.ranges.map(\.range))
             {
                 pending.removeAll { $0 == range }
@@ -201,15 +201,15 @@ struct ChunkSweep: Sendable {
     ) async throws -> [ChunkID] {
         try checkCatalogue(since: start)
         let ranges = start.ranges.map(\.range)
-        var unnamed = chunks
+        var candidates = chunks
         let asked = Mutation.isOn(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
-        for range in asked where !unnamed.isEmpty {
-            let answer = try await questions.unnamed(unnamed, in: range).chunks
+        for range in asked where !candidates.isEmpty {
+            let answer = try await sweepClient.findUnreferenced(candidates, in: range).chunks
             // Intersect, so that a faulty response cannot add chunks that were not asked about.
-            unnamed = unnamed.filter(Set(answer).contains)
+            candidates = candidates.filter(Set(answer).contains)
         }
         examined.add(chunks.count)
-        return unnamed
+        return candidates
     }
 
     private func delete(_ chunks: [ChunkID], since start: ClusterState) async throws {
@@ -243,12 +243,12 @@ final class LastSweepCount: Sendable {
 }
 
 /// The sweep's requests to the leader of a range. Tests replace the implementation.
-protocol SweepAsking: Sendable {
+protocol SweepQuerying: Sendable {
     /// - Parameter chunks: At most ``StorageNodeLimits/sweepBatch``; empty to read only the fence.
     /// - Returns: Those that were created before the range's sweep fence and that the range does
     ///   not and will not reference, and the fence in seconds since 1970.
     /// - Throws: If there is no response. Nothing may be deleted then.
-    func unnamed(
+    func findUnreferenced(
         _ chunks: [ChunkID], in range: RangeID
     ) async throws -> (chunks: [ChunkID], fence: UInt32)
 
@@ -259,26 +259,27 @@ protocol SweepAsking: Sendable {
     func isChecked(_ range: RangeID, within age: UInt64, of all: [RangeID]) async throws -> Bool
 }
 
-struct SweepQuestions: SweepAsking {
+struct SweepClient: SweepQuerying {
     let client: LeaderClient
     let clocks: any Clocks
 
-    func unnamed(
+    func findUnreferenced(
         _ chunks: [ChunkID], in range: RangeID
     ) async throws -> (chunks: [ChunkID], fence: UInt32) {
-        let reply = try await ask(range, .with { $0.chunks = chunks.map(\.data) })
-        return (reply.unnamed.compactMap { ChunkID(bytes: $0) }, reply.fenceS)
+        let reply = try await send(range, .with { $0.chunks = chunks.map(\.data) })
+        return (reply.unreferenced.compactMap { ChunkID(bytes: $0) }, reply.fenceS)
     }
 
     func isChecked(_ range: RangeID, within age: UInt64, of all: [RangeID]) async throws -> Bool {
-        let reply = try await ask(range, .with { $0.checkWithinMs = age })
+        let reply = try await send(range, .with { $0.checkWithinMs = age })
         guard all.map(\.rawValue).sorted().elementsEqual(1...reply.rangeCount) else {
             throw ChunkSweep.Interruption.unconfirmed
         }
         return reply.isChecked
     }
 
-    private func ask(_ range: RangeID, _ request: ProtoSweepRequest) async throws -> ProtoSweepReply
+    private func send(_ range: RangeID, _ request: ProtoSweepRequest) async throws
+        -> ProtoSweepReply
     {
         var request = request
         request.range = range.rawValue

@@ -177,7 +177,7 @@ extension StorageNode {
     private func sweep(of store: ChunkStore) -> ChunkSweep {
         ChunkSweep(
             me: configuration.node, store: store,
-            questions: SweepQuestions(client: follower.client(), clocks: base.clocks),
+            sweepClient: SweepClient(client: follower.client(), clocks: base.clocks),
             probe: TombstoneProbe(pool: base.pool, logger: base.logger),
             map: { [follower] in follower.state }, isFresh: { [follower] in follower.isFresh },
             pause: ChunkSweep.pause(age: configuration.settings[.data.sweepAge]), swept: swept,

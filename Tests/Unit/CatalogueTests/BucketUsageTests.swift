@@ -76,7 +76,7 @@ struct BucketUsageTests {
         #expect(try apply(refused) == .quotaExceeded, "a repeat gets its first result")
         #expect(try apply(make.put("b", size: 1_000)) == .none)
         let chunks = refused.putObject.body.chunkIDs
-        #expect(try store.unnamed(chunks, make: &make) == chunks)
+        #expect(try store.unreferenced(chunks, make: &make) == chunks)
     }
 
     @Test mutating func `parts count until their upload ends`() throws {

@@ -222,12 +222,13 @@ extension CatalogueStore {
     }
 
     /// Of `chunks`, those that the range says nothing names; raises the fence first.
-    func unnamed(_ chunks: [Data], fence: UInt32 = .max, make: inout CommandMaker) throws -> [Data]
+    func unreferenced(_ chunks: [Data], fence: UInt32 = .max, make: inout CommandMaker) throws
+        -> [Data]
     {
         _ = try apply(make.raiseFence(to: fence))
         return try ask { (query: inout ProtoRangeQuery) in
-            query.findUnnamed.chunks = chunks
-        }.unnamed.chunks
+            query.findUnreferenced.chunks = chunks
+        }.unreferenced.chunks
     }
 
     func parts(of upload: Data, key: Data) throws -> [ProtoPart] {

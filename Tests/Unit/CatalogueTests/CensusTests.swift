@@ -87,9 +87,9 @@ struct CensusTests {
     @Test mutating func `a repair is queued once, and only while its object exists`() throws {
         let chunk = try put("a")[0]
         for _ in 0..<2 { try record("a", chunk) { [node] in $0.lacking = [node] } }
-        #expect(try repairs.map(\.isUnnamed) == [false])
+        #expect(try repairs.map(\.isUnreferenced) == [false])
         _ = try put("a")
-        #expect(try repairs.map(\.isUnnamed) == [true])
+        #expect(try repairs.map(\.isUnreferenced) == [true])
         #expect(try record("a", chunk) { $0.damage = .noCopy }.findings.outdated == [0])
         let rows = try repairs.map(\.row)
         #expect(try status.repairsLeft == 1)
@@ -106,7 +106,7 @@ struct CensusTests {
         try record("a", chunk) { $0.damage = .noCopy }
         #expect(try (status.damaged, status.unreadable) == (1, 1))
         _ = try store.apply(make.delete("a"))
-        #expect(try repairs.map(\.isUnnamed) == [true])
+        #expect(try repairs.map(\.isUnreferenced) == [true])
         #expect(try (status.damaged, status.unreadable) == (0, 0))
     }
 

@@ -120,7 +120,7 @@ import Testing
         let back = try work()
         #expect(back.map(\.oldChunk) == swaps.map(\.newChunk))
         #expect(try (visible(), bucket.usage()) == before)
-        #expect(try bucket.store.unnamed(back.map(\.newChunk), make: &bucket.make).isEmpty)
+        #expect(try bucket.store.unreferenced(back.map(\.newChunk), make: &bucket.make).isEmpty)
     }
 
     @Test func `a swap is refused after an overwrite, a delete, another swap or the fence`() throws

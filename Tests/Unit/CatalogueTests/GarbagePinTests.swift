@@ -60,7 +60,9 @@ struct GarbagePinTests {
                 ListedChunk($1, at: $0, key: body.key)?.row
             }
         }
-        expected.sort { NamedChunks.key($0).lexicographicallyPrecedes(NamedChunks.key($1)) }
+        expected.sort {
+            ReferencedChunks.key($0).lexicographicallyPrecedes(ReferencedChunks.key($1))
+        }
         _ = try store.writeUncheckedSnapshot(to: scratch.file("copy"))
         let chunks = try SnapshotChunks(
             of: scratch.file("copy"), sortingIn: scratch.file("runs"), rowsPerRun: 300)

@@ -108,12 +108,12 @@ struct RangeModelTests {
         #expect(Int(usage.objectCount) == model.objects.count)
         #expect(Int(usage.objectBytes) == model.objects.values.reduce(0) { $0 + $1.size })
         try Self.expectEveryChunkOnce(store, seed: seed)
-        try Self.expectWhatIsNamed(store, Self.log(seed: seed, count: 250), seed: seed)
+        try Self.expectReferences(store, Self.log(seed: seed, count: 250), seed: seed)
     }
 
     /// Of all chunks that were ever spoken of, those that no row names are known as such, and no
     /// others.
-    private static func expectWhatIsNamed(
+    private static func expectReferences(
         _ store: RangeStore, _ commands: [ProtoRangeCommand], seed: UInt64
     ) throws {
         var ever: Set<Data> = []
@@ -121,13 +121,13 @@ struct RangeModelTests {
             ever.formUnion(command.putObject.body.chunkIDs)
             ever.formUnion(command.putPart.part.body.chunkIDs)
         }
-        var named: Set<Data> = []
+        var referenced: Set<Data> = []
         for row in try store.list().objects {
             let body = try store.get(String(decoding: row.key, as: UTF8.self)).object.body
-            named.formUnion(body.chunkIDs)
+            referenced.formUnion(body.chunkIDs)
             if case .multipart(let multipart) = body.kind {
                 for part in try store.parts(of: multipart.upload, key: row.key) {
-                    named.formUnion(part.body.chunkIDs)
+                    referenced.formUnion(part.body.chunkIDs)
                 }
             }
         }
@@ -137,22 +137,22 @@ struct RangeModelTests {
         }.uploads.uploads
         for upload in uploads {
             for part in try store.parts(of: upload.id, key: upload.key) {
-                named.formUnion(part.body.chunkIDs)
+                referenced.formUnion(part.body.chunkIDs)
             }
         }
-        for row in try store.garbage() { named.formUnion(row.chunks) }
-        #expect(named.isSubset(of: ever))
+        for row in try store.garbage() { referenced.formUnion(row.chunks) }
+        #expect(referenced.isSubset(of: ever))
         var make = CommandMaker(seed: seed &+ 1_000)
         make.time += 1_000_000
-        let unnamed = try store.unnamed(Array(ever), make: &make)
-        #expect(Set(unnamed) == ever.subtracting(named), "seed \(seed)")
+        let unreferenced = try store.unreferenced(Array(ever), make: &make)
+        #expect(Set(unreferenced) == ever.subtracting(referenced), "seed \(seed)")
     }
 
     /// A chunk is named by an object, by a part, or by the garbage queue; never by two of them.
     private static func expectEveryChunkOnce(
         _ store: RangeStore, seed: UInt64
     ) throws {
-        var named: [Data] = []
+        var referenced: [Data] = []
         var wholeUploads: Set<Data> = []
         for row in try store.list().objects {
             let body = try store.ask { (query: inout ProtoRangeQuery) in
@@ -160,14 +160,14 @@ struct RangeModelTests {
                 query.getObject.key = row.key
                 query.getObject.withBody = true
             }.object.body
-            named += body.chunkIDs
+            referenced += body.chunkIDs
             if case .multipart(let multipart) = body.kind { wholeUploads.insert(multipart.upload) }
         }
         for row in try store.garbage() {
-            named += row.chunks
+            referenced += row.chunks
             #expect(!wholeUploads.contains(row.upload), "seed \(seed)")
         }
-        #expect(Set(named).count == named.count, "seed \(seed)")
+        #expect(Set(referenced).count == referenced.count, "seed \(seed)")
     }
 
     @Test(arguments: 0..<8 as Range<UInt64>)

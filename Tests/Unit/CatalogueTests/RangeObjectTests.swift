@@ -174,10 +174,10 @@ struct RangeObjectTests {
         #expect(try repairs().map(\.node) == [node])
         // A chunk that is deleted is needed until it is gone from all that have it.
         _ = try store.apply(make.delete("a"))
-        #expect(try repairs().map(\.isUnnamed) == [false])
+        #expect(try repairs().map(\.isUnreferenced) == [false])
         let garbage = try store.garbage().map(\.row)
         _ = try store.apply(make.range { $0.garbageDone.rows = garbage })
-        #expect(try repairs().map(\.isUnnamed) == [true])
+        #expect(try repairs().map(\.isUnreferenced) == [true])
         let rows = try repairs().map(\.row)
         _ = try store.apply(make.range { $0.repairDone.rows = rows })
         #expect(try store.usage().repairCount == 0)

@@ -35,20 +35,20 @@ struct RangeRepairTests {
             let store = try RangeStore.open(
                 path: sample.scratch.file("new"), range: SampleRange.range)
             defer { store.close() }
-            var unnamed: Int64 = 0
-            for case .unnamed(let count) in findings { unnamed += count }
+            var unreferenced: Int64 = 0
+            for case .unidentified(let count) in findings { unreferenced += count }
             for (key, answer) in zip(sample.keys, sample.answers) {
                 let found = try store.get(key).object
                 if found.body == answer.object.body { continue }
                 #expect(!found.hasBody && source == .nothing, "page \(page), \(key)")
                 if !findings.contains(.lost(ObjectName(bucket: 1, key: Data(key.utf8)))) {
-                    unnamed -= 1
+                    unreferenced -= 1
                 }
             }
             if source != .nothing {
                 #expect(try store.usage().objectCount == sample.objectCount, "page \(page)")
             }
-            #expect(unnamed >= 0, "page \(page): \(findings)")
+            #expect(unreferenced >= 0, "page \(page): \(findings)")
             var make = CommandMaker(seed: 2)
             for key in sample.keys.prefix(4) {
                 #expect(try store.apply(make.put(key)).failure == .none)

@@ -105,8 +105,8 @@ struct SweepModelTests {
             let index = pick(sweeps.count)
             let asked = sweeps[index].chunks
             sweeps[index].chunks = try ranges[sweeps[index].nextRange].ask {
-                (query: inout ProtoRangeQuery) in query.findUnnamed.chunks = asked
-            }.unnamed.chunks
+                (query: inout ProtoRangeQuery) in query.findUnreferenced.chunks = asked
+            }.unreferenced.chunks
             sweeps[index].nextRange += 1
             guard sweeps[index].nextRange == ranges.count else { return }
             let done = sweeps.remove(at: index)
@@ -126,15 +126,15 @@ struct SweepModelTests {
             ranges[number] = try open(number)
         }
 
-        func named() throws -> Set<Data> {
-            var named: Set<Data> = []
+        func referenced() throws -> Set<Data> {
+            var referenced: Set<Data> = []
             for range in ranges {
                 for row in try range.list().objects {
                     let key = String(decoding: row.key, as: UTF8.self)
-                    named.formUnion(try range.get(key).object.body.chunkIDs)
+                    referenced.formUnion(try range.get(key).object.body.chunkIDs)
                 }
             }
-            return named
+            return referenced
         }
 
         func step() throws {
@@ -158,7 +158,7 @@ struct SweepModelTests {
         for _ in 0..<600 {
             try world.step()
             if !world.swept.isEmpty {
-                #expect(try world.named().isDisjoint(with: world.swept), "seed \(seed)")
+                #expect(try world.referenced().isDisjoint(with: world.swept), "seed \(seed)")
             }
         }
         while !world.pending.isEmpty { try world.endPut() }
@@ -174,9 +174,9 @@ struct SweepModelTests {
             world.beginSweep()
             while !world.sweeps.isEmpty { try world.stepSweep() }
         }
-        let named = try world.named()
-        #expect(named.isDisjoint(with: world.swept), "seed \(seed)")
-        for node in world.nodes { #expect(node.isSubset(of: named), "seed \(seed)") }
+        let referenced = try world.referenced()
+        #expect(referenced.isDisjoint(with: world.swept), "seed \(seed)")
+        for node in world.nodes { #expect(node.isSubset(of: referenced), "seed \(seed)") }
         #expect(world.sweptCount > 0 && world.refusedCount > 0, "seed \(seed): nothing happened")
     }
 }

@@ -27,15 +27,15 @@ struct SweepTests {
     {
         let put = make.put("k", size: 20 << 20)
         let chunks = put.putObject.body.chunkIDs
-        #expect(try store.unnamed(chunks, fence: fence(-10), make: &make).isEmpty)
+        #expect(try store.unreferenced(chunks, fence: fence(-10), make: &make).isEmpty)
         #expect(try store.apply(put).failure == .none)
         make.time += 60_000
-        #expect(try store.unnamed(chunks, fence: fence(30), make: &make).isEmpty)
+        #expect(try store.unreferenced(chunks, fence: fence(30), make: &make).isEmpty)
         _ = try store.apply(make.delete("k"))
-        #expect(try store.unnamed(chunks, make: &make).isEmpty)
+        #expect(try store.unreferenced(chunks, make: &make).isEmpty)
         let row = try #require(try store.garbage().first).row
         _ = try store.apply(make.range { $0.garbageDone.rows = [row] })
-        #expect(try store.unnamed(chunks, make: &make) == chunks)
+        #expect(try store.unreferenced(chunks, make: &make) == chunks)
     }
 
     @Test mutating func `parts stay referenced until each of them is collected`() throws {
@@ -54,16 +54,16 @@ struct SweepTests {
                 $0.abortUpload.key = Data("k".utf8)
                 $0.abortUpload.upload = upload
             })
-        #expect(try store.unnamed(chunks.flatMap { $0 }, make: &make).isEmpty)
+        #expect(try store.unreferenced(chunks.flatMap { $0 }, make: &make).isEmpty)
         let row = try #require(try store.garbage().first).row
         _ = try store.apply(
             make.range {
                 $0.garbagePartsDone.row = row
                 $0.garbagePartsDone.upToPart = 2
             })
-        #expect(try store.unnamed(chunks.flatMap { $0 }, make: &make) == chunks[0] + chunks[1])
+        #expect(try store.unreferenced(chunks.flatMap { $0 }, make: &make) == chunks[0] + chunks[1])
         _ = try store.apply(make.range { $0.garbageDone.rows = [row] })
-        #expect(try store.unnamed(chunks.flatMap { $0 }, make: &make) == chunks.flatMap { $0 })
+        #expect(try store.unreferenced(chunks.flatMap { $0 }, make: &make) == chunks.flatMap { $0 })
     }
 
     @Test mutating func `a chunk created before the sweep fence can no longer be referenced`()
@@ -87,7 +87,7 @@ struct SweepTests {
         #expect(try store.apply(make.put("new")).failure == .none)
         // The first answer stands, and so does what it named.
         #expect(try store.apply(early).failure == .none)
-        #expect(try store.unnamed(early.putObject.body.chunkIDs, make: &make).isEmpty)
+        #expect(try store.unreferenced(early.putObject.body.chunkIDs, make: &make).isEmpty)
     }
 
     @Test mutating func `only chunks created before the sweep fence can be reported unreferenced`()
@@ -96,10 +96,10 @@ struct SweepTests {
         let old = make.chunk()
         make.time += 60_000
         let new = make.chunk()
-        #expect(try store.unnamed([old, new], fence: fence(30), make: &make) == [old])
-        #expect(try store.unnamed([new], fence: fence(30), make: &make).isEmpty)
+        #expect(try store.unreferenced([old, new], fence: fence(30), make: &make) == [old])
+        #expect(try store.unreferenced([new], fence: fence(30), make: &make).isEmpty)
         let answer = try store.ask { (query: inout ProtoRangeQuery) in
-            query.findUnnamed.chunks = [Data([1, 2, 3])]
+            query.findUnreferenced.chunks = [Data([1, 2, 3])]
         }
         #expect(answer.failure == .invalidCommand)
     }

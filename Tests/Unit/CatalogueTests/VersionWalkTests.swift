@@ -163,9 +163,12 @@ struct VersionWalkTests {
         let id = try apply(complete).version
         try put("m")
         #expect(try damaged.map(\.version) == [id])
-        #expect(try store.ask { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnnamed) == [false])
+        #expect(
+            try store.ask { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnreferenced) == [false]
+        )
         try delete("m", version: id)
         #expect(try damaged.isEmpty)
-        #expect(try store.ask { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnnamed) == [true])
+        #expect(
+            try store.ask { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnreferenced) == [true])
     }
 }

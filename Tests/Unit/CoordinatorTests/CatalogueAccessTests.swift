@@ -99,7 +99,7 @@ import Wire
         let ofLeader: [ProtoRangeQuery.OneOf_Kind] = [
             .listGarbage(.init()), .listRepairs(.init()), .listFences(.init()),
             .findQueued(.init()),
-            .findUnnamed(.init()), .listStaleUploads(.init()),
+            .findUnreferenced(.init()), .listStaleUploads(.init()),
         ]
         for kind in ofGateways + ofLeader {
             let query = try ProtoRangeQuery.with { $0.kind = kind }.serializedData()

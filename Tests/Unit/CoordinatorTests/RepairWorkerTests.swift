@@ -277,7 +277,7 @@ private final class Holder: Sendable {
                     $0.row = row
                     $0.chunk = ChunkID(high: 0, low: row).data
                     $0.node = NodeID(high: 0, low: 2).data
-                    $0.isUnnamed = row > perPass
+                    $0.isUnreferenced = row > perPass
                 }
             })
         let worker = try worker(queue)

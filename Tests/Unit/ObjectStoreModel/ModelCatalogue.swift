@@ -62,7 +62,7 @@ package final class ModelCatalogue: CatalogueClient {
     }
 
     /// Every chunk that something names, with the nodes that are known to lack it.
-    var named: [ChunkID] {
+    var referenced: [ChunkID] {
         state.withLock { state in
             let bodies =
                 state.bodies

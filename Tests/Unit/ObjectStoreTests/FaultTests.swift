@@ -37,7 +37,7 @@ import Testing
         world.chunks.set(fault, on: world.nodes[1])
         let bytes = pattern(5 << 20)
         try await world.put("k", bytes)
-        let chunk = try #require(world.catalogue.named.first)
+        let chunk = try #require(world.catalogue.referenced.first)
         #expect(world.chunks.copies(of: chunk) == [world.nodes[0], world.nodes[2]])
         let missing = world.catalogue.state.withLock { $0.missing }
         #expect(missing.map(\.chunk) == [chunk.data])

@@ -130,11 +130,11 @@ import Testing
             // As S3 answers.
         }
         request.replacement = ObjectAttributes(userMetadata: [name])
-        let named = Set(world.catalogue.named)
+        let referenced = Set(world.catalogue.referenced)
         let replaced = try await world.service.copy(request)
         #expect(replaced.headers.isEmpty && replaced.userMetadata == [name])
         // Not a byte was written, nor left behind.
-        #expect(Set(world.catalogue.named) == named)
+        #expect(Set(world.catalogue.referenced) == referenced)
         #expect(replaced.etag == plain.etag && replaced.checksum == plain.checksum)
         for key in ["k", "c"] {
             let got = try await world.get(key)
@@ -202,15 +202,15 @@ import Testing
             throws: ObjectStoreError.preconditionFailed(condition: "If-Match")
         ) { try await world.service.copy(request) }
         request.conditions = WriteConditions(ifMatch: info.etag)
-        let named = Set(world.catalogue.named)
+        let referenced = Set(world.catalogue.referenced)
         world.clocks.advance(by: 5_000)
         let same = try await world.service.copy(request)
-        #expect(Set(world.catalogue.named) == named)
+        #expect(Set(world.catalogue.referenced) == referenced)
         #expect(same.modified.milliseconds == info.modified.milliseconds + 5_000)
         request.checksum = .sha256
         let rewritten = try await world.service.copy(request)
         #expect(rewritten.checksum?.value == checksum(bytes, .sha256))
-        #expect(Set(world.catalogue.named) != named)
+        #expect(Set(world.catalogue.referenced) != referenced)
         let got = try await world.get("k")
         #expect(got == bytes)
         let missing = try world.address("missing")

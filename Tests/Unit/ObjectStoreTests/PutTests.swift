@@ -22,8 +22,10 @@ import Testing
         let got = try await world.get("k")
         #expect(got == bytes)
         let expected = size <= 8176 ? 0 : (size + (8 << 20) - 1) / (8 << 20)
-        #expect(world.catalogue.named.count == expected)
-        for chunk in world.catalogue.named { #expect(world.chunks.copies(of: chunk).count == 3) }
+        #expect(world.catalogue.referenced.count == expected)
+        for chunk in world.catalogue.referenced {
+            #expect(world.chunks.copies(of: chunk).count == 3)
+        }
         #expect(world.service.chunkWritesInFlight == 0)
         #expect(world.service.memoryBytesUsed == 0)
     }
@@ -97,7 +99,7 @@ import Testing
         let world = World()
         try await world.makeBucket()
         try await world.put("dir/k", pattern(9 << 20))
-        let chunk = try #require(world.catalogue.named.last)
+        let chunk = try #require(world.catalogue.referenced.last)
         let encrypted = world.chunks.state.withLock { state in
             state.nodes.values.compactMap { $0.owners[chunk] }.first
         }

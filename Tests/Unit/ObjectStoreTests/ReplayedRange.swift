@@ -114,10 +114,10 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
     }
 
     func unreferenced(_ chunks: [ChunkID]) throws -> [ChunkID] {
-        let query = ProtoFindUnnamed.with {
+        let query = ProtoFindUnreferenced.with {
             ($0.chunks, $0.ignoresFence) = (chunks.map(\.data), true)
         }
-        return try ask(.with { $0.findUnnamed = query }).unnamed.chunks.compactMap {
+        return try ask(.with { $0.findUnreferenced = query }).unreferenced.chunks.compactMap {
             ChunkID(bytes: $0)
         }
     }

@@ -29,8 +29,8 @@ import Testing
         }
 
         func unreferenced(_ chunks: [ChunkID]) async throws -> [ChunkID] {
-            let named = Set(world.catalogue.named)
-            return chunks.filter { !named.contains($0) }
+            let referenced = Set(world.catalogue.referenced)
+            return chunks.filter { !referenced.contains($0) }
         }
     }
 

@@ -73,7 +73,7 @@ import Testing
         private func heal() {
             for node in world.nodes { world.chunks.set(.none, on: node) }
             let snapshot = world.cluster.snapshot
-            for chunk in world.catalogue.named {
+            for chunk in world.catalogue.referenced {
                 let nodes = snapshot.partitions[Int(chunk.partition.rawValue)].nodes
                 world.chunks.repair(chunk, on: nodes)
             }

@@ -15,7 +15,7 @@ import Testing
     init() async throws {
         try await world.makeBucket()
         try await world.put("k", bytes)
-        chunk = try #require(world.catalogue.named.first)
+        chunk = try #require(world.catalogue.referenced.first)
         holders = world.chunks.copies(of: chunk)
         others = Set(world.nodes).subtracting(holders).sorted()
     }
@@ -105,7 +105,7 @@ import Testing
     @Test func `a stray copy is searched for once, however many fetches it takes`() async throws {
         let long = pattern(5 << 20)
         try await world.put("long", long)
-        let chunk = try #require(Set(world.catalogue.named).subtracting([chunk]).first)
+        let chunk = try #require(Set(world.catalogue.referenced).subtracting([chunk]).first)
         let others = Set(world.nodes).subtracting(world.chunks.copies(of: chunk)).sorted()
         move(chunk, to: [others[0]])
         #expect(try await world.get("long") == long)

@@ -50,7 +50,7 @@ import Testing
         #expect(copy.sourceVersion == first.version && copy.version != first.version)
         #expect(copy.tags == tags)
         #expect(try await world.get("k") == bytes)
-        #expect(Set(world.catalogue.named).count == 2)
+        #expect(Set(world.catalogue.referenced).count == 2)
     }
 
     @Test func `a copy onto itself keeps the old version if versioning is enabled meanwhile`()

@@ -82,8 +82,8 @@ import Testing
         state = ProvisionState(featureVersion: 3)
         state.kmsRules = KMSKeyRules(defaultKey: nil, ringKeys: [])
         #expect(try plan(file).conflicts.joined().contains("feature version 4"))
-        let unnamed = try plan("buckets: [{name: data, encryption: sse-kms}]")
-        #expect(unnamed.conflicts.joined().contains("SSE_KMS_DEFAULT_KEY"))
+        let unreferenced = try plan("buckets: [{name: data, encryption: sse-kms}]")
+        #expect(unreferenced.conflicts.joined().contains("SSE_KMS_DEFAULT_KEY"))
     }
 
     @Test(arguments: 0...4) mutating func `an interrupted run is completed`(done: Int) throws {

@@ -11,7 +11,7 @@ import Testing
 
 /// One node's sweep against ranges that answer from a dictionary.
 @Suite struct ChunkSweepTests {
-    private final class Ranges: SweepAsking {
+    private final class Ranges: SweepQuerying {
         struct Range: Sendable {
             var fence: UInt32 = 1_000
             var named: Set<ChunkID> = []
@@ -32,17 +32,17 @@ import Testing
             return true
         }
 
-        func unnamed(
+        func findUnreferenced(
             _ chunks: [ChunkID], in range: RangeID
         ) async throws -> (chunks: [ChunkID], fence: UInt32) {
             asked.withLock { $0.append(chunks) }
             if !chunks.isEmpty { onQuestion.withLock { $0 }() }
             let found = ranges.withLock { $0[range] } ?? Range()
             if found.isAway && !chunks.isEmpty { throw Away() }
-            let unnamed = chunks.filter {
+            let unreferenced = chunks.filter {
                 $0.createdSeconds < found.fence && !found.named.contains($0)
             }
-            return (unnamed, found.fence)
+            return (unreferenced, found.fence)
         }
     }
 
@@ -93,7 +93,7 @@ import Testing
             directory: folder, capacityBytes: 256 << 20, name: "sweep", clocks: SystemClocks())
         cluster.change { _ in }
         let sweep = ChunkSweep(
-            me: Cluster.me, store: store, questions: ranges, probe: cluster,
+            me: Cluster.me, store: store, sweepClient: ranges, probe: cluster,
             map: { cluster.state.withLock { $0 } },
             isFresh: { cluster.isFresh.load(ordering: .relaxed) }, pause: .seconds(1),
             swept: counters, lastCount: LastSweepCount(), clocks: SystemClocks(),

@@ -89,7 +89,7 @@ extension RangeChange {
     ) throws(SQLiteError) -> RangeResult? {
         // Deleting this row would otherwise delete another object's data.
         for id in row.body.chunked.chunks.compactMap({ ChunkID(bytes: $0.id) })
-        where try named.contains(id) {
+        where try referencedChunks.contains(id) {
             return RangeResult(.invalidCommand, "chunk \(id) is already referenced")
         }
         let result: RangeResult
@@ -122,7 +122,9 @@ extension RangeChange {
         _ version: ProtoRestoredVersion, key: Data, into bucket: UInt64
     ) throws(SQLiteError) -> RangeResult? {
         var change = try BucketChange(self, bucket: bucket)
-        if let refusal = try change.refusal(of: version, key: key) ?? tooOld(version.body) {
+        if let refusal = try change.refusal(of: version, key: key)
+            ?? sweepFenceRefusal(version.body)
+        {
             return refusal
         }
         if case .multipart(let body) = version.body.kind {
@@ -137,7 +139,7 @@ extension RangeChange {
             change.count(.upload(body.upload, of: key, count: -1, bytes: -Int64(version.head.size)))
             try queueConversion(of: upload)
         }
-        try named.add(version.body)
+        try referencedChunks.add(version.body)
         try change.insert(version, key: key)
         try change.finish()
         try queueConversion(of: version.body.chunked.chunks, bucket, key)

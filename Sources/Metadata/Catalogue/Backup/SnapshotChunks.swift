@@ -80,7 +80,7 @@ package final class SnapshotChunks: @unchecked Sendable {
                 throw .damage("a chunk reference is invalid")
             }
             try runs.statement("INSERT OR IGNORE INTO runs VALUES (?1, ?2, ?3)")
-                .bind(1, count / rowsPerRun).bind(2, NamedChunks.key(chunk.id))
+                .bind(1, count / rowsPerRun).bind(2, ReferencedChunks.key(chunk.id))
                 .bind(3, listed.row).run()
             count += runs.changeCount
         }

@@ -68,7 +68,7 @@ struct ReferenceCheck {
             bodyBalance &+= row.integer(1)
             guard method == .sums, row.withBytes(0, { $0.first }) == Self.inlineTag else { break }
             inlineBalance &-= Self.hash(UInt64(bitPattern: row.integer(1)))
-        case .named: chunkBalance &-= NamedChunks.chunk(key: row.bytes(0)).map(Self.hash) ?? 1
+        case .named: chunkBalance &-= ReferencedChunks.chunk(key: row.bytes(0)).map(Self.hash) ?? 1
         case .uploads: break
         case .garbage:
             let ids: Data = row.data(0)
@@ -138,7 +138,7 @@ struct ReferenceCheck {
 
     private mutating func add(chunk: Data) throws(SQLiteError) {
         guard let id = ChunkID(bytes: chunk) else { throw .damage(Self.missingChunk) }
-        if method == .lookUps, try !NamedChunks(connection: connection).contains(id) {
+        if method == .lookUps, try !ReferencedChunks(connection: connection).contains(id) {
             throw .damage(Self.missingChunk)
         }
         chunkCount += 1

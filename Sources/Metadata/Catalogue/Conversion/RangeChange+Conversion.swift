@@ -18,15 +18,15 @@ extension RangeChange {
         }
         chunk.id = command.newChunk
         let added = ProtoBody.with { $0.chunked.chunks = [chunk] }
-        if let failure = tooOld(added) { return failure }
-        guard let id = ChunkID(bytes: chunk.id), try !named.contains(id) else {
+        if let failure = sweepFenceRefusal(added) { return failure }
+        guard let id = ChunkID(bytes: chunk.id), try !referencedChunks.contains(id) else {
             return RangeResult(.invalidCommand, "the new chunk is already referenced")
         }
 
         var body = stored
         body.chunked.chunks[position] = chunk
         try write(body, to: row)
-        try named.add(added)
+        try referencedChunks.add(added)
         countPinned(bytes: Int64(chunk.bytes))
         try queueGarbage(chunks: Array(command.oldChunk))
         try queueRepairs(

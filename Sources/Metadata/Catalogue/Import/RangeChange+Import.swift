@@ -113,9 +113,9 @@ extension RangeChange {
         }
         let growth = Int64(command.head.size)
         let overQuota = change.quotaRefusal(command.key, growth: growth, replacing: old?.version)
-        if let refusal = tooOld(command.body) ?? overQuota { return refusal }
+        if let refusal = sweepFenceRefusal(command.body) ?? overQuota { return refusal }
         if let old { try change.remove(old) }
-        try named.add(command.body)
+        try referencedChunks.add(command.body)
         try insert(&change, command.body)
         try queueRepairs(command.missing)
         try queueConversion(of: command.body.chunked.chunks, command.bucket, command.key)

@@ -93,7 +93,7 @@ extension BucketChange {
         result.versioning = settings.versioning
         let found = try find(key, version: version)
         guard let found, !found.isMarker else {
-            result.failure = .missing(isNamed: version != nil, isMarker: found != nil)
+            result.failure = .missing(hasVersionID: version != nil, isMarker: found != nil)
             if let found { result.marker = found.marker }
             return RangeResult(result)
         }
@@ -109,8 +109,8 @@ extension BucketChange {
 extension ProtoCatalogueFailure {
     /// For a request that found a delete marker, or nothing.
     ///
-    /// - Parameter isNamed: The request named a version.
-    static func missing(isNamed: Bool, isMarker: Bool) -> Self {
-        !isNamed ? .noSuchKey : isMarker ? .isDeleteMarker : .noSuchVersion
+    /// - Parameter hasVersionID: The request named a version.
+    static func missing(hasVersionID: Bool, isMarker: Bool) -> Self {
+        !hasVersionID ? .noSuchKey : isMarker ? .isDeleteMarker : .noSuchVersion
     }
 }

@@ -59,7 +59,7 @@ extension RangeChange {
         for number in command.rows {
             guard let row = try garbageRow(number) else { continue }
             if row.upload.isEmpty {
-                try named.remove(row.chunks)
+                try referencedChunks.remove(row.chunks)
             } else {
                 try removeParts(of: row.upload, upTo: Int64(Limits.partCountMax))
             }
@@ -94,7 +94,7 @@ extension RangeChange {
         while try bodies.step() {
             var chunks: [UInt8] = []
             try PartChunks.append(bodies.bytes(0), to: &chunks)
-            try named.remove(chunks)
+            try referencedChunks.remove(chunks)
         }
         try connection.statement("DELETE FROM parts WHERE upload = ?1 AND number <= ?2")
             .bind(1, upload).bind(2, number).run()
@@ -111,7 +111,7 @@ extension RangeChange {
 
     /// Refuses a body with a chunk that was created before the sweep fence, because the sweep may
     /// have deleted it (decision 7).
-    func tooOld(_ body: ProtoBody) -> RangeResult? {
+    func sweepFenceRefusal(_ body: ProtoBody) -> RangeResult? {
         let fence = writer.registers[.sweepFence]
         guard fence > 0 else { return nil }
         for chunk in body.chunked.chunks {

@@ -32,14 +32,14 @@ extension RangeChange {
         guard try hasUpload(command.bucket, command.key, command.upload) else {
             return RangeResult(.noSuchUpload)
         }
-        if let failure = tooOld(command.part.body) { return failure }
+        if let failure = sweepFenceRefusal(command.part.body) { return failure }
         let overQuota = try charge(command.bucket) { table throws(SQLiteError) in
             try table.change(
                 part: command.part.number, size: Int64(command.part.size), of: command.upload,
                 key: command.key)
         }
         if let overQuota { return overQuota }
-        try named.add(command.part.body)
+        try referencedChunks.add(command.part.body)
         var garbage: [UInt8] = []
         try collectChunks(of: command.upload, number: Int64(command.part.number), into: &garbage)
         try queueGarbage(chunks: garbage)

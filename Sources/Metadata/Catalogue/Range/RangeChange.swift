@@ -19,7 +19,7 @@ struct RangeChange {
     /// The proposer's clock.
     var time: Int64 { clocks.proposer }
     var connection: SQLiteConnection { writer.connection }
-    var named: NamedChunks { NamedChunks(connection: connection) }
+    var referencedChunks: ReferencedChunks { ReferencedChunks(connection: connection) }
 
     // MARK: Objects
 
@@ -27,12 +27,12 @@ struct RangeChange {
         if try isFenced(command.bucket), !Mutation.isOn(.putIgnoresFence) {
             return RangeResult(.noSuchBucket)
         }
-        if let failure = tooOld(command.body) { return failure }
+        if let failure = sweepFenceRefusal(command.body) { return failure }
         var change = try BucketChange(self, bucket: command.bucket)
         switch try change.admit(command.head, key: command.key, if: command.precondition) {
         case .refused(let result): return result
         case .admitted(let write):
-            try named.add(command.body)
+            try referencedChunks.add(command.body)
             let cause = requester?.cause
             let result = try change.commit(
                 write, as: cause == .post ? .post : cause == .copy ? .copy : .put,

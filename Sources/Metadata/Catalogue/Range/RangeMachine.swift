@@ -19,7 +19,7 @@ struct RangeMachine: StoreMachine {
     /// Schema version 1 had no table of referenced chunks.
     func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
         guard version == 1 else { return false }
-        try NamedChunks(connection: connection).makeFromRows()
+        try ReferencedChunks(connection: connection).createFromRows()
         return true
     }
 

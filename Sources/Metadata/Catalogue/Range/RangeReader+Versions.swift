@@ -73,7 +73,7 @@ extension RangeReader {
         } else {
             if version == nil, try isFenced(query.bucket) { return Self.failure(.noSuchBucket) }
             let failure = ProtoCatalogueFailure.missing(
-                isNamed: query.hasVersion, isMarker: version != nil)
+                hasVersionID: query.hasVersion, isMarker: version != nil)
             answer.number(1, UInt64(failure.rawValue))
             if let version { answer.message(17, encode(version.marker)) }
         }

@@ -26,7 +26,7 @@ struct RangeReader {
         case .listRepairs(let query): return try repairs(query)
         case .listFences(let query): return try fences(query)
         case .usage: return try usage()
-        case .findUnnamed(let query): return try unnamed(query)
+        case .findUnreferenced(let query): return try findUnreferenced(query)
         case .listStaleUploads(let query): return try staleUploads(query)
         case .listPins: return try pins()
         case .walk(let query):
@@ -135,7 +135,7 @@ struct RangeReader {
         let rows = try connection.statement(
             "SELECT row, chunk, node FROM repairs WHERE row > ?1 ORDER BY row LIMIT ?2")
         rows.bind(1, Int64(clamping: query.afterRow)).bind(2, Self.limit(query.limit))
-        let named = NamedChunks(connection: connection)
+        let referenced = ReferencedChunks(connection: connection)
         let isIndexed = try hasCensusTables
         var list = ProtoRepairList()
         while try rows.step() {
@@ -144,9 +144,9 @@ struct RangeReader {
             row.chunk = rows.data(1)
             row.node = rows.data(2)
             if let chunk = ChunkID(bytes: row.chunk) {
-                row.isUnnamed = try !named.contains(chunk)
+                row.isUnreferenced = try !referenced.contains(chunk)
             }
-            if isIndexed, try isOutdated(row) { row.isUnnamed = true }
+            if isIndexed, try isOutdated(row) { row.isUnreferenced = true }
             list.rows.append(row)
         }
         return Self.bytes { $0.repairs = list }
@@ -161,19 +161,19 @@ struct RangeReader {
         return Self.bytes { $0.fences = list }
     }
 
-    private func unnamed(_ query: ProtoFindUnnamed) throws(SQLiteError) -> [UInt8] {
+    private func findUnreferenced(_ query: ProtoFindUnreferenced) throws(SQLiteError) -> [UInt8] {
         let ids = query.chunks.compactMap { ChunkID(bytes: $0) }
         guard ids.count == query.chunks.count, ids.count <= CatalogueLimits.entriesPerAnswerMax
         else { return Self.failure(.invalidCommand, "at most 1,000 chunks, of 16 bytes each") }
         let fence = try Registers.read(.sweepFence, on: connection)
-        let named = NamedChunks(connection: connection)
-        var found = ProtoUnnamedChunks()
+        let referenced = ReferencedChunks(connection: connection)
+        var found = ProtoUnreferencedChunks()
         found.fenceS = UInt32(clamping: fence)
         for (id, bytes) in zip(ids, query.chunks)
         where query.ignoresFence || Int64(id.createdSeconds) < fence {
-            if try !named.contains(id) { found.chunks.append(bytes) }
+            if try !referenced.contains(id) { found.chunks.append(bytes) }
         }
-        return Self.bytes { $0.unnamed = found }
+        return Self.bytes { $0.unreferenced = found }
     }
 
     private func usage() throws(SQLiteError) -> [UInt8] {

@@ -7,8 +7,8 @@ import Core
 /// `bodies`.
 enum RangeSchema {
     /// Every chunk that a row of `heads`, `parts` or `garbage` references, under
-    /// ``NamedChunks/key(_:)``.
-    static let named = "CREATE TABLE named (chunk BLOB PRIMARY KEY) WITHOUT ROWID"
+    /// ``ReferencedChunks/key(_:)``.
+    static let referencedChunksTable = "CREATE TABLE named (chunk BLOB PRIMARY KEY) WITHOUT ROWID"
 
     static let tables = [
         // The current objects. version: always 0; the id is in the head.
@@ -54,7 +54,7 @@ enum RangeSchema {
         )
         """,
         "CREATE TABLE repairs (row INTEGER PRIMARY KEY, chunk BLOB NOT NULL, node BLOB NOT NULL)",
-        named,
+        referencedChunksTable,
         """
         CREATE TABLE fences (
             bucket INTEGER PRIMARY KEY, fenced INTEGER NOT NULL, is_confirmed INTEGER NOT NULL

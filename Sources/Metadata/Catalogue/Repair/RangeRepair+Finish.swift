@@ -24,9 +24,10 @@ extension RangeRepair {
         try resetQueues()
         try recount()
         try noteOtherStores()
-        let unnamed: Int64 = recordedObjectCount - writer.registers[.objectCount] - lostCount
-        if unnamed > 0 { try note(.unnamed(count: unnamed)) }
-        if unnamed > 0 || rescue.incomplete.contains("versions")
+        let unidentifiedCount: Int64 =
+            recordedObjectCount - writer.registers[.objectCount] - lostCount
+        if unidentifiedCount > 0 { try note(.unidentified(count: unidentifiedCount)) }
+        if unidentifiedCount > 0 || rescue.incomplete.contains("versions")
             || !rescue.incomplete.contains("heads")
             || rescue.incomplete.contains("registers")
         {
@@ -62,7 +63,7 @@ extension RangeRepair {
                     continue
                 }
                 try insert(waiting, body: body)
-                if waiting.version.kind != .multipart { try note(.doubtful(name)) }
+                if waiting.version.kind != .multipart { try note(.inconsistent(name)) }
             }
         }
     }
@@ -122,7 +123,7 @@ extension RangeRepair {
         while try parts.step() {
             var chunks: [UInt8] = []
             try PartChunks.append(parts.bytes(0), to: &chunks)
-            try change.named.remove(chunks)
+            try change.referencedChunks.remove(chunks)
             count += chunks.count / ChunkID.byteCount
         }
         try connection.execute(

@@ -283,7 +283,7 @@ extension RangeRepair {
                 && chunked.chunks.allSatisfy {
                     try $0.id.count == ChunkID.byteCount
                         && exists(
-                            "SELECT 1 FROM unclaimed WHERE chunk = ?1", NamedChunks.key($0.id))
+                            "SELECT 1 FROM unclaimed WHERE chunk = ?1", ReferencedChunks.key($0.id))
                 }
         }
     }

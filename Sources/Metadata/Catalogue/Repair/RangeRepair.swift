@@ -87,7 +87,7 @@ package final class RangeRepair {
     package func chunksToIdentify() throws -> [ChunkID] {
         let loose: [ChunkID?] = try connection.prepare(
             "SELECT chunk FROM unclaimed LIMIT \(Self.findingsMax)"
-        ).rows { NamedChunks.chunk(key: $0.bytes(0)) }
+        ).rows { ReferencedChunks.chunk(key: $0.bytes(0)) }
         let first: [ChunkID?] = try connection.prepare(
             """
             SELECT body, min(number) FROM parts WHERE kind = 2 AND upload IN unclaimed_uploads
@@ -124,7 +124,7 @@ package final class RangeRepair {
     private func findUnclaimed(buckets: [UInt64]) throws {
         try connection.execute(
             """
-            ALTER TABLE named RENAME TO unclaimed; \(RangeSchema.named);
+            ALTER TABLE named RENAME TO unclaimed; \(RangeSchema.referencedChunksTable);
             CREATE TABLE unclaimed_bodies (body BLOB PRIMARY KEY) WITHOUT ROWID;
             CREATE TABLE loose_bodies (row INTEGER PRIMARY KEY);
             INSERT INTO loose_bodies SELECT row FROM bodies;
@@ -227,7 +227,7 @@ package final class RangeRepair {
                 .with { $0.id = Data(bytes.dropFirst(start).prefix(ChunkID.byteCount)) }
             }
             if try body.chunked.chunks.allSatisfy({
-                try ChunkID(bytes: $0.id).map(change.named.contains) == false
+                try ChunkID(bytes: $0.id).map(change.referencedChunks.contains) == false
             }) {
                 try claim(body)
             } else {
@@ -239,10 +239,10 @@ package final class RangeRepair {
     }
 
     func claim(_ body: ProtoBody) throws {
-        try change.named.add(body)
+        try change.referencedChunks.add(body)
         for chunk in body.chunked.chunks {
             try connection.statement("DELETE FROM unclaimed WHERE chunk = ?1")
-                .bind(1, NamedChunks.key(chunk.id)).run()
+                .bind(1, ReferencedChunks.key(chunk.id)).run()
         }
         guard case .multipart(let multipart) = body.kind else { return }
         try connection.statement("DELETE FROM unclaimed_uploads WHERE upload = ?1")

@@ -26,14 +26,14 @@ package enum RepairFinding: Equatable, Sendable {
     case lost(ObjectName)
     case lostNoncurrent(ObjectName)
     /// Kept as it was read, although its rows contradict each other.
-    case doubtful(ObjectName)
+    case inconsistent(ObjectName)
     case lostTags(ObjectName)
     /// Several of its versions came from owner records, whose only order is that of their dates.
     case orderedByDate(ObjectName)
     /// Its current version or delete marker was lost, so it has a new delete marker.
     case hidden(ObjectName)
     /// Objects whose keys are unknown.
-    case unnamed(count: Int64)
+    case unidentified(count: Int64)
     /// The keys between which rows were missing or out of order.
     case gap(after: ObjectName?, before: ObjectName?)
     case unreferencedChunks(count: Int)

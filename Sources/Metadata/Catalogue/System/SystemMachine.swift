@@ -62,9 +62,9 @@ enum SystemLimits {
             if case .UNRECOGNIZED = command.membership { return "an unknown membership" }
             return command.membership == .unknown ? "a membership is missing" : id(command.node)
         case .createBucket(let command):
-            let isNamed = (1...CatalogueLimits.bucketNameBytesMax)
+            let hasValidName = (1...CatalogueLimits.bucketNameBytesMax)
                 .contains(command.name.utf8.count)
-            return isNamed && command.id != 0
+            return hasValidName && command.id != 0
                 ? text(command.owner) : "a bucket has a name and an id"
         case .deleteBucket: return nil
         case .putAccessKey(let command): return accessKey(command.key)

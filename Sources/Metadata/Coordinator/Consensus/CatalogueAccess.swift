@@ -107,7 +107,8 @@ enum CatalogueAccess {
             [.gateway]
         case .listConsumers, .readChanges, .getConsumerDocument, .getReplicationItem, .getCensus:
             [.gateway]
-        case .listGarbage, .listRepairs, .listFences, .findUnnamed, .listStaleUploads, .findQueued,
+        case .listGarbage, .listRepairs, .listFences, .findUnreferenced, .listStaleUploads,
+            .findQueued,
             nil:
             []
         }

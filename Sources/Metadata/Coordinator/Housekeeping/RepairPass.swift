@@ -10,7 +10,7 @@ struct RepairJob: Sendable, Equatable {
     /// The node that lacks the chunk.
     let node: NodeID
     /// The chunk is no longer referenced, so the row can be dropped without a repair.
-    var isUnnamed = false
+    var isUnreferenced = false
     /// Counts the replica nodes that are up and have no row for this chunk.
     var redundancy = Redundancy(available: 0)
     /// One more failure would lose the chunk.
@@ -48,7 +48,7 @@ struct RepairPass {
             }
             job.redundancy = Redundancy(of: row.chunk, available: liveCopies)
             job.isLastCopy =
-                !job.isUnnamed && job.redundancy.isLastCopy(of: map.targetReplicationFactor)
+                !job.isUnreferenced && job.redundancy.isLastCopy(of: map.targetReplicationFactor)
             return job
         }
         lastCopyRows = Set(jobs.filter(\.isLastCopy).map(\.row))

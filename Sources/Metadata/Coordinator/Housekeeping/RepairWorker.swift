@@ -117,7 +117,8 @@ struct RepairWorker: Sendable {
             jobs += rows.compactMap { row in
                 guard let chunk = ChunkID(bytes: row.chunk), let node = NodeID(bytes: row.node)
                 else { return nil }
-                return RepairJob(row: row.row, chunk: chunk, node: node, isUnnamed: row.isUnnamed)
+                return RepairJob(
+                    row: row.row, chunk: chunk, node: node, isUnreferenced: row.isUnreferenced)
             }
         }
         cursor.nextAfter = isAtEnd ? 0 : last
@@ -135,7 +136,7 @@ struct RepairWorker: Sendable {
         let jobs = cursor.pass.next(CoordinatorLimits.repairRowsPerPage)
         let before = mirror.state
         let wanted = jobs.filter { job in
-            guard !job.isUnnamed else { return false }
+            guard !job.isUnreferenced else { return false }
             let partition = before.place(of: job.chunk)
             // `PartitionMover` copies what a moving partition has. The row is retried afterwards.
             return partition.next.isEmpty && !partition.nodes.isEmpty
@@ -143,7 +144,8 @@ struct RepairWorker: Sendable {
         let good = await repair(RepairPass.batches(of: wanted, map: before), before, &cursor, end)
         // Rows of unreferenced chunks need no confirmation. A node that joined the partition after
         // a chunk's deletion has no tombstone for it, and could never report it as deleted.
-        let done = try await (jobs.filter(\.isUnnamed) + stillHeld(good, by: before)).map(\.row)
+        let done = try await (jobs.filter(\.isUnreferenced) + stillHeld(good, by: before)).map(
+            \.row)
         guard !done.isEmpty else { return 0 }
         let result = await SystemProposal.propose(range, consensus, clocks, logger) {
             $0.repairDone.rows = done

@@ -34,11 +34,11 @@ struct SweepService: Sendable {
                 if hasPassed == false { throw Unconfirmed.damaged }
                 reply.isChecked = hasPassed == true
             }
-            if reply.unnamed.isEmpty { return reply }
+            if reply.unreferenced.isEmpty { return reply }
             _ = try await witnesses.confirm(
-                .with { $0.findUnnamed.chunks = reply.unnamed }, of: range
+                .with { $0.findUnreferenced.chunks = reply.unreferenced }, of: range
             ) {
-                $0.unnamed.chunks == reply.unnamed
+                $0.unreferenced.chunks == reply.unreferenced
             }
         } catch let error as Unconfirmed {
             throw WireFailure(.unavailable, "\(error)")
@@ -53,18 +53,18 @@ struct SweepService: Sendable {
         let range = RangeID(rawValue: request.range)
         guard range != .system else { return .with { $0.status = .noSuchRange } }
         let query =
-            try ProtoRangeQuery.with { $0.findUnnamed.chunks = request.chunks }
+            try ProtoRangeQuery.with { $0.findUnreferenced.chunks = request.chunks }
             .serializedBytes() as [UInt8]
         let outcome = await consensus.query(range, query, deadline: deadline)
         guard case .done(let bytes) = outcome else { return Self.refusal(outcome) }
-        let found = try Self.unnamed(bytes)
+        let found = try Self.decodeUnreferenced(bytes)
         let fence = SweepFence.due(
             now: SweepFence.time(leader: clocks.wall.milliseconds, storageNode: request.timeMs),
             ageMilliseconds: ageMilliseconds, fence: found.fenceS)
         guard let raised = fence, await raise(range, to: raised) else { return Self.reply(found) }
         let second = await consensus.query(range, query, deadline: deadline)
         guard case .done(let bytes) = second else { return Self.refusal(second) }
-        return Self.reply(try Self.unnamed(bytes))
+        return Self.reply(try Self.decodeUnreferenced(bytes))
     }
 
     private func raise(_ range: RangeID, to seconds: UInt32) async -> Bool {
@@ -74,19 +74,19 @@ struct SweepService: Sendable {
         return result?.failure == ProtoCatalogueFailure.none
     }
 
-    static func unnamed(_ bytes: [UInt8]) throws -> ProtoUnnamedChunks {
+    static func decodeUnreferenced(_ bytes: [UInt8]) throws -> ProtoUnreferencedChunks {
         let answer = try ProtoRangeAnswer(serializedBytes: bytes)
         guard answer.failure == .none else {
             throw WireFailure(.badRequest, answer.failure.summary(answer.detail))
         }
-        return answer.unnamed
+        return answer.unreferenced
     }
 
-    static func reply(_ found: ProtoUnnamedChunks) -> ProtoSweepReply {
+    static func reply(_ found: ProtoUnreferencedChunks) -> ProtoSweepReply {
         .with {
             $0.status = .done
             $0.fenceS = found.fenceS
-            $0.unnamed = found.chunks
+            $0.unreferenced = found.chunks
         }
     }
 

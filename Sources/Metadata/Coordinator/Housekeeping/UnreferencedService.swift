@@ -25,12 +25,12 @@ struct UnreferencedService: Sendable {
             return SweepService.refusal(refusal)
         }
         let query = ProtoRangeQuery.with {
-            $0.findUnnamed.chunks = request.chunks
-            $0.findUnnamed.ignoresFence = true
+            $0.findUnreferenced.chunks = request.chunks
+            $0.findUnreferenced.ignoresFence = true
         }
         let outcome = await context.consensus.query(
             range, try query.serializedBytes(), deadline: call.deadline)
         guard case .done(let bytes) = outcome else { return SweepService.refusal(outcome) }
-        return SweepService.reply(try SweepService.unnamed(bytes))
+        return SweepService.reply(try SweepService.decodeUnreferenced(bytes))
     }
 }

@@ -95,11 +95,11 @@ struct Witnesses: Witnessing {
     private func isUnreferenced(_ chunk: Data, in range: RangeID) async -> Bool {
         do {
             let query: Data = try ProtoRangeQuery.with {
-                $0.findUnnamed.chunks = [chunk]
-                $0.findUnnamed.ignoresFence = true
+                $0.findUnreferenced.chunks = [chunk]
+                $0.findUnreferenced.ignoresFence = true
             }.serializedData()
             func agrees(_ answer: Data) throws -> Bool {
-                try ProtoRangeAnswer(serializedBytes: answer).unnamed.chunks == [chunk]
+                try ProtoRangeAnswer(serializedBytes: answer).unreferenced.chunks == [chunk]
             }
             guard try agrees(Data(await consensus.localQuery(range, Array(query)))) else {
                 return false

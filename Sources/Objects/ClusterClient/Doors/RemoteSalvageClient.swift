@@ -52,7 +52,7 @@ package struct RemoteSalvageClient: SalvageClient {
                 .first { $0.range == range.rawValue }?.index ?? 0
             let reply: ProtoSweepReply = try await client.call(
                 .unreferenced, request, leaderOf: range, deadline: client.now + Self.deadline)
-            request.chunks = reply.unnamed
+            request.chunks = reply.unreferenced
         }
         return request.chunks.compactMap { ChunkID(bytes: $0) }
     }

@@ -30,7 +30,7 @@ extension ObjectService {
         command.version.body = stored.body
         command.version.missing = stored.missing
         do {
-            _ = try await name(stored, in: bucket, by: .storeReplica(command))
+            _ = try await commitBody(stored, in: bucket, by: .storeReplica(command))
         } catch {
             // `versionChanged` means that the version is already stored: only merge its metadata.
             guard error == .versionChanged else { throw error }

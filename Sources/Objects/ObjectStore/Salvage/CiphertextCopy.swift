@@ -24,7 +24,7 @@ struct CiphertextCopy: Sendable {
         command.body = stored.body
         command.precondition = conditions.proto
         command.missing = stored.missing
-        _ = try await objects.name(
+        _ = try await objects.commitBody(
             stored, in: bucket, by: .putObject(command), conditions: conditions)
     }
 
@@ -35,8 +35,8 @@ struct CiphertextCopy: Sendable {
         let owner = BodyOwner(
             bucket: bucket, key: address.key, headers: attributes.headers, upload: upload.upload,
             part: number)
-        return try await objects.name(
-            try await store(piece, owner), asPart: number, of: upload, in: bucket, encryption)
+        return try await objects.commitPart(
+            try await store(piece, owner), number: number, of: upload, in: bucket, encryption)
     }
 
     /// A block's nonce depends on its chunk's position, so every chunk keeps its length.

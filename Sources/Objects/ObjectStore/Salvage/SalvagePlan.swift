@@ -48,7 +48,7 @@ struct SalvagePlan: Sendable {
             return nil
         }
         if pieces.isEmpty { return }
-        try name(write)
+        try setDestination(write)
         guard let customerKey else { return }
         result.notes.append(
             customerKey.hasKms
@@ -110,7 +110,7 @@ struct SalvagePlan: Sendable {
     /// Sets the copy's key and metadata. The key is `BUCKET/KEY~TIME-ID`, so that the writes of one
     /// key are listed together, the oldest first. If that is too long, the end of `KEY` moves into
     /// user metadata.
-    private mutating func name(_ write: LostWrite) throws {
+    private mutating func setDestination(_ write: LostWrite) throws {
         let fraction = String(1_000 + result.written.milliseconds % 1_000).suffix(3)
         let time = "\(ISODate.formatBasic(result.written).dropLast()).\(fraction)Z"
         let mark = result.completeness == .whole ? "" : ".\(result.completeness.rawValue)"

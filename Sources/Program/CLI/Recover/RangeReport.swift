@@ -43,13 +43,14 @@ struct RangeReport: Encodable {
             return "restored from \(source.rawValue), with older or less metadata: \(path(name))"
         case .lost(let name): return "lost: \(path(name))"
         case .lostNoncurrent(let name): return "a noncurrent version is lost: \(path(name))"
-        case .doubtful(let name): return "kept, but may be damaged: \(path(name))"
+        case .inconsistent(let name): return "kept, but may be damaged: \(path(name))"
         case .lostTags(let name): return "tags lost or outdated: \(path(name))"
         case .orderedByDate(let name):
             return "versions ordered by their dates; check which is current: \(path(name))"
         case .hidden(let name):
             return "current version or delete marker lost, delete marker added: \(path(name))"
-        case .unnamed(let count): return "lost: \(count) objects or versions whose keys are unknown"
+        case .unidentified(let count):
+            return "lost: \(count) objects or versions whose keys are unknown"
         case .gap(let after, let before):
             return
                 "damaged rows between \(after.map(path) ?? "the first key") and \(before.map(path) ?? "the last key")"

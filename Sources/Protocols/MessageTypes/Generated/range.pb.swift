@@ -1963,7 +1963,7 @@ package nonisolated struct ProtoRepairRow: Sendable {
 
   /// No copy is missing any more: nothing references the chunk, or a census found the row's chunk
   /// in an object that has been deleted since.
-  package var isUnnamed: Bool = false
+  package var isUnreferenced: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -2008,7 +2008,7 @@ package nonisolated struct ProtoFenceList: Sendable {
 }
 
 /// Which of these chunks no object, part or garbage row of this range references.
-package nonisolated struct ProtoFindUnnamed: Sendable {
+package nonisolated struct ProtoFindUnreferenced: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -2025,7 +2025,7 @@ package nonisolated struct ProtoFindUnnamed: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoUnnamedChunks: Sendable {
+package nonisolated struct ProtoUnreferencedChunks: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -2380,12 +2380,12 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     set {kind = .usage(newValue)}
   }
 
-  package var findUnnamed: ProtoFindUnnamed {
+  package var findUnreferenced: ProtoFindUnreferenced {
     get {
-      if case .findUnnamed(let v)? = kind {return v}
-      return ProtoFindUnnamed()
+      if case .findUnreferenced(let v)? = kind {return v}
+      return ProtoFindUnreferenced()
     }
-    set {kind = .findUnnamed(newValue)}
+    set {kind = .findUnreferenced(newValue)}
   }
 
   package var listStaleUploads: ProtoListStaleUploads {
@@ -2545,7 +2545,7 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     case listRepairs(ProtoListRepairs)
     case listFences(ProtoListFences)
     case usage(ProtoRangeUsage)
-    case findUnnamed(ProtoFindUnnamed)
+    case findUnreferenced(ProtoFindUnreferenced)
     case listStaleUploads(ProtoListStaleUploads)
     case listPins(ProtoListPins)
     case walk(ProtoWalkObjects)
@@ -2662,12 +2662,12 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     set {_uniqueStorage()._kind = .usage(newValue)}
   }
 
-  package var unnamed: ProtoUnnamedChunks {
+  package var unreferenced: ProtoUnreferencedChunks {
     get {
-      if case .unnamed(let v)? = _storage._kind {return v}
-      return ProtoUnnamedChunks()
+      if case .unreferenced(let v)? = _storage._kind {return v}
+      return ProtoUnreferencedChunks()
     }
-    set {_uniqueStorage()._kind = .unnamed(newValue)}
+    set {_uniqueStorage()._kind = .unreferenced(newValue)}
   }
 
   package var staleUploads: ProtoStaleUploadList {
@@ -2854,7 +2854,7 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     case repairs(ProtoRepairList)
     case fences(ProtoFenceList)
     case usage(ProtoRangeUsageFound)
-    case unnamed(ProtoUnnamedChunks)
+    case unreferenced(ProtoUnreferencedChunks)
     case staleUploads(ProtoStaleUploadList)
     case pins(ProtoPinList)
     case page(ProtoWalkPage)
@@ -6014,7 +6014,7 @@ nonisolated extension ProtoListRepairs: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairRow"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{1}chunk\0\u{1}node\0\u{3}is_unnamed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{1}chunk\0\u{1}node\0\u{3}is_unreferenced\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6025,7 +6025,7 @@ nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 1: try { try decoder.decodeSingularUInt64Field(value: &self.row) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.chunk) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.node) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.isUnnamed) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isUnreferenced) }()
       default: break
       }
     }
@@ -6041,8 +6041,8 @@ nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if !self.node.isEmpty {
       try visitor.visitSingularBytesField(value: self.node, fieldNumber: 3)
     }
-    if self.isUnnamed != false {
-      try visitor.visitSingularBoolField(value: self.isUnnamed, fieldNumber: 4)
+    if self.isUnreferenced != false {
+      try visitor.visitSingularBoolField(value: self.isUnreferenced, fieldNumber: 4)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -6051,7 +6051,7 @@ nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.row != rhs.row {return false}
     if lhs.chunk != rhs.chunk {return false}
     if lhs.node != rhs.node {return false}
-    if lhs.isUnnamed != rhs.isUnnamed {return false}
+    if lhs.isUnreferenced != rhs.isUnreferenced {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -6147,8 +6147,8 @@ nonisolated extension ProtoFenceList: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoFindUnnamed: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".FindUnnamed"
+nonisolated extension ProtoFindUnreferenced: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".FindUnreferenced"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunks\0\u{3}ignores_fence\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
@@ -6174,7 +6174,7 @@ nonisolated extension ProtoFindUnnamed: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFindUnnamed, rhs: ProtoFindUnnamed) -> Bool {
+  package static func ==(lhs: ProtoFindUnreferenced, rhs: ProtoFindUnreferenced) -> Bool {
     if lhs.chunks != rhs.chunks {return false}
     if lhs.ignoresFence != rhs.ignoresFence {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6182,8 +6182,8 @@ nonisolated extension ProtoFindUnnamed: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoUnnamedChunks: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".UnnamedChunks"
+nonisolated extension ProtoUnreferencedChunks: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".UnreferencedChunks"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}fence_s\0\u{1}chunks\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
@@ -6209,7 +6209,7 @@ nonisolated extension ProtoUnnamedChunks: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUnnamedChunks, rhs: ProtoUnnamedChunks) -> Bool {
+  package static func ==(lhs: ProtoUnreferencedChunks, rhs: ProtoUnreferencedChunks) -> Bool {
     if lhs.fenceS != rhs.fenceS {return false}
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6720,7 +6720,7 @@ nonisolated extension ProtoPinList: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unnamed\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0\u{3}list_consumers\0\u{3}read_changes\0\u{3}get_consumer_document\0\u{3}get_replication_item\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unreferenced\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0\u{3}list_consumers\0\u{3}read_changes\0\u{3}get_consumer_document\0\u{3}get_replication_item\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6859,16 +6859,16 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
         }
       }()
       case 11: try {
-        var v: ProtoFindUnnamed?
+        var v: ProtoFindUnreferenced?
         var hadOneofValue = false
         if let current = self.kind {
           hadOneofValue = true
-          if case .findUnnamed(let m) = current {v = m}
+          if case .findUnreferenced(let m) = current {v = m}
         }
         try decoder.decodeSingularMessageField(value: &v)
         if let v = v {
           if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .findUnnamed(v)
+          self.kind = .findUnreferenced(v)
         }
       }()
       case 12: try {
@@ -7156,8 +7156,8 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
       guard case .usage(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
     }()
-    case .findUnnamed?: try {
-      guard case .findUnnamed(let v)? = self.kind else { preconditionFailure() }
+    case .findUnreferenced?: try {
+      guard case .findUnreferenced(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
     }()
     case .listStaleUploads?: try {
@@ -7246,7 +7246,7 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0\u{1}consumers\0\u{1}changes\0\u{3}consumer_document\0\u{3}replication_item\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unreferenced\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0\u{1}consumers\0\u{1}changes\0\u{3}consumer_document\0\u{3}replication_item\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -7411,16 +7411,16 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
           }
         }()
         case 12: try {
-          var v: ProtoUnnamedChunks?
+          var v: ProtoUnreferencedChunks?
           var hadOneofValue = false
           if let current = _storage._kind {
             hadOneofValue = true
-            if case .unnamed(let m) = current {v = m}
+            if case .unreferenced(let m) = current {v = m}
           }
           try decoder.decodeSingularMessageField(value: &v)
           if let v = v {
             if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .unnamed(v)
+            _storage._kind = .unreferenced(v)
           }
         }()
         case 13: try {
@@ -7706,8 +7706,8 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
         guard case .usage(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
       }()
-      case .unnamed?: try {
-        guard case .unnamed(let v)? = _storage._kind else { preconditionFailure() }
+      case .unreferenced?: try {
+        guard case .unreferenced(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
       }()
       case .staleUploads?: try {

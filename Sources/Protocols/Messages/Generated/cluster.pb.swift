@@ -265,7 +265,7 @@ package nonisolated struct ProtoSweepReply: Sendable {
 
   package var fenceS: UInt32 = 0
 
-  package var unnamed: [Data] = []
+  package var unreferenced: [Data] = []
 
   /// Since release 0.4.0, whose answers a second replica has confirmed.
   package var rangeCount: UInt32 = 0
@@ -1312,7 +1312,7 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SweepReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{3}fence_s\0\u{1}unnamed\0\u{3}range_count\0\u{3}is_checked\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{3}fence_s\0\u{1}unreferenced\0\u{3}range_count\0\u{3}is_checked\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1323,7 +1323,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 1: try { try decoder.decodeSingularEnumField(value: &self.status) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.leader) }()
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.fenceS) }()
-      case 4: try { try decoder.decodeRepeatedBytesField(value: &self.unnamed) }()
+      case 4: try { try decoder.decodeRepeatedBytesField(value: &self.unreferenced) }()
       case 5: try { try decoder.decodeSingularUInt32Field(value: &self.rangeCount) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.isChecked) }()
       default: break
@@ -1341,8 +1341,8 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.fenceS != 0 {
       try visitor.visitSingularUInt32Field(value: self.fenceS, fieldNumber: 3)
     }
-    if !self.unnamed.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.unnamed, fieldNumber: 4)
+    if !self.unreferenced.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.unreferenced, fieldNumber: 4)
     }
     if self.rangeCount != 0 {
       try visitor.visitSingularUInt32Field(value: self.rangeCount, fieldNumber: 5)
@@ -1357,7 +1357,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.fenceS != rhs.fenceS {return false}
-    if lhs.unnamed != rhs.unnamed {return false}
+    if lhs.unreferenced != rhs.unreferenced {return false}
     if lhs.rangeCount != rhs.rangeCount {return false}
     if lhs.isChecked != rhs.isChecked {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

@@ -91,7 +91,8 @@ struct ImportUpload: Sendable {
                 bucket: bucket, key: copy.key, headers: object.head.headers,
                 upload: address.upload, part: number, encryption: encryption),
             claims: BodyClaims(checksum: algorithm))
-        return try await objects.name(body, asPart: number, of: address, in: bucket, encryption)
+        return try await objects.commitPart(
+            body, number: number, of: address, in: bucket, encryption)
     }
 
     private func stored(_ number: Int, withBody: Bool = false) async throws -> ProtoPart? {

@@ -93,7 +93,7 @@ struct VersionCopy: Sendable {
         if let checksum = stored.checksum { command.head.checksum = checksum.proto }
         command.head = encryption.encrypt(command.head)
         (command.body, command.missing) = (stored.body, stored.missing)
-        _ = try await objects.name(stored, in: bucket, by: .importVersion(command))
+        _ = try await objects.commitBody(stored, in: bucket, by: .importVersion(command))
         return true
     }
 
@@ -158,7 +158,8 @@ struct VersionCopy: Sendable {
     /// Avoids a large download whose commit would be refused.
     func requireWanted() async throws {
         let name = ProtoVersionName.with { ($0.key, $0.version) = (key.data, version.data) }
-        guard try await ImportService(objects).overrides([name], in: context.bucket.id) == [false] else {
+        guard try await ImportService(objects).overrides([name], in: context.bucket.id) == [false]
+        else {
             throw ImportFault.overtaken
         }
         _ = try await requireRevision()

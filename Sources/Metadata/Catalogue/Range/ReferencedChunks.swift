@@ -3,14 +3,14 @@ import Foundation
 import Messages
 import SQLite
 
-/// The table `named`, which lists every chunk that an object, a part or the garbage queue of the
+/// The table `referencedChunksTable`, which lists every chunk that an object, a part or the garbage queue of the
 /// range references. The sweep uses it to decide whether a chunk on a storage node is still in use.
 ///
 /// A chunk is added by the command that first references it, and removed by the command that
 /// reports it deleted from every replica node. Overwriting, completing or queueing in between does
 /// not touch the table. So a chunk costs one insert and one delete in its life, and inline objects
 /// cost none.
-struct NamedChunks {
+struct ReferencedChunks {
     let connection: SQLiteConnection
 
     /// The id with the creation time (`born`) first, so that new chunks are inserted side by side,
@@ -51,8 +51,8 @@ struct NamedChunks {
     }
 
     /// Creates the table in a file that has none, from all chunks that its rows reference.
-    func makeFromRows() throws(SQLiteError) {
-        try connection.execute(RangeSchema.named)
+    func createFromRows() throws(SQLiteError) {
+        try connection.execute(RangeSchema.referencedChunksTable)
         let bodies = try connection.prepare(
             """
             SELECT coalesce(heads.body, bodies.body) FROM heads
