@@ -288,7 +288,7 @@ private final class Holder: Sendable {
         let pageCount = queue.pages.withLock { $0.count }
         #expect(try await worker.round(range, &place) == 0)
         #expect(queue.pages.withLock { $0.count } == pageCount)
-        place.restUntil = 0
+        place.pausedUntil = 0
         #expect(try await worker.round(range, &place) == 1)
         #expect(queue.count == perPass)
         // At the end of the queue it begins again.

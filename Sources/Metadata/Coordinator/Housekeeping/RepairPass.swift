@@ -39,12 +39,12 @@ struct RepairPass {
     mutating func load(_ rows: [RepairJob], map: ClusterState, down: Set<NodeID>) {
         var lacking: [ChunkID: [NodeID]] = [:]
         for row in rows { lacking[row.chunk, default: []].append(row.node) }
-        let gone = down.union(
+        let unavailable = down.union(
             map.nodes.values.filter { $0.membership == .lost || $0.membership == .left }.map(\.id))
         let jobs = rows.map { row in
             var job = row
             let liveCopies = map.place(of: row.chunk).nodes.count {
-                !gone.contains($0) && lacking[row.chunk]?.contains($0) != true
+                !unavailable.contains($0) && lacking[row.chunk]?.contains($0) != true
             }
             job.redundancy = Redundancy(of: row.chunk, available: liveCopies)
             job.isLastCopy =

@@ -18,9 +18,9 @@ extension RepairWorker {
     /// - Parameter jobs: Jobs of one batch, whose node either has an intact fragment or is no
     ///   longer a replica node of the partition.
     func completeFragments(
-        of jobs: [RepairJob], by map: ClusterState, without unable: Set<NodeID>,
+        of jobs: [RepairJob], by map: ClusterState, without failedNodes: Set<NodeID>,
         _ outcome: inout Outcome
-    ) async throws(Unable) {
+    ) async throws(NodeFailure) {
         guard let first = jobs.first else { return }
         let holders = map.place(of: first.chunk).nodes
         // Without a spare node, a lost one keeps its slot indefinitely. Its replacement rebuilds
@@ -30,17 +30,18 @@ extension RepairWorker {
             return membership == .member || membership == .draining || !holders.contains(first.node)
         }
         let down = down()
-        outcome.unable.formUnion(required.filter { down.contains($0) || unable.contains($0) })
+        outcome.failedNodes.formUnion(
+            required.filter { down.contains($0) || failedNodes.contains($0) })
         var rest = jobs
         // Each iteration resolves at least one node that kept another node's fragment.
         for _ in 0...holders.count where !rest.isEmpty {
-            let asked = required.filter { !outcome.unable.contains($0) }
-            let responses = await probe(rest.map(\.chunk), on: asked, &outcome.unable)
+            let asked = required.filter { !outcome.failedNodes.contains($0) }
+            let responses = await probe(rest.map(\.chunk), on: asked, &outcome.failedNodes)
             let lacking = zip(rest, responses).map { job, responses in
                 (job: job, nodes: responses.lacking(among: map.place(of: job.chunk).nodes))
             }
-            if outcome.unable.isEmpty {
-                outcome.good += lacking.filter(\.nodes.isEmpty).map(\.job)
+            if outcome.failedNodes.isEmpty {
+                outcome.completed += lacking.filter(\.nodes.isEmpty).map(\.job)
             }
             var repaired: Set<UInt64> = []
             for node in asked {
@@ -52,9 +53,9 @@ extension RepairWorker {
         }
     }
 
-    /// - Parameter unable: Nodes that do not respond are added to it.
+    /// - Parameter failedNodes: Nodes that do not respond are added to it.
     private func probe(
-        _ chunks: [ChunkID], on nodes: [NodeID], _ unable: inout Set<NodeID>
+        _ chunks: [ChunkID], on nodes: [NodeID], _ failedNodes: inout Set<NodeID>
     ) async -> [ChunkResponses] {
         let request = ProtoProbeChunksRequest.with { $0.chunks = chunks.map(\.data) }
         var responses = chunks.map(ChunkResponses.init)
@@ -63,14 +64,14 @@ extension RepairWorker {
                 let reply: ProtoProbeChunksReply = try await pool.call(
                     .chunkProbe, to: node, request, deadline: pool.now + CensusLimits.probeDeadline)
                 guard reply.covers(chunks) else {
-                    throw Unable(node: node, reason: reply.status.summary(reply.detail))
+                    throw NodeFailure(node: node, reason: reply.status.summary(reply.detail))
                 }
                 for index in chunks.indices { responses[index].add(reply, at: index, from: node) }
             } catch {
                 logger.debug(
                     "cannot check the fragments of a queued repair; retrying",
                     metadata: ["node": "\(node)", "error": "\(error)"])
-                unable.insert(node)
+                failedNodes.insert(node)
             }
         }
         return responses

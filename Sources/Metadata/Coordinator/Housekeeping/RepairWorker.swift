@@ -16,13 +16,13 @@ struct RepairCursor {
     /// When the pass last read the queue; `nil` between passes.
     var loadedAt: UInt64?
     /// The next pass does not begin before this time.
-    var restUntil: UInt64 = 0
+    var pausedUntil: UInt64 = 0
     /// Rows whose own node has confirmed an intact copy, while other replica nodes have yet to.
     /// Each confirmation costs a chunk read, so retries go only to those other nodes.
     var present: Set<UInt64> = []
     /// Nodes that did not respond, or whose disks refuse writes. They get no further requests until
     /// the queue is reloaded.
-    var unable: Set<NodeID> = []
+    var failedNodes: Set<NodeID> = []
     /// The number of rows in this pass whose chunk no replica node could supply.
     var noSourceCount = 0
 }
@@ -50,15 +50,15 @@ struct RepairWorker: Sendable {
     /// The result of repairing one batch.
     struct Outcome: Sendable {
         /// Jobs whose chunk is on all of its replica nodes.
-        var good: [RepairJob] = []
+        var completed: [RepairJob] = []
         /// Rows whose own node has confirmed an intact copy.
         var present: [UInt64] = []
-        var unable: Set<NodeID> = []
+        var failedNodes: Set<NodeID> = []
         var noSourceCount = 0
     }
 
     /// A storage node did not respond, or refused the request as a whole.
-    struct Unable: Error {
+    struct NodeFailure: Error {
         let node: NodeID
         let reason: String
     }
@@ -72,19 +72,19 @@ struct RepairWorker: Sendable {
     func round(_ range: RangeID, _ cursor: inout RepairCursor) async throws -> Int {
         let copies = try await RepairCount.read(range, consensus, now: clocks.wall).copies
         backlog.update(range) { $0.copies = copies }
-        if cursor.loadedAt == nil, now < cursor.restUntil { return 0 }
+        if cursor.loadedAt == nil, now < cursor.pausedUntil { return 0 }
         if cursor.loadedAt.map({ now - $0 >= CoordinatorLimits.repairReloadMilliseconds }) ?? true {
             try await load(range, &cursor)
         }
         let end = now + CoordinatorLimits.repairRoundMilliseconds
         var count = 0
         while count == 0, !cursor.pass.isFinished, now < end {
-            count = try await makeGood(range, &cursor, until: end)
+            count = try await repairNextRows(range, &cursor, until: end)
         }
         backlog.update(range) { queue in
             queue.copies -= min(queue.copies, UInt64(count))
             queue.lastCopies = UInt64(cursor.pass.lastCopyCount)
-            queue.unable = cursor.unable.sorted().map(\.data)
+            queue.failedNodes = cursor.failedNodes.sorted().map(\.data)
             let noSource = UInt64(cursor.noSourceCount)
             queue.noSource = cursor.pass.isFinished ? noSource : max(queue.noSource, noSource)
         }
@@ -95,9 +95,9 @@ struct RepairWorker: Sendable {
     private func finish(_ cursor: inout RepairCursor) {
         // Pause for each 1,000 rows left, so that a long, unrepairable queue is not read
         // constantly.
-        let rest = cursor.pass.triedCount / 1_000 * CoordinatorLimits.repairRestMilliseconds
+        let pause = cursor.pass.triedCount / 1_000 * CoordinatorLimits.repairRestMilliseconds
         cursor = RepairCursor(
-            after: cursor.nextAfter, nextAfter: cursor.nextAfter, restUntil: now + UInt64(rest),
+            after: cursor.nextAfter, nextAfter: cursor.nextAfter, pausedUntil: now + UInt64(pause),
             present: cursor.present.count > CoordinatorLimits.repairRowsPerPass
                 ? [] : cursor.present)
     }
@@ -124,13 +124,13 @@ struct RepairWorker: Sendable {
         cursor.nextAfter = isAtEnd ? 0 : last
         cursor.pass.load(jobs, map: mirror.state, down: down())
         cursor.loadedAt = now
-        cursor.unable = []
+        cursor.failedNodes = []
     }
 
     /// Repairs the next rows of the pass.
     ///
     /// - Returns: The number of rows that left the queue.
-    private func makeGood(
+    private func repairNextRows(
         _ range: RangeID, _ cursor: inout RepairCursor, until end: UInt64
     ) async throws -> Int {
         let jobs = cursor.pass.next(CoordinatorLimits.repairRowsPerPage)
@@ -144,8 +144,7 @@ struct RepairWorker: Sendable {
         let good = await repair(RepairPass.batches(of: wanted, map: before), before, &cursor, end)
         // Rows of unreferenced chunks need no confirmation. A node that joined the partition after
         // a chunk's deletion has no tombstone for it, and could never report it as deleted.
-        let done = try await (jobs.filter(\.isUnreferenced) + stillHeld(good, by: before)).map(
-            \.row)
+        let done = try await (jobs.filter(\.isUnreferenced) + unmoved(good, by: before)).map(\.row)
         guard !done.isEmpty else { return 0 }
         let result = await SystemProposal.propose(range, consensus, clocks, logger) {
             $0.repairDone.rows = done
@@ -157,8 +156,7 @@ struct RepairWorker: Sendable {
     }
 
     /// - Returns: The jobs whose partitions have not moved since `before`.
-    private func stillHeld(_ jobs: [RepairJob], by before: ClusterState) async throws -> [RepairJob]
-    {
+    private func unmoved(_ jobs: [RepairJob], by before: ClusterState) async throws -> [RepairJob] {
         guard !jobs.isEmpty else { return [] }
         let after = try await newest.state(since: before)
         return jobs.filter { before.place(of: $0.chunk) == after.place(of: $0.chunk) }
@@ -182,16 +180,16 @@ struct RepairWorker: Sendable {
                     }
                     running[node, default: 0] += 1
                     let present = Set(batch.map(\.row).filter(cursor.present.contains))
-                    group.addTask { [unable = cursor.unable] in
-                        (node, await repair(batch, by: map, present, without: unable))
+                    group.addTask { [failedNodes = cursor.failedNodes] in
+                        (node, await repair(batch, by: map, present, without: failedNodes))
                     }
                     return true
                 }
                 while let (node, outcome) = await group.next() {
                     running[node, default: 0] -= 1
-                    good += outcome.good
+                    good += outcome.completed
                     cursor.present.formUnion(outcome.present)
-                    cursor.unable.formUnion(outcome.unable)
+                    cursor.failedNodes.formUnion(outcome.failedNodes)
                     cursor.noSourceCount += outcome.noSourceCount
                     if now < end, !rest.isEmpty { break }
                 }
@@ -204,7 +202,7 @@ struct RepairWorker: Sendable {
     /// - Parameter jobs: One batch from ``RepairPass/batches(of:map:)``.
     private func repair(
         _ jobs: [RepairJob], by map: ClusterState, _ present: Set<UInt64>,
-        without unable: Set<NodeID>
+        without failedNodes: Set<NodeID>
     ) async -> Outcome {
         var outcome = Outcome()
         let node = jobs[0].node
@@ -212,7 +210,7 @@ struct RepairWorker: Sendable {
         // A gateway with an outdated map queues the repair for a former replica node, and does not
         // know of the node that replaced it.
         let isHolder = holders.contains(node)
-        if isHolder, unable.contains(node) { return outcome }
+        if isHolder, failedNodes.contains(node) { return outcome }
         do {
             var good = jobs
             if isHolder {
@@ -223,29 +221,29 @@ struct RepairWorker: Sendable {
                 good = jobs.filter { present.contains($0.row) } + copied
             }
             if jobs[0].chunk.profile != nil {
-                try await completeFragments(of: good, by: map, without: unable, &outcome)
+                try await completeFragments(of: good, by: map, without: failedNodes, &outcome)
                 return outcome
             }
             // Other replica nodes may lack the chunk too: the gateway's map may have been outdated,
             // or a newer replica node may have copied the partition from the row's node (decision
             // 15).
             let others = holders.filter { $0 != node }
-            if others.contains(where: unable.contains) { return outcome }
+            if others.contains(where: failedNodes.contains) { return outcome }
             for holder in others {
                 let verified = try await pull(good, to: holder, of: holders)
                 outcome.noSourceCount += good.count - verified.count
                 good = verified
             }
-            outcome.good = good
+            outcome.completed = good
         } catch {
-            if Mutation.isOn(.repairForgetsFailure) { outcome.good = jobs }
+            if Mutation.isOn(.repairForgetsFailure) { outcome.completed = jobs }
             logger.debug(
                 "repair of a missing copy failed; retrying",
                 metadata: [
                     "chunk": "\(jobs[0].chunk)", "node": "\(error.node)",
                     "error": "\(error.reason)",
                 ])
-            outcome.unable.insert(error.node)
+            outcome.failedNodes.insert(error.node)
         }
         return outcome
     }
@@ -255,7 +253,7 @@ struct RepairWorker: Sendable {
     /// - Returns: The jobs for whose chunk the node has an intact copy or a tombstone afterwards.
     func pull(
         _ jobs: [RepairJob], to node: NodeID, of holders: [NodeID]
-    ) async throws(Unable) -> [RepairJob] {
+    ) async throws(NodeFailure) -> [RepairJob] {
         guard let first = jobs.first else { return [] }
         let request = ProtoPullChunksRequest.with {
             $0.chunks = Set(jobs.map(\.chunk)).sorted().map(\.data)
@@ -267,7 +265,7 @@ struct RepairWorker: Sendable {
             reply = try await pool.call(
                 .chunkPull, to: node, request, deadline: pool.now + CoordinatorLimits.pullDeadline)
         } catch {
-            throw Unable(node: node, reason: "\(error)")
+            throw NodeFailure(node: node, reason: "\(error)")
         }
         switch reply.status {
         case .done:
@@ -279,7 +277,7 @@ struct RepairWorker: Sendable {
             var good: [RepairJob] = []
             for job in jobs { good += try await pull([job], to: node, of: holders) }
             return good
-        default: throw Unable(node: node, reason: reply.status.summary(reply.detail))
+        default: throw NodeFailure(node: node, reason: reply.status.summary(reply.detail))
         }
     }
 }

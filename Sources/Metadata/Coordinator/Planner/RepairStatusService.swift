@@ -40,7 +40,7 @@ final class RepairStatusService: Sendable {
                 .copies
             queue.lastCopies = min(queue.lastCopies, queue.copies)
             queue.noSource = min(queue.noSource, queue.copies)
-            if queue.copies == 0 { queue.unable = [] }
+            if queue.copies == 0 { queue.failedNodes = [] }
             reply.queues.append(queue)
         }
         if let entries = await nodes.currentEntries, let moves = backlog.moves {

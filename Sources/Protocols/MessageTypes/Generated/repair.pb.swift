@@ -144,7 +144,7 @@ package nonisolated struct ProtoRepairQueueStatus: Sendable {
   package var noSource: UInt64 = 0
 
   /// NodeIDs that did not respond, or are full
-  package var unable: [Data] = []
+  package var failedNodes: [Data] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -407,7 +407,7 @@ nonisolated extension ProtoDownNode: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairQueueStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}copies\0\u{3}last_copies\0\u{3}no_source\0\u{1}unable\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}copies\0\u{3}last_copies\0\u{3}no_source\0\u{3}failed_nodes\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -419,7 +419,7 @@ nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, SwiftProtob
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.copies) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.lastCopies) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.noSource) }()
-      case 5: try { try decoder.decodeRepeatedBytesField(value: &self.unable) }()
+      case 5: try { try decoder.decodeRepeatedBytesField(value: &self.failedNodes) }()
       default: break
       }
     }
@@ -438,8 +438,8 @@ nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, SwiftProtob
     if self.noSource != 0 {
       try visitor.visitSingularUInt64Field(value: self.noSource, fieldNumber: 4)
     }
-    if !self.unable.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.unable, fieldNumber: 5)
+    if !self.failedNodes.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.failedNodes, fieldNumber: 5)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -449,7 +449,7 @@ nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, SwiftProtob
     if lhs.copies != rhs.copies {return false}
     if lhs.lastCopies != rhs.lastCopies {return false}
     if lhs.noSource != rhs.noSource {return false}
-    if lhs.unable != rhs.unable {return false}
+    if lhs.failedNodes != rhs.failedNodes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

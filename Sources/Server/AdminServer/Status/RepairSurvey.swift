@@ -161,7 +161,7 @@ struct RepairSurvey {
 
     private var queueBlockers: [String] {
         var blockers: [String] = []
-        let blockedNodes = queues.values.flatMap(\.unable)
+        let blockedNodes = queues.values.flatMap(\.failedNodes)
         if !blockedNodes.isEmpty {
             blockers.append(
                 "queued repairs wait for nodes that are down or full: \(names(blockedNodes))")
