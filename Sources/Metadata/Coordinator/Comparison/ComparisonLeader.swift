@@ -10,9 +10,9 @@ import Messages
 struct ComparisonLeader: Sendable {
     private static let tick = Duration.milliseconds(250)
     /// The pause between rounds while all members are verified and no comparison is due.
-    private static let calmMilliseconds: UInt64 = 5_000
+    private static let idleRoundMilliseconds: UInt64 = 5_000
     /// The pause between rounds at other times.
-    private static let alertMilliseconds: UInt64 = 1_000
+    private static let activeRoundMilliseconds: UInt64 = 1_000
     /// The leader stops waiting for integrity checks that make no progress for this long.
     private static let checkStallMilliseconds: UInt64 = 600_000
 
@@ -53,10 +53,10 @@ struct ComparisonLeader: Sendable {
             let schedule = schedule(of: range)
         else { return false }
         guard let last = lastRounds[range] else { return true }
-        let isCalm =
+        let isIdle =
             schedule.reason(members: [], replies: [:]) == nil && schedule.last.differing.isEmpty
             && schedule.last.unknown.isEmpty && !peers.witnesses.checks.wantsComparison(of: range)
-        let pause = isCalm ? Self.calmMilliseconds : Self.alertMilliseconds
+        let pause = isIdle ? Self.idleRoundMilliseconds : Self.activeRoundMilliseconds
         return context.clocks.monotonic.milliseconds >= last + pause
     }
 
@@ -78,11 +78,11 @@ struct ComparisonLeader: Sendable {
                 ? $0 : nil
         }
         // A sole replica has nothing to be compared with, and its integrity check reads every row.
-        let isAlone: Bool =
+        let isOnlyReplica: Bool =
             members == [context.me] && reason != .followUp
             && replies[context.me]?.hasChecksums_p == true
         var progress = ProtoComparisonProgress()
-        if !isAlone { progress.comparedRows = checkpoint?.rows ?? 0 }
+        if !isOnlyReplica { progress.comparedRows = checkpoint?.rows ?? 0 }
         defer { peers.records.running.withLock { $0 = nil } }
         if checkpoint == nil,
             reason != .followUp || replies.values.contains(where: \.wantsComparison)
@@ -107,7 +107,7 @@ struct ComparisonLeader: Sendable {
         let last = schedule.last
         let restartsWatches = range == .system && !last.isUndecided && !last.differing.isEmpty
         let verdict = try await pass.run(
-            restartsWatches: restartsWatches, skipsTables: isAlone && start.differing.isEmpty)
+            restartsWatches: restartsWatches, skipsTables: isOnlyReplica && start.differing.isEmpty)
         guard let verdict,
             await context.consensus.state(of: range)?.voters == group.voters
         else {
@@ -133,7 +133,7 @@ struct ComparisonLeader: Sendable {
         var progress = UInt64(0)
         var advancedAt = begun
         while context.consensus.isLeader(range), now < advancedAt + Self.checkStallMilliseconds {
-            let replies = await peers.ask(waiting, about: range, .checkWithinMs(now - begun))
+            let replies = await peers.call(waiting, about: range, .checkWithinMs(now - begun))
             waiting = Set(replies.filter(\.value.isChecking).keys)
             if waiting.isEmpty { return }
             let sum = replies.values.reduce(0) { $0 &+ $1.checkProgress }
@@ -151,7 +151,7 @@ struct ComparisonLeader: Sendable {
         _ range: RangeID, with members: Set<NodeID>
     ) async -> [NodeID: ProtoDigestReply] {
         guard let status = peers.records[range] else { return [:] }
-        let replies = await peers.ask(members, about: range, .status(status))
+        let replies = await peers.call(members, about: range, .status(status))
         for (_, reply) in replies.sorted(by: { $0.key < $1.key }) {
             await peers.records.accept(reply.status, of: range)
         }

@@ -77,7 +77,7 @@ struct ComparisonPass: Sendable {
         position.next = span
         position.participants = tally.participants.sorted().map(\.data)
         status.checkpoint = position
-        _ = await peers.ask(tally.participants.union([context.me]), about: range, .status(status))
+        _ = await peers.call(tally.participants.union([context.me]), about: range, .status(status))
     }
 
     /// - Returns: The majority's digest of the span; `nil` if no majority agrees.
@@ -143,7 +143,7 @@ struct ComparisonPass: Sendable {
         while !waiting.isEmpty, context.clocks.monotonic.milliseconds < deadline {
             await context.consensus.announceCommit(of: range)
             try await context.clocks.sleep(for: backoff.next())
-            let replies = await peers.ask(waiting, about: range, .token(token))
+            let replies = await peers.call(waiting, about: range, .token(token))
             for (node, reply) in replies where reply.hasDigest { digests[node] = reply.digest }
             waiting = Set(replies.filter { !$0.value.hasDigest && !$0.value.isSuspended }.keys)
         }

@@ -15,7 +15,7 @@ struct ComparisonPeers: Sendable {
 
     /// Sends a request to the nodes in parallel; they may include this one. Nodes that do not
     /// respond are missing from the result.
-    func ask(
+    func call(
         _ nodes: Set<NodeID>, about range: RangeID, _ kind: ProtoDigestRequest.OneOf_Kind
     ) async -> [NodeID: ProtoDigestReply] {
         let request = ProtoDigestRequest.with {
@@ -23,14 +23,14 @@ struct ComparisonPeers: Sendable {
             $0.kind = kind
         }
         return await withTaskGroup(of: (NodeID, ProtoDigestReply?).self) { group in
-            for node in nodes.sorted() { group.addTask { (node, await ask(node, request)) } }
+            for node in nodes.sorted() { group.addTask { (node, await call(node, request)) } }
             var replies: [NodeID: ProtoDigestReply] = [:]
             for await (node, reply) in group { replies[node] = reply }
             return replies
         }
     }
 
-    private func ask(_ node: NodeID, _ request: ProtoDigestRequest) async -> ProtoDigestReply? {
+    private func call(_ node: NodeID, _ request: ProtoDigestRequest) async -> ProtoDigestReply? {
         do {
             if node == context.me { return try await answer(request, from: node) }
             return try await context.pool.call(

@@ -51,22 +51,22 @@ struct ComparisonSchedule: Sendable {
         let compared = Set(nodes: last.verified + last.differing + last.unknown)
         if !last.differing.isEmpty, compared != members { return true }
         let unverified = Set(nodes: last.differing + last.unknown)
-        let able = replies.filter { !$0.value.isRebuilding }
+        let available = replies.filter { !$0.value.isRebuilding }
         let delay = Self.followUp.delay(afterRetries: Int(clamping: last.attempts))
         let pause = Int64(delay.wholeMilliseconds)
-        if able.contains(where: {
+        if available.contains(where: {
             $0.value.isDamaged || $0.value.wantsComparison || unverified.contains($0.key)
         }) {
             return hasPassed(pause, since: last.finishedMs)
         }
-        return able.values.contains(where: \.hadReadError)
+        return available.values.contains(where: \.hadReadError)
             && hasPassed(max(pause, Self.readErrorMilliseconds), since: last.finishedMs)
     }
 
     /// A time far in the future, from a clock that was ahead, counts as passed.
     private func hasPassed(_ milliseconds: Int64, since time: Int64) -> Bool {
-        let (age, isHuge) = now.milliseconds.subtractingReportingOverflow(time)
-        return isHuge || age.magnitude >= milliseconds.magnitude
+        let (age, overflowed) = now.milliseconds.subtractingReportingOverflow(time)
+        return overflowed || age.magnitude >= milliseconds.magnitude
     }
 }
 

@@ -65,7 +65,7 @@ struct ReplicaRebuilder: Sendable {
         if !health.isQuarantined || records[range]?.ordersRebuild(of: context.me) != true {
             // This empty query finds the healthy replicas: each responds only once it has applied
             // as much as this one.
-            let healthy = await peers.ask(
+            let healthy = await peers.call(
                 Set(group.voters).union(group.learners.keys).subtracting([context.me]),
                 about: range, .witness(.with { $0.index = group.appliedIndex }))
             let awaitsVerdict = group.voters.count { healthy[$0] != nil } * 2 > group.voters.count

@@ -18,7 +18,7 @@ final class ChecksumController: Sendable {
     private let checks: ReplicaChecks
     private let records: ComparisonRecords
     /// Why a range has no checksums yet.
-    private let obstacles: Mutex<[RangeID: String]> = Mutex([:])
+    private let blockers: Mutex<[RangeID: String]> = Mutex([:])
 
     init(_ context: CoordinatorContext, checks: ReplicaChecks, records: ComparisonRecords) {
         self.context = context
@@ -28,7 +28,7 @@ final class ChecksumController: Sendable {
 
     /// For `dstnode status`.
     var notes: [String] {
-        obstacles.withLock { $0 }.sorted { $0.key < $1.key }.prefix(1).map {
+        blockers.withLock { $0 }.sorted { $0.key < $1.key }.prefix(1).map {
             "its catalogue replica of \($0) has no page checksums yet: \($1)"
         }
     }
@@ -51,7 +51,7 @@ final class ChecksumController: Sendable {
                     let status = records[range]
                 else {
                     waiting[range] = nil
-                    obstacles.withLock { $0[range] = nil }
+                    blockers.withLock { $0[range] = nil }
                     continue
                 }
                 let before: UInt64 = waiting[range] ?? status.sequence
@@ -68,7 +68,7 @@ final class ChecksumController: Sendable {
                         failingSince[range] = nil
                     }
                 } else {
-                    obstacles.withLock { $0[range] = "the replicas are compared first" }
+                    blockers.withLock { $0[range] = "the replicas are compared first" }
                     checks.requestComparison(of: range)
                 }
             }
@@ -79,7 +79,7 @@ final class ChecksumController: Sendable {
     /// - Returns: Whether the replica has checksums afterwards.
     private func convert(_ store: SQLiteStore, of range: RangeID) async throws -> Bool {
         let conversion: ChecksumConversion = store.beginConversion()
-        if !store.isNew { obstacles.withLock { $0[range] = "it is being rewritten" } }
+        if !store.isNew { blockers.withLock { $0[range] = "it is being rewritten" } }
         var failure: (any Error)?
         do {
             try await checks.thread.runInterruptibly { [diskSpace = context.consensus.diskSpace] in
@@ -98,7 +98,7 @@ final class ChecksumController: Sendable {
         }
         do { try await checks.thread.run(conversion.cleanUp) } catch { failure = failure ?? error }
         try Task.checkCancellation()
-        obstacles.withLock { $0[range] = failure.map { "\($0)" } }
+        blockers.withLock { $0[range] = failure.map { "\($0)" } }
         var metadata: Logger.Metadata = ["range": "\(range)"]
         guard let failure else {
             context.logger.info("page checksums added to a catalogue replica", metadata: metadata)

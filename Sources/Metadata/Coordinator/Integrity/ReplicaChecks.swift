@@ -20,7 +20,7 @@ final class ReplicaChecks: Sendable {
 
     /// The checks that deletions request start at least this many check durations apart, so they
     /// take at most about a tenth of the time.
-    private static let restFactor: Int64 = 10
+    private static let pauseFactor: Int64 = 10
     private static let attemptsMax: Int = 3
     private static let pollPause: Duration = .milliseconds(20)
     private static let pollsMax: Int = 100
@@ -50,7 +50,7 @@ final class ReplicaChecks: Sendable {
         return update(range) { record in
             if let last = record.last {
                 if last.begun >= since { return last.hasPassed }
-                if !isUrgent, now < last.begun + last.duration * Self.restFactor { return nil }
+                if !isUrgent, now < last.begun + last.duration * Self.pauseFactor { return nil }
             }
             record.wantedSince = max(since, record.wantedSince ?? since)
             wakeUps.continuation.yield()
@@ -61,7 +61,7 @@ final class ReplicaChecks: Sendable {
     /// Throws unless the replica has passed a check as recently as the pause between checks allows.
     /// Waits about 2 s for a new check if one is due.
     func requireRecentPass(of range: RangeID) async throws {
-        let since: Int64 = now - update(range) { $0.last?.duration ?? 0 } * Self.restFactor
+        let since: Int64 = now - update(range) { $0.last?.duration ?? 0 } * Self.pauseFactor
         for _ in 0..<Self.pollsMax {
             guard let hasPassed = hasPassed(range, within: UInt64(now - since), isUrgent: true)
             else {

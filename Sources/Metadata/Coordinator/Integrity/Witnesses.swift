@@ -132,7 +132,7 @@ struct Witnesses: Witnessing {
         await consensus.announceCommit(of: range)
         var failure: Unconfirmed = .unreachable
         for node in others {
-            guard let reply = await ask(node, request, &failure) else { continue }
+            guard let reply = await requestConfirmation(node, request, &failure) else { continue }
             if heedsHold, reply.isOnHold { continue }
             if try agrees(reply.answer) { return reply.answer }
             failure = .disputed
@@ -148,7 +148,7 @@ struct Witnesses: Witnessing {
     }
 
     /// - Parameter failure: Set to `outdated` if the node's release does not know the request.
-    private func ask(
+    private func requestConfirmation(
         _ node: NodeID, _ request: ProtoDigestRequest, _ failure: inout Unconfirmed
     ) async -> ProtoDigestReply? {
         do {
