@@ -4,39 +4,39 @@ extension LayoutSolver {
     /// Gives every partition all its replicas. Each missing one goes to a node that the zone and
     /// machine bounds permit, drawn by a hash and weighted by the node's unfilled quota.
     mutating func fill() {
-        for partition in holders.indices {
-            while holders[partition].count < copies {
-                let node = drawTaker(of: partition)
-                holders[partition].append(node)
+        for partition in replicaNodes.indices {
+            while replicaNodes[partition].count < copies {
+                let node = drawDestination(of: partition)
+                replicaNodes[partition].append(node)
                 partitionsOf[node].append(partition)
                 load[node] += 1
             }
         }
     }
 
-    private func drawTaker(of partition: Int) -> Int {
+    private func drawDestination(of partition: Int) -> Int {
         // If zones below their lower bound need all remaining replicas, no other zone qualifies.
-        let isZoneForced = copies - holders[partition].count == missing(partition)
+        let isZoneForced = copies - replicaNodes[partition].count == missing(partition)
         let isOpen = zoneUpper.indices.map { zone in
             let bound = isZoneForced ? zoneLower[zone] : zoneUpper[zone]
             return claimedCount(of: partition, zone: zone) < bound
         }
-        var takers = ids.indices.filter {
+        var destinations = ids.indices.filter {
             machineMayTake(partition, on: $0, isZoneOpen: isOpen[zoneOf[$0]])
-                && !holders[partition].contains($0)
+                && !replicaNodes[partition].contains($0)
         }
-        if takers.contains(where: { !isFull[$0] }) { takers.removeAll { isFull[$0] } }
-        let unfilledQuota = takers.reduce(0) { $0 + max(0, quota[$1] - load[$1]) }
+        if destinations.contains(where: { !isFull[$0] }) { destinations.removeAll { isFull[$0] } }
+        let unfilledQuota = destinations.reduce(0) { $0 + max(0, quota[$1] - load[$1]) }
         if unfilledQuota > 0 {
             var ticket = Int(
-                tieBreaker(partition, holders[partition].count) % UInt64(unfilledQuota))
-            for node in takers {
+                tieBreaker(partition, replicaNodes[partition].count) % UInt64(unfilledQuota))
+            for node in destinations {
                 ticket -= max(0, quota[node] - load[node])
                 if ticket < 0 { return node }
             }
         }
         // No eligible node is below its quota, so choose the one that exceeds it least.
-        let least = takers.min {
+        let least = destinations.min {
             let (left, right) = (load[$0] - quota[$0], load[$1] - quota[$1])
             return left != right
                 ? left < right : tieBreaker(partition, $0) > tieBreaker(partition, $1)
@@ -66,19 +66,19 @@ extension LayoutSolver {
     }
 
     /// Moves one replica to the node from one above its quota. Returns `false` if none can move.
-    private mutating func pull(into taker: Int) -> Bool {
+    private mutating func pull(into destination: Int) -> Bool {
         let sources = ids.indices.filter { load[$0] > quota[$0] }
             .sorted {
                 let (left, right) = (load[$0] - quota[$0], load[$1] - quota[$1])
                 return left != right ? left > right : $0 < $1
             }
         for source in sources {
-            if let move = directMove(from: source, to: taker) {
+            if let move = directMove(from: source, to: destination) {
                 perform([move])
                 return true
             }
         }
-        guard let chain = chain(from: sources, isGoal: ids.indices.map { $0 == taker }) else {
+        guard let chain = chain(from: sources, isGoal: ids.indices.map { $0 == destination }) else {
             return false
         }
         perform(chain)
@@ -87,13 +87,13 @@ extension LayoutSolver {
 
     /// Moves one replica from the node to one below its quota. Returns `false` if none can move.
     private mutating func push(outOf source: Int) -> Bool {
-        let takers = ids.indices.filter { load[$0] < quota[$0] }
+        let destinations = ids.indices.filter { load[$0] < quota[$0] }
             .sorted {
                 let (left, right) = (quota[$0] - load[$0], quota[$1] - load[$1])
                 return left != right ? left > right : $0 < $1
             }
-        for taker in takers {
-            if let move = directMove(from: source, to: taker) {
+        for destination in destinations {
+            if let move = directMove(from: source, to: destination) {
                 perform([move])
                 return true
             }
@@ -104,13 +104,14 @@ extension LayoutSolver {
         return true
     }
 
-    private func directMove(from source: Int, to taker: Int) -> LayoutMove? {
+    private func directMove(from source: Int, to destination: Int) -> LayoutMove? {
         var best: LayoutMove?
         var bestRank: UInt64 = 0
-        for partition in partitionsOf[source] where canMove(partition, from: source, to: taker) {
-            let rank = tieBreaker(partition, taker)
+        for partition in partitionsOf[source]
+        where canMove(partition, from: source, to: destination) {
+            let rank = tieBreaker(partition, destination)
             if best == nil || rank > bestRank {
-                best = LayoutMove(partition: partition, source: source, taker: taker)
+                best = LayoutMove(partition: partition, source: source, destination: destination)
                 bestRank = rank
             }
         }
@@ -122,8 +123,10 @@ extension LayoutSolver {
         var search = PathSearch(nodeCount: ids.count)
         return search.shortest(from: sources, isGoal: isGoal) { source, visit in
             for partition in partitionsOf[source] {
-                for taker in ids.indices where canMove(partition, from: source, to: taker) {
-                    let move = LayoutMove(partition: partition, source: source, taker: taker)
+                for destination in ids.indices
+                where canMove(partition, from: source, to: destination) {
+                    let move = LayoutMove(
+                        partition: partition, source: source, destination: destination)
                     if !visit(move) { return }
                 }
             }
@@ -132,15 +135,15 @@ extension LayoutSolver {
 
     private mutating func perform(_ chain: [LayoutMove]) {
         for move in chain {
-            guard let position = holders[move.partition].firstIndex(of: move.source),
+            guard let position = replicaNodes[move.partition].firstIndex(of: move.source),
                 let listed = partitionsOf[move.source].firstIndex(of: move.partition)
             else { preconditionFailure("a move takes from a holder") }
-            holders[move.partition][position] = move.taker
+            replicaNodes[move.partition][position] = move.destination
             partitionsOf[move.source].swapAt(listed, partitionsOf[move.source].count - 1)
             partitionsOf[move.source].removeLast()
-            partitionsOf[move.taker].append(move.partition)
+            partitionsOf[move.destination].append(move.partition)
             load[move.source] -= 1
-            load[move.taker] += 1
+            load[move.destination] += 1
         }
     }
 }

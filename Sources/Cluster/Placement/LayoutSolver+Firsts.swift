@@ -8,8 +8,8 @@ extension LayoutSolver {
     mutating func orderFirsts(current: [[NodeID]]) {
         var firsts = Firsts(nodeCount: ids.count)
         var unassigned: [Int] = []
-        for partition in holders.indices {
-            guard let first = holders[partition].first else { continue }
+        for partition in replicaNodes.indices {
+            guard let first = replicaNodes[partition].first else { continue }
             if current[partition].first == ids[first] {
                 firsts.append(partition, to: first)
             } else {
@@ -17,7 +17,7 @@ extension LayoutSolver {
             }
         }
         for partition in unassigned {
-            let node = holders[partition].min {
+            let node = replicaNodes[partition].min {
                 let (left, right) = (firsts.count($0) * load[$1], firsts.count($1) * load[$0])
                 return left != right
                     ? left < right : tieBreaker(partition, $0) > tieBreaker(partition, $1)
@@ -27,9 +27,9 @@ extension LayoutSolver {
         balanceFirsts(&firsts)
         for (node, partitions) in firsts.partitions.enumerated() {
             for partition in partitions {
-                guard let position = holders[partition].firstIndex(of: node) else { continue }
-                holders[partition].remove(at: position)
-                holders[partition].insert(node, at: 0)
+                guard let position = replicaNodes[partition].firstIndex(of: node) else { continue }
+                replicaNodes[partition].remove(at: position)
+                replicaNodes[partition].insert(node, at: 0)
             }
         }
     }
@@ -40,8 +40,9 @@ extension LayoutSolver {
         for partition in partitions {
             // Use a different hash from the one that selected these nodes, which would bias the
             // order.
-            holders[partition] = holders[partition]
-                .map { (tieBreaker(holders.count + partition, $0), $0) }.sorted { $0 < $1 }.map(\.1)
+            replicaNodes[partition] = replicaNodes[partition]
+                .map { (tieBreaker(replicaNodes.count + partition, $0), $0) }.sorted { $0 < $1 }
+                .map(\.1)
         }
     }
 
@@ -60,7 +61,7 @@ extension LayoutSolver {
                 if let index = partitions[move.source].firstIndex(of: move.partition) {
                     partitions[move.source].remove(at: index)
                 }
-                partitions[move.taker].append(move.partition)
+                partitions[move.destination].append(move.partition)
             }
         }
     }
@@ -95,8 +96,9 @@ extension LayoutSolver {
         var search = PathSearch(nodeCount: ids.count)
         return search.shortest(from: sources, isGoal: isGoal) { source, visit in
             for partition in firsts.partitions[source] {
-                for taker in holders[partition] where taker != source {
-                    let move = LayoutMove(partition: partition, source: source, taker: taker)
+                for destination in replicaNodes[partition] where destination != source {
+                    let move = LayoutMove(
+                        partition: partition, source: source, destination: destination)
                     if !visit(move) { return }
                 }
             }

@@ -33,7 +33,7 @@ struct LayoutSolver {
     private let salt: [UInt64]
 
     /// By partition: the nodes that hold its replicas.
-    var holders: [[Int]]
+    var replicaNodes: [[Int]]
     var load: [Int]
     /// Partitions of each node, in no particular (but reproducible) order.
     var partitionsOf: [[Int]]
@@ -51,7 +51,7 @@ struct LayoutSolver {
         hasSharedMachine = domains.hasSharedMachine
         copies = min(replicas, sorted.count)
         salt = ids.map { $0.high ^ ($0.low &* 0x9E37_79B9_7F4A_7C15) }
-        holders = current.map { list in
+        replicaNodes = current.map { list in
             var kept: [Int] = []
             for id in list {
                 if let index = indexOf[id], !kept.contains(index) { kept.append(index) }
@@ -59,7 +59,7 @@ struct LayoutSolver {
             return kept
         }
         load = Array(repeating: 0, count: sorted.count)
-        for list in holders { for node in list { load[node] += 1 } }
+        for list in replicaNodes { for node in list { load[node] += 1 } }
         let shares = PoolShares(
             domains, partitions: current.count, copies: copies, parity: parity, held: load)
         let limits = ReplicaLimits(
@@ -80,22 +80,22 @@ struct LayoutSolver {
         }
         requiredMachines = domains.zones.map { $0.filter { lower[$0] > 0 } }
         partitionsOf = Array(repeating: [], count: sorted.count)
-        for partition in holders.indices { trim(partition) }
-        for (partition, list) in holders.enumerated() {
+        for partition in replicaNodes.indices { trim(partition) }
+        for (partition, list) in replicaNodes.enumerated() {
             for node in list { partitionsOf[node].append(partition) }
         }
     }
 
-    var lists: [[NodeID]] { holders.map { $0.map { ids[$0] } } }
+    var lists: [[NodeID]] { replicaNodes.map { $0.map { ids[$0] } } }
 
     // MARK: Placement constraints
 
     func replicaCount(of partition: Int, zone: Int) -> Int {
-        holders[partition].reduce(0) { $0 + (zoneOf[$1] == zone ? 1 : 0) }
+        replicaNodes[partition].reduce(0) { $0 + (zoneOf[$1] == zone ? 1 : 0) }
     }
 
     private func replicaCount(of partition: Int, machine: Int) -> Int {
-        holders[partition].count { machineOf[$0] == machine }
+        replicaNodes[partition].count { machineOf[$0] == machine }
     }
 
     /// The partition's replicas in the zone, plus those that the zone's machines still need to
@@ -123,14 +123,14 @@ struct LayoutSolver {
             || replicaCount(of: partition, machine: machine) > machineLower[machine]
     }
 
-    /// Whether moving the partition's replica from `source` to `taker` respects all constraints.
-    func canMove(_ partition: Int, from source: Int, to taker: Int) -> Bool {
-        if isFull[taker] || holders[partition].contains(taker) { return false }
-        if machineOf[source] == machineOf[taker] { return true }
+    /// Whether moving the partition's replica from `source` to `destination` respects all constraints.
+    func canMove(_ partition: Int, from source: Int, to destination: Int) -> Bool {
+        if isFull[destination] || replicaNodes[partition].contains(destination) { return false }
+        if machineOf[source] == machineOf[destination] { return true }
         guard machineMayRelease(partition, from: source),
-            machineMayTake(partition, on: taker, isZoneOpen: true)
+            machineMayTake(partition, on: destination, isZoneOpen: true)
         else { return false }
-        let (from, to) = (zoneOf[source], zoneOf[taker])
+        let (from, to) = (zoneOf[source], zoneOf[destination])
         if from == to { return true }
         return replicaCount(of: partition, zone: from) > zoneLower[from]
             && replicaCount(of: partition, zone: to) < zoneUpper[to]
@@ -147,15 +147,15 @@ struct LayoutSolver {
     /// nodes first.
     private mutating func trim(_ partition: Int) {
         func drop(where isCandidate: (Int) -> Bool) {
-            let candidates = holders[partition].filter {
+            let candidates = replicaNodes[partition].filter {
                 isCandidate($0) && machineMayRelease(partition, from: $0)
             }
             guard let node = candidates.max(by: { load[$0] - quota[$0] < load[$1] - quota[$1] })
             else { preconditionFailure("a partition above a bound has a holder to drop") }
-            holders[partition].removeAll { $0 == node }
+            replicaNodes[partition].removeAll { $0 == node }
             load[node] -= 1
         }
-        for machine in hasSharedMachine ? holders[partition].map({ machineOf[$0] }) : [] {
+        for machine in hasSharedMachine ? replicaNodes[partition].map({ machineOf[$0] }) : [] {
             while replicaCount(of: partition, machine: machine) > machineUpper[machine] {
                 drop { machineOf[$0] == machine }
             }
@@ -166,7 +166,7 @@ struct LayoutSolver {
             }
         }
         // Drop more to leave places for the zones that are below their lower bound.
-        while holders[partition].count + missing(partition) > copies {
+        while replicaNodes[partition].count + missing(partition) > copies {
             drop { claimedCount(of: partition, zone: zoneOf[$0]) > zoneLower[zoneOf[$0]] }
         }
     }
@@ -174,7 +174,7 @@ struct LayoutSolver {
     /// How many replicas the partition still needs in zones and machines below their lower bound.
     func missing(_ partition: Int) -> Int {
         if zoneLower.allSatisfy({ $0 == 0 }) { return 0 }
-        return zoneLower.indices.reduce(-holders[partition].count) {
+        return zoneLower.indices.reduce(-replicaNodes[partition].count) {
             $0 + max(zoneLower[$1], claimedCount(of: partition, zone: $1))
         }
     }

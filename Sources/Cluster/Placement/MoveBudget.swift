@@ -39,24 +39,25 @@ struct MoveBudget {
 
     init(_ limits: MoveLimits) { self.limits = limits }
 
-    mutating func reserve(for takers: [NodeID]) {
+    mutating func reserve(for destinations: [NodeID]) {
         moveCount += 1
-        for node in takers { receives[node, default: 0] += 1 }
+        for node in destinations { receives[node, default: 0] += 1 }
     }
 
-    mutating func release(for takers: [NodeID]) {
+    mutating func release(for destinations: [NodeID]) {
         moveCount -= 1
-        for node in takers { receives[node, default: 0] -= 1 }
+        for node in destinations { receives[node, default: 0] -= 1 }
     }
 
     /// Whether one more move to these nodes is within the limits.
     ///
     /// - Parameter others: The destinations of a move that would be cancelled to allow this one.
-    func allowsMove(for takers: [NodeID], isLastCopy: Bool, without others: [NodeID]? = nil) -> Bool
+    func allowsMove(for destinations: [NodeID], isLastCopy: Bool, without others: [NodeID]? = nil)
+        -> Bool
     {
         let extra = isLastCopy ? limits.lastCopyExtra : 0
         return moveCount - (others == nil ? 0 : 1) < limits.movesMax + extra
-            && takers.allSatisfy {
+            && destinations.allSatisfy {
                 receives[$0, default: 0] - (others?.contains($0) == true ? 1 : 0)
                     < limits.receivesPerNodeMax + extra
             }

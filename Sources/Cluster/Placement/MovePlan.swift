@@ -56,7 +56,7 @@ package struct MovePlan: Equatable, Sendable {
         let lossesTolerated: Int
         let isShort: Bool
         let isLastCopy: Bool
-        let takers: [NodeID]
+        let destinations: [NodeID]
         let isDeferred: Bool
 
         init(
@@ -68,7 +68,8 @@ package struct MovePlan: Equatable, Sendable {
             lossesTolerated = redundancy.lossesTolerated
             isShort = redundancy.isShort(of: replicas)
             isLastCopy = redundancy.isExhausted(of: replicas)
-            takers = PartitionPlace(nodes: place.nodes, next: step.nodes).receivers(among: living)
+            destinations = PartitionPlace(nodes: place.nodes, next: step.nodes).receivers(
+                among: living)
             isDeferred = failures.deferred.contains(step.partition)
         }
 
@@ -116,9 +117,11 @@ package struct MovePlan: Equatable, Sendable {
                 if Self.shouldCancel(place, living, lost, full, replicas) {
                     cancel.append(partition)
                 } else {
-                    let takers = place.receivers(among: living)
-                    budget.reserve(for: takers)
-                    if failures.failing.contains(partition) { failing.append((partition, takers)) }
+                    let destinations = place.receivers(among: living)
+                    budget.reserve(for: destinations)
+                    if failures.failing.contains(partition) {
+                        failing.append((partition, destinations))
+                    }
                 }
             } else if place.nodes.isEmpty {
                 if step.nodes.count >= place.profile?.width ?? 1 { assign.append(step) }
@@ -187,27 +190,27 @@ package struct MovePlan: Equatable, Sendable {
         var budget = budget
         var failing = failing
         for candidate in candidates.sorted(by: { $0.comes(before: $1) }) {
-            let takers = candidate.takers
-            guard !takers.contains(where: unable.contains) else {
+            let destinations = candidate.destinations
+            guard !destinations.contains(where: unable.contains) else {
                 waitingCount += 1
                 continue
             }
             if !candidate.isDeferred,
-                !budget.allowsMove(for: takers, isLastCopy: candidate.isLastCopy),
+                !budget.allowsMove(for: destinations, isLastCopy: candidate.isLastCopy),
                 let index = failing.firstIndex(where: {
                     budget.allowsMove(
-                        for: takers, isLastCopy: candidate.isLastCopy, without: $0.takers)
+                        for: destinations, isLastCopy: candidate.isLastCopy, without: $0.takers)
                 })
             {
                 let move = failing.remove(at: index)
                 budget.release(for: move.takers)
                 deferred.append(move.partition)
             }
-            guard budget.allowsMove(for: takers, isLastCopy: candidate.isLastCopy) else {
+            guard budget.allowsMove(for: destinations, isLastCopy: candidate.isLastCopy) else {
                 waitingCount += 1
                 continue
             }
-            budget.reserve(for: takers)
+            budget.reserve(for: destinations)
             begin.append(candidate.step)
         }
     }
@@ -215,9 +218,9 @@ package struct MovePlan: Equatable, Sendable {
     /// Handles a replicated partition without a live copy. It waits if a lost node may return with
     /// the data or there are no target nodes; otherwise it starts again empty.
     private mutating func add(
-        _ step: Step, withoutCopiesOn holders: [NodeID], _ lost: Set<NodeID>
+        _ step: Step, withoutCopiesOn replicaNodes: [NodeID], _ lost: Set<NodeID>
     ) {
-        let mayReturn = holders.contains(where: lost.contains)
+        let mayReturn = replicaNodes.contains(where: lost.contains)
         if step.nodes.isEmpty || mayReturn {
             stranded.append(step.partition)
         } else {
@@ -234,24 +237,25 @@ package struct MovePlan: Equatable, Sendable {
         _ step: Step, of place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>,
         _ full: Set<NodeID>, upTo replicas: Int
     ) -> Step? {
-        let takers = step.nodes.filter { !place.nodes.contains($0) }
-        guard takers.contains(where: full.contains) else { return nil }
-        let holders = place.nodes.filter(living.contains)
-        let able = takers.filter { !full.contains($0) }.prefix(max(0, replicas - holders.count))
+        let destinations = step.nodes.filter { !place.nodes.contains($0) }
+        guard destinations.contains(where: full.contains) else { return nil }
+        let replicaNodes = place.nodes.filter(living.contains)
+        let able = destinations.filter { !full.contains($0) }.prefix(
+            max(0, replicas - replicaNodes.count))
         guard !able.isEmpty else { return nil }
         return Step(
             partition: step.partition,
-            nodes: keeping(lost, of: place.nodes, in: holders + able, upTo: replicas))
+            nodes: keeping(lost, of: place.nodes, in: replicaNodes + able, upTo: replicas))
     }
 
     /// `target`, padded with the partition's lost nodes up to `replicas` or the partition's current
     /// number of nodes, whichever is smaller.
     private static func keeping(
-        _ lost: Set<NodeID>, of holders: [NodeID], in target: [NodeID], upTo replicas: Int
+        _ lost: Set<NodeID>, of replicaNodes: [NodeID], in target: [NodeID], upTo replicas: Int
     ) -> [NodeID] {
-        let vacancies = max(0, min(replicas, holders.count) - target.count)
+        let vacancies = max(0, min(replicas, replicaNodes.count) - target.count)
         return target
-            + holders.filter { lost.contains($0) && !target.contains($0) }.prefix(vacancies)
+            + replicaNodes.filter { lost.contains($0) && !target.contains($0) }.prefix(vacancies)
     }
 
     /// Whether a move in progress should be cancelled: a destination is unavailable or full, there

@@ -1,8 +1,8 @@
-/// A step of a chain of moves: `partition` goes from `source` to `taker`.
+/// A step of a chain of moves: `partition` goes from `source` to `destination`.
 struct LayoutMove: Equatable {
     let partition: Int
     let source: Int
-    let taker: Int
+    let destination: Int
 }
 
 /// A breadth-first search for the shortest chain of moves from an overloaded node to an underloaded
@@ -37,14 +37,14 @@ struct PathSearch {
             let node = queue[head]
             head += 1
             moves(node) { move in
-                if isSeen[move.taker] { return true }
-                isSeen[move.taker] = true
-                moveTo[move.taker] = move
-                if isGoal[move.taker] {
-                    goal = move.taker
+                if isSeen[move.destination] { return true }
+                isSeen[move.destination] = true
+                moveTo[move.destination] = move
+                if isGoal[move.destination] {
+                    goal = move.destination
                     return false
                 }
-                queue.append(move.taker)
+                queue.append(move.destination)
                 return true
             }
         }

@@ -27,9 +27,9 @@ package enum CoordinatorLimits {
     static let renewalsMax = 512
     /// The most pulls in flight to one destination node. (A pull copies a partition for a move.)
     /// The total grows with the number of nodes, up to ``movesMax``.
-    package static var pullsPerTakerMax: Int { min(16, movesMax / 2) }
+    package static var pullsPerDestinationMax: Int { min(16, movesMax / 2) }
     /// Extra pulls allowed to one node, for partitions with one copy left.
-    package static var lastCopyPullsPerTakerMax: Int { pullsPerTakerMax / 2 }
+    package static var lastCopyPullsPerDestinationMax: Int { pullsPerDestinationMax / 2 }
     /// Queued pulls delay the next round of planning by this multiple of the last one's duration.
     static let planDelayFactor: UInt64 = 8
     /// The upper bound of that delay, which also holds up the repair of a newly lost node.
@@ -91,7 +91,7 @@ package enum CoordinatorLimits {
         precondition(
             movesMax * 4 <= PartitionID.count, "most partitions take new chunks while some move")
         precondition(movesPerNodeMax <= movesMax, "a node moves no more than the cluster")
-        precondition(pullsPerTakerMax < movesMax, "one slow node does not take all pulls")
+        precondition(pullsPerDestinationMax < movesMax, "one slow node does not take all pulls")
         precondition(
             failingMilliseconds < deferralMilliseconds, "what fails is put off longer than it tries"
         )

@@ -274,8 +274,8 @@ package final class BodyReader {
     private func nextNode(
         for chunk: ChunkID, _ search: inout CopySearch
     ) async throws(ObjectStoreError) -> NodeID? {
-        if let holder = candidates(chunk, isFirstRound: search.rounds == 1).first {
-            return holder
+        if let replicaNode = candidates(chunk, isFirstRound: search.rounds == 1).first {
+            return replicaNode
         }
         switch search.next(in: reading.cluster.snapshot, now: reading.clocks.monotonic) {
         case .fetch(let node): return node

@@ -60,13 +60,13 @@ extension AnswerChecker {
     func pull(
         _ request: ProtoPullChunksRequest, by node: SimulatedNode
     ) -> ((ProtoPullChunksReply) -> Void)? {
-        guard let taker = Holder(node) else { return nil }
+        guard let destination = Holder(node) else { return nil }
         let chunks = request.chunks.compactMap { ChunkID(bytes: $0) }
-        let before = Set(Set(chunks.map(\.partition)).flatMap(taker.chunks))
+        let before = Set(Set(chunks.map(\.partition)).flatMap(destination.chunks))
         return { [self] reply in
             for chunk in chunks {
                 let isPromised = reply.status == .done && !reply.failed.contains(chunk.data)
-                if isPromised || before.contains(chunk), taker.lacks(chunk), isWanted(chunk) {
+                if isPromised || before.contains(chunk), destination.lacks(chunk), isWanted(chunk) {
                     watch.failed("\(node.name) has pulled chunk \(chunk), and lacks it")
                 }
             }
@@ -78,17 +78,19 @@ extension AnswerChecker {
     func move(
         _ request: ProtoPullPartitionRequest, to node: SimulatedNode
     ) -> ((ProtoPullPartitionReply) -> Void)? {
-        guard let taker = Holder(node),
+        guard let destination = Holder(node),
             let partition = PartitionID(rawValue: UInt16(clamping: request.partition))
         else { return nil }
         let offers = nodes.compactMap(Holder.init).filter { request.sources.contains($0.id.data) }
-            .filter { partition.profile == nil || taker.replaces($0.id, in: partition) }
+            .filter { partition.profile == nil || destination.replaces($0.id, in: partition) }
             .map { (source: $0, chunks: $0.chunks(of: partition)) }
         return { [self] reply in
             guard reply.status == .done, reply.unreachable.isEmpty else { return }
             for (source, chunks) in offers where source.isRunning && !source.node.hasRotted {
                 for chunk in chunks
-                where taker.lacks(chunk) && source.copy(of: chunk) == .there && isWanted(chunk) {
+                where destination.lacks(chunk) && source.copy(of: chunk) == .there
+                    && isWanted(chunk)
+                {
                     watch.failed(
                         "\(node.name) has pulled \(partition), and lacks chunk \(chunk) of "
                             + source.node.name)

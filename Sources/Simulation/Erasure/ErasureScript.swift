@@ -52,7 +52,7 @@ extension ErasureWorkload {
     }
 
     /// The running nodes that the map names for the chunk, in random order.
-    private func holders(of chunk: ChunkID?) throws -> [SimulatedNode] {
+    private func replicaNodes(of chunk: ChunkID?) throws -> [SimulatedNode] {
         var nodes: [SimulatedNode] = []
         try expect("the nodes of a chunk are running") {
             let mapped = chunk.flatMap { state?.place(of: $0).nodes } ?? []
@@ -65,7 +65,7 @@ extension ErasureWorkload {
     }
 
     private func returnWithOldSlots() throws {
-        let nodes = try holders(of: sampler.chunks.first)
+        let nodes = try replicaNodes(of: sampler.chunks.first)
         let (returning, draining) = (nodes[0], nodes[1])
         guard let identity = returning.process?.identity.node else { return }
         try time.perform { try returning.crash(losesPower: true) }
@@ -102,7 +102,7 @@ extension ErasureWorkload {
 
     private func loseDisks() throws {
         let chunk = sampler.chunks.first
-        let lost = try holders(of: chunk).prefix(chunk?.profile?.parityCount ?? 0)
+        let lost = try replicaNodes(of: chunk).prefix(chunk?.profile?.parityCount ?? 0)
         note("disks are lost: \(lost.map(\.name).joined(separator: ", "))")
         time.perform { for node in lost { node.wipe() } }
         try readArchive()
@@ -111,7 +111,7 @@ extension ErasureWorkload {
     }
 
     private func removeFragments(of chunk: ChunkID, count: Int) throws {
-        for node in try holders(of: chunk).prefix(count) {
+        for node in try replicaNodes(of: chunk).prefix(count) {
             let store = node.process?.storage?.openStore
             try run("\(node.name) has lost a fragment") { [sampler] in
                 defer { sampler.sample() }
@@ -132,7 +132,7 @@ extension ErasureWorkload {
             try removeFragments(of: chunk, count: (chunk.profile?.parityCount ?? 0) + 1)
         }
         // Moves must not wait for a chunk that cannot be reconstructed.
-        try drainAndCancel(holders(of: world.watch.fragments.orphans.min())[0])
+        try drainAndCancel(replicaNodes(of: world.watch.fragments.orphans.min())[0])
     }
 
     // MARK: Restore
@@ -149,7 +149,7 @@ extension ErasureWorkload {
             return world.watch.fragments.counts[.recoded] != nil
         }
         try expect("slots have moved") {
-            let nodes = try holders(of: sampler.chunks.first)
+            let nodes = try replicaNodes(of: sampler.chunks.first)
             let spare = world.nodes.filter { node in
                 node.role == .storage && !nodes.contains { $0 === node }
             }
@@ -161,7 +161,7 @@ extension ErasureWorkload {
             return world.watch.fragments.counts[.misplaced] != nil
         }
         if world.seed.isMultiple(of: 2) {
-            try drainAndCancel(holders(of: sampler.chunks.first)[0], isReplaced: true)
+            try drainAndCancel(replicaNodes(of: sampler.chunks.first)[0], isReplaced: true)
         }
     }
 
@@ -177,7 +177,7 @@ extension ErasureWorkload {
 
     /// A drain must lose no slot, wherever the restore has left them.
     func drainAfterRestore() throws {
-        try drainAndCancel(holders(of: sampler.chunks.first)[0])
+        try drainAndCancel(replicaNodes(of: sampler.chunks.first)[0])
         try expectFullRedundancy()
     }
 }

@@ -38,7 +38,7 @@ struct WorldInspection {
     /// Chunks with a copy that is queued for repair.
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
-    private var holders: [ChunkID: Set<NodeID>] = [:]
+    private var replicaNodes: [ChunkID: Set<NodeID>] = [:]
     private var fragments: [ChunkID: StoredFragments] = [:]
     /// For each running node, the copies that injected disk damage has hit.
     private var struck: [NodeID: Set<ChunkID>] = [:]
@@ -153,7 +153,7 @@ struct WorldInspection {
                 }
         }
         guard let example = short.first else { return }
-        let holders = example.nodes.map { node in
+        let replicaNodes = example.nodes.map { node in
             let known = state.nodes[node]
             let membership = known.map { "\($0.membership)" } ?? "unknown"
             return "\(known?.name ?? "\(node)") \(membership)"
@@ -161,7 +161,7 @@ struct WorldInspection {
         }
         unfinished.append(
             "\(short.count) partitions lack a holder, such as "
-                + "[\(holders.joined(separator: "; "))]")
+                + "[\(replicaNodes.joined(separator: "; "))]")
     }
 
     /// Checks that copies are spread over zones as evenly as the zones' equal-sized nodes allow.
@@ -226,7 +226,7 @@ struct WorldInspection {
                             "\(other.name) and \(name) have different copies of chunk \(chunk)")
                     }
                     whole[chunk] = (copy, name)
-                    if let identity { holders[chunk, default: []].insert(identity) }
+                    if let identity { replicaNodes[chunk, default: []].insert(identity) }
                 case .none where isRotten: break
                 case .damaged where isRotten:
                     guard let identity, wanted.contains(chunk) else { continue }
@@ -339,7 +339,7 @@ struct WorldInspection {
     func loss(without nodes: Set<NodeID>, copies: Int? = nil) -> String? {
         guard isComplete, let map else { return nil }
         for chunk in referenced.subtracting(incomplete).sorted() {
-            let all = holders[chunk] ?? []
+            let all = replicaNodes[chunk] ?? []
             let place = map[chunk.partition]
             // Exempt copies that were lost to corruption, or with another machine or disk.
             let excused = place.nodes.filter {

@@ -67,10 +67,12 @@ final class WorldOperator: @unchecked Sendable {
                 await set(identity, .draining)
             }
             if let state, membership == .draining, state.partitionCount(of: identity) == 0 {
-                let isHolder = state.allPlaces.contains {
+                let isReplicaNode = state.allPlaces.contains {
                     $0.nodes.contains(identity) || $0.next.contains(identity)
                 }
-                if isHolder { watch.failed("\(node.name) could be removed, but has partitions") }
+                if isReplicaNode {
+                    watch.failed("\(node.name) could be removed, but has partitions")
+                }
                 expectNoLoss(without: node, identity)
                 return true
             }

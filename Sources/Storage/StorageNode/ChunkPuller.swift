@@ -97,9 +97,9 @@ package struct ChunkPuller: Sendable {
     /// Pulls chunks for this node's own repair, given the source nodes of each.
     ///
     /// - Returns: No entry for chunks that were not tried, after a refusal or a cancellation.
-    func repair(_ holders: [ChunkID: [NodeID]]) async -> [ChunkID: Outcome] {
-        await forEach(Self.fewestSourcesFirst(holders)) { chunk in
-            let sources = holders[chunk] ?? []
+    func repair(_ replicaNodes: [ChunkID: [NodeID]]) async -> [ChunkID: Outcome] {
+        await forEach(Self.fewestSourcesFirst(replicaNodes)) { chunk in
+            let sources = replicaNodes[chunk] ?? []
             return await pull(chunk, from: sources, Self.kind(of: chunk, from: sources, gate.map))
         }
     }
@@ -125,8 +125,8 @@ package struct ChunkPuller: Sendable {
         return missing
     }
 
-    private static func fewestSourcesFirst(_ holders: [ChunkID: [NodeID]]) -> [ChunkID] {
-        holders.map { (Redundancy(of: $0, available: $1.count).lossesTolerated, $0) }
+    private static func fewestSourcesFirst(_ replicaNodes: [ChunkID: [NodeID]]) -> [ChunkID] {
+        replicaNodes.map { (Redundancy(of: $0, available: $1.count).lossesTolerated, $0) }
             .sorted { $0 < $1 }.map(\.1)
     }
 
@@ -277,18 +277,18 @@ package struct ChunkPuller: Sendable {
         var reply = ProtoPullPartitionReply.with { $0.status = .done }
         budget.count { $0.pulls += 1 }
         defer { budget.count { $0.pulls -= 1 } }
-        var holders: [ChunkID: [NodeID]] = [:]
+        var replicaNodes: [ChunkID: [NodeID]] = [:]
         for source in sources {
             switch await list(partition, on: source, epoch: request.epoch) {
             case .chunks(let chunks):
-                for chunk in chunks { holders[chunk, default: []].append(source) }
+                for chunk in chunks { replicaNodes[chunk, default: []].append(source) }
             case .notYet(let detail):
                 reply.status = .staleEpoch
                 reply.detail = "\(source) cannot list the partition yet: \(detail)"
             case .unreachable: reply.unreachable.append(source.data)
             }
         }
-        let outcomes = await copyAll(holders)
+        let outcomes = await copyAll(replicaNodes)
         // If the caller has disconnected, the next request covers the whole partition again.
         try Task.checkCancellation()
         reply.chunksCopied = UInt64(outcomes.count { $0.value == .settled })
@@ -313,13 +313,13 @@ package struct ChunkPuller: Sendable {
         return reply
     }
 
-    func copyAll(_ holders: [ChunkID: [NodeID]]) async -> [ChunkID: Outcome] {
-        let chunks = Self.fewestSourcesFirst(holders)
+    func copyAll(_ replicaNodes: [ChunkID: [NodeID]]) async -> [ChunkID: Outcome] {
+        let chunks = Self.fewestSourcesFirst(replicaNodes)
         budget.count { $0.pullChunks += chunks.count }
         let outcomes = await forEach(chunks) { chunk in
             defer { budget.count { $0.pullChunks -= 1 } }
             // Spreads the reads over the sources.
-            let sources = holders[chunk] ?? []
+            let sources = replicaNodes[chunk] ?? []
             let first = Int(chunk.low % UInt64(max(1, sources.count)))
             return await pullForMove(chunk, from: Array(sources[first...] + sources[..<first]))
         }

@@ -168,7 +168,7 @@ struct MissingChunks: Sendable {
         // after the move.
         result.isComplete = place.next.isEmpty
         guard result.isComplete else { return result }
-        var holders: [ChunkID: [NodeID]] = [:]
+        var replicaNodes: [ChunkID: [NodeID]] = [:]
         for other in place.nodes where other != me {
             if place.profile != nil, gate.map.isGone(other) { continue }
             guard !unresponsive.contains(other),
@@ -179,13 +179,13 @@ struct MissingChunks: Sendable {
                 continue
             }
             for chunk in chunks where Int64(chunk.createdSeconds) * 1000 < round.bornBefore {
-                holders[chunk, default: []].append(other)
+                replicaNodes[chunk, default: []].append(other)
             }
         }
-        let chunks = holders.keys.sorted()
+        let chunks = replicaNodes.keys.sorted()
         for start in stride(from: 0, to: chunks.count, by: StorageNodeLimits.chunksPerProbe) {
             let batch = Array(chunks[start...].prefix(StorageNodeLimits.chunksPerProbe))
-            if await !copyMissing(of: batch, from: holders) { result.isComplete = false }
+            if await !copyMissing(of: batch, from: replicaNodes) { result.isComplete = false }
             try Task.checkCancellation()
         }
         if round.pause > .zero { try await clocks.sleep(for: round.pause) }
@@ -193,12 +193,13 @@ struct MissingChunks: Sendable {
     }
 
     /// - Returns: Whether every chunk that can be fetched is now here.
-    private func copyMissing(of chunks: [ChunkID], from holders: [ChunkID: [NodeID]]) async -> Bool
+    private func copyMissing(of chunks: [ChunkID], from replicaNodes: [ChunkID: [NodeID]]) async
+        -> Bool
     {
         guard let missing = await puller.missing(among: chunks) else { return false }
         guard let first = missing.first else { return true }
         let outcomes = await puller.repair(
-            Dictionary(uniqueKeysWithValues: missing.map { ($0, holders[$0] ?? []) }))
+            Dictionary(uniqueKeysWithValues: missing.map { ($0, replicaNodes[$0] ?? []) }))
         let wanted = missing.count - outcomes.values.count { $0 == .partial }
         let copied = outcomes.values.count { $0 == .settled || $0 == .present }
         // A node whose copy turns out to be corrupt reports that itself.

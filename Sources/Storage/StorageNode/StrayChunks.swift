@@ -124,14 +124,14 @@ struct StrayChunks: Sendable {
             guard !confirmed.isEmpty else { return false }
             return await remove(confirmed, of: partition, map) && confirmed.count == chunks.count
         }
-        for holder in map[partition].nodes where holder != me {
+        for replicaNode in map[partition].nodes where replicaNode != me {
             // Name the other replica nodes as sources too, because the stray may also be corrupt.
-            let others = map[partition].nodes.filter { $0 != me && $0 != holder }
-            switch await offer(chunks, to: holder, sources: [me] + others) {
+            let others = map[partition].nodes.filter { $0 != me && $0 != replicaNode }
+            switch await offer(chunks, to: replicaNode, sources: [me] + others) {
             case true?: continue
             case false?: return false
             case nil:
-                silent.insert(holder)
+                silent.insert(replicaNode)
                 return false
             }
         }
@@ -202,7 +202,7 @@ struct StrayChunks: Sendable {
     /// - Returns: Whether the replica node now has a good copy or a tombstone of every chunk; `nil`
     ///   without a response.
     private func offer(
-        _ chunks: [ChunkID], to holder: NodeID, sources: [NodeID]
+        _ chunks: [ChunkID], to replicaNode: NodeID, sources: [NodeID]
     ) async -> Bool? {
         let request = ProtoPullChunksRequest.with {
             $0.chunks = chunks.map(\.data)
@@ -210,7 +210,7 @@ struct StrayChunks: Sendable {
         }
         do {
             let reply = try await pool.call(
-                .chunkPull, to: holder, request,
+                .chunkPull, to: replicaNode, request,
                 deadline: pool.now + CopyLimits.throttledDeadline,
                 as: ProtoPullChunksReply.self)
             return reply.status == .done && reply.failed.isEmpty

@@ -31,7 +31,7 @@ import Wire
                 $0.isLastBatch = true
             }
         }
-        let consensus = GarbageQueue(rows: rows, holder: away)
+        let consensus = GarbageQueue(rows: rows, replicaNode: away)
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror)
         var place = GarbageCursor()
@@ -56,7 +56,7 @@ import Wire
             $0.row = 1
             $0.chunks = [chunk.data]
         }
-        let consensus = GarbageQueue(rows: [row], holder: NodeID(high: 0, low: 1))
+        let consensus = GarbageQueue(rows: [row], replicaNode: NodeID(high: 0, low: 1))
         let mirror = try await mirror(of: consensus)
         consensus.isMoving.store(true, ordering: .relaxed)
         var place = GarbageCursor()
@@ -66,7 +66,8 @@ import Wire
 
     @Test func `garbage that a second replica does not confirm is not deleted`() async throws {
         let consensus = GarbageQueue(
-            rows: [.with { ($0.row, $0.isLastBatch) = (1, true) }], holder: NodeID(high: 0, low: 1))
+            rows: [.with { ($0.row, $0.isLastBatch) = (1, true) }],
+            replicaNode: NodeID(high: 0, low: 1))
         let worker = try await worker(
             consensus, mirror(of: consensus), witness: .init(isEmpty: true))
         var place = GarbageCursor()
@@ -100,7 +101,7 @@ import Wire
             $0.queuedMs = 1
             $0.isLastBatch = true
         }
-        let consensus = GarbageQueue(rows: [row], holder: NodeID(high: 0, low: 1))
+        let consensus = GarbageQueue(rows: [row], replicaNode: NodeID(high: 0, low: 1))
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror, clocks, graceMilliseconds: 60_000)
         var place = GarbageCursor()
@@ -132,7 +133,7 @@ import Wire
                 $0.isLastBatch = true
             }
         }
-        let consensus = GarbageQueue(rows: rows, holder: NodeID(high: 0, low: 1))
+        let consensus = GarbageQueue(rows: rows, replicaNode: NodeID(high: 0, low: 1))
         let clocks = HandClocks()
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror, clocks, graceMilliseconds: grace)
@@ -172,16 +173,16 @@ import Wire
 /// The garbage queue of one range, and a map in which one node holds partition 0.
 private final class GarbageQueue: Consensus {
     private let rows: Mutex<[ProtoGarbageRow]>
-    private let holder: NodeID
+    private let replicaNode: NodeID
     /// Whether partition 1 moves to the node.
     let isMoving = Atomic(false)
     let isLeading = Atomic(true)
     /// The sweep fence, in seconds.
     let fence = Atomic<UInt32>(0)
 
-    init(rows: [ProtoGarbageRow], holder: NodeID) {
+    init(rows: [ProtoGarbageRow], replicaNode: NodeID) {
         self.rows = Mutex(rows)
-        self.holder = holder
+        self.replicaNode = replicaNode
     }
 
     var count: Int { rows.withLock { $0.count } }
@@ -233,16 +234,17 @@ private final class GarbageQueue: Consensus {
         answer.changes.epoch = 1
         answer.changes.nodes = [
             .with {
-                $0.id = holder.data
+                $0.id = replicaNode.data
                 $0.role = .storage
                 $0.membership = .member
             }
         ]
-        answer.changes.partitions = [.with { $0.nodes = [holder.data] }]
+        answer.changes.partitions = [.with { $0.nodes = [replicaNode.data] }]
         if isMoving.load(ordering: .relaxed) {
             answer.changes.revision = 2
             answer.changes.epoch = 2
-            answer.changes.partitions.append(.with { ($0.partition, $0.next) = (1, [holder.data]) })
+            answer.changes.partitions.append(
+                .with { ($0.partition, $0.next) = (1, [replicaNode.data]) })
         }
         return (try? answer.serializedBytes()) ?? []
     }

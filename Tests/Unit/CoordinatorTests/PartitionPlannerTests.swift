@@ -186,7 +186,10 @@ import Testing
         }
         state = applied(.with { $0.begin = [begin] }, to: state)
         let again = PartitionPlanner(state: state, up: up)
-        #expect(again.pulls.contains { $0.partition == one.partition && $0.taker == one.taker })
+        #expect(
+            again.pulls.contains {
+                $0.partition == one.partition && $0.destination == one.destination
+            })
         #expect(again.commit(done: [one.id]) == nil)
     }
 
@@ -350,9 +353,9 @@ import Testing
     {
         let all: Set<NodeID> = [node(1), node(2), node(3)]
         let planner = PartitionPlanner(state: try lowered(to: 2, next: [1, 2]), up: all)
-        try #require(planner.pulls.map(\.taker) == [node(1), node(2)])
+        try #require(planner.pulls.map(\.destination) == [node(1), node(2)])
         for pull in planner.pulls {
-            #expect(Set(pull.sources) == all.subtracting([pull.taker]))
+            #expect(Set(pull.sources) == all.subtracting([pull.destination]))
             #expect(planner.commit(done: [pull.id]) == nil)
         }
         #expect(planner.commit(done: planner.pullIDs)?.commit == [0])

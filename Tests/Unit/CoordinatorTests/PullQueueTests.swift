@@ -11,7 +11,7 @@ import Testing
     ) -> PartitionPlanner.Pull {
         PartitionPlanner.Pull(
             partition: PartitionID(rawValue: partition)!,
-            taker: NodeID(high: 1, low: UInt64(partition % 2)),
+            destination: NodeID(high: 1, low: UInt64(partition % 2)),
             sources: (0..<copies).map { NodeID(high: 0, low: $0) }, epoch: Epoch(rawValue: epoch))
     }
 
@@ -37,7 +37,7 @@ import Testing
         let moves = (0..<100 as Range<UInt16>).map { pull($0, copies: 3) }
         plan(moves, &queue)
         let begun = begin(&queue)
-        #expect(begun.count == 2 * CoordinatorLimits.pullsPerTakerMax)
+        #expect(begun.count == 2 * CoordinatorLimits.pullsPerDestinationMax)
         // One ends, the others take long.
         queue.ended(begun[0], .done, now: 0)
         #expect(queue.done == [begun[0].id])
@@ -84,7 +84,7 @@ import Testing
         var queue = PullQueue()
         let slow = (0..<100 as Range<UInt16>).map { pull(2 * $0, copies: 2) }
         plan(slow, &queue)
-        #expect(begin(&queue).count == CoordinatorLimits.pullsPerTakerMax)
+        #expect(begin(&queue).count == CoordinatorLimits.pullsPerDestinationMax)
         let other = pull(1, copies: 2)
         plan(slow + [other], &queue)
         #expect(begin(&queue) == [other])
@@ -96,7 +96,7 @@ import Testing
             let pulls = (0..<400 as Range<UInt16>).map {
                 PartitionPlanner.Pull(
                     partition: PartitionID(rawValue: $0)!,
-                    taker: NodeID(high: 1, low: UInt64($0 % nodes)),
+                    destination: NodeID(high: 1, low: UInt64($0 % nodes)),
                     sources: pull(0, copies: 2).sources, epoch: Epoch(rawValue: 1))
             }
             plan(pulls, &queue)
@@ -147,7 +147,7 @@ import Testing
         _ = begin(&queue)
         queue.ended(pull, .full, now: 5)
         #expect(queue.done.isEmpty)
-        #expect(queue.excludedNodes(now: 6) == [pull.taker])
+        #expect(queue.excludedNodes(now: 6) == [pull.destination])
         #expect(queue.excludedNodes(now: 5 + CoordinatorLimits.fullNodeBackoffMilliseconds).isEmpty)
     }
 
@@ -225,7 +225,7 @@ import Testing
         for now in [0, long] {
             plan([pull], &queue, now: now)
             _ = begin(&queue, now: now)
-            queue.ended(pull, failure([pull.taker]), now: now + long)
+            queue.ended(pull, failure([pull.destination]), now: now + long)
         }
         #expect(queue.failures(now: 2 * long).failing.isEmpty)
         #expect(
@@ -239,15 +239,15 @@ import Testing
             #expect(queue.excludedNodes(now: now).isEmpty)
             plan([pull], &queue, now: now)
             _ = begin(&queue, now: now)
-            queue.ended(pull, failure([pull.taker]), now: now)
+            queue.ended(pull, failure([pull.destination]), now: now)
         }
-        #expect(queue.unreachable(now: minute) == [pull.taker])
-        #expect(queue.excludedNodes(now: minute) == [pull.taker])
+        #expect(queue.unreachable(now: minute) == [pull.destination])
+        #expect(queue.excludedNodes(now: minute) == [pull.destination])
         let later = minute + CoordinatorLimits.deferralMilliseconds
         #expect(queue.excludedNodes(now: later).isEmpty)
         plan([pull], &queue, now: later)
         _ = begin(&queue, now: later)
-        #expect(queue.unreachable(now: later) == [pull.taker])
+        #expect(queue.unreachable(now: later) == [pull.destination])
         queue.ended(pull, .done, now: later)
         #expect(queue.unreachable(now: later).isEmpty)
     }
@@ -279,15 +279,15 @@ import Testing
             queue.ended(pull, failure(pull.sources), now: now)
             if now == 0 { queue.ended(last, failure(last.sources), now: now) }
         }
-        #expect(queue.unreachable(now: minute) == [pull.taker])
-        #expect(queue.excludedNodes(now: minute) == [pull.taker])
+        #expect(queue.unreachable(now: minute) == [pull.destination])
+        #expect(queue.excludedNodes(now: minute) == [pull.destination])
     }
 
     @Test func `a destination is not excluded because of sources that are down`() {
         var queue = PullQueue()
         let (minute, pull) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 2))
         for now in [0, minute] {
-            plan([pull], &queue, up: [pull.taker, pull.sources[0]], now: now)
+            plan([pull], &queue, up: [pull.destination, pull.sources[0]], now: now)
             _ = begin(&queue, now: now)
             queue.ended(pull, failure(pull.sources), now: now)
         }

@@ -144,21 +144,23 @@ private final class Holder: Sendable {
     }
 
     /// All of them hold the partition.
-    private func map(_ holders: [Holder], partition: UInt32 = 0, lost: Int? = nil) -> ClusterState {
+    private func map(_ replicaNodes: [Holder], partition: UInt32 = 0, lost: Int? = nil)
+        -> ClusterState
+    {
         var map = ClusterState()
         let isTaken = map.apply(
             .with { changes in
                 changes.revision = 1
                 changes.epoch = 1
-                changes.nodes = holders.map { holder in
+                changes.nodes = replicaNodes.map { replicaNode in
                     .with {
-                        $0.id = holder.node.data
+                        $0.id = replicaNode.node.data
                         $0.role = .storage
-                        $0.address = "127.0.0.1:\(holder.listener.port)"
+                        $0.address = "127.0.0.1:\(replicaNode.listener.port)"
                         $0.membership = .member
                     }
                 }
-                changes.partitions = [.with { $0.nodes = holders.map(\.node.data) }]
+                changes.partitions = [.with { $0.nodes = replicaNodes.map(\.node.data) }]
                 changes.partitions[0].partition = partition
                 if let lost { changes.nodes[lost].membership = .lost }
             })
@@ -170,22 +172,25 @@ private final class Holder: Sendable {
     private func repairFragments(
         _ slots: [[UInt32?]], row node: UInt64, down: Int? = nil, isLost: Bool = false
     ) async throws -> (pulls: [Int], isDone: Bool) {
-        var holders: [Holder] = []
+        var replicaNodes: [Holder] = []
         for (index, own) in slots.enumerated() {
-            holders.append(try await Holder(UInt64(index) + 2))
-            holders[index].slots.withLock { $0 = own }
+            replicaNodes.append(try await Holder(UInt64(index) + 2))
+            replicaNodes[index].slots.withLock { $0 = own }
         }
         let chunk = ChunkID(high: 6 << 48, low: 1)
         let queue = RepairQueue([
             .with { ($0.row, $0.chunk, $0.node) = (1, chunk.data, NodeID(high: 0, low: node).data) }
         ])
         queue.tellsMap.store(true, ordering: .relaxed)
-        var worker = try worker(queue, map(holders, partition: 6 << 12, lost: isLost ? down : nil))
-        worker.down = { [holders] in down.map { [holders[$0].node] } ?? [] }
+        var worker = try worker(
+            queue, map(replicaNodes, partition: 6 << 12, lost: isLost ? down : nil))
+        worker.down = { [replicaNodes] in down.map { [replicaNodes[$0].node] } ?? [] }
         var place = RepairCursor()
         let count = try await worker.round(RangeID(rawValue: 1), &place)
-        for holder in holders { await holder.stop() }
-        return (holders.map { holder in holder.askCount.withLock { $0 } }, count == 1)
+        for replicaNode in replicaNodes { await replicaNode.stop() }
+        return (
+            replicaNodes.map { replicaNode in replicaNode.askCount.withLock { $0 } }, count == 1
+        )
     }
 
     @Test func `a fragment's row stays until all slots differ`() async throws {
@@ -206,66 +211,66 @@ private final class Holder: Sendable {
     func `once the missing copy is repaired, the other replica nodes are checked`(stillLacks: Bool)
         async throws
     {
-        let holders = [
+        let replicaNodes = [
             try await Holder(2, lacks: stillLacks), try await Holder(3), try await Holder(4),
         ]
         let queue = RepairQueue([
             .with {
                 $0.row = 1
                 $0.chunk = ChunkID(high: 0, low: 1).data
-                $0.node = holders[0].node.data
+                $0.node = replicaNodes[0].node.data
             }
         ])
         var place = RepairCursor()
         // The newest map is unavailable here, so the row stays.
-        _ = try? await worker(queue, map(holders)).round(RangeID(rawValue: 1), &place)
-        #expect(holders.allSatisfy { $0.askCount.withLock { $0 } > 0 })
-        for holder in holders { await holder.stop() }
+        _ = try? await worker(queue, map(replicaNodes)).round(RangeID(rawValue: 1), &place)
+        #expect(replicaNodes.allSatisfy { $0.askCount.withLock { $0 } > 0 })
+        for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 
     @Test func `a full node gets one request per round, not one per missing chunk`()
         async throws
     {
-        let holders = [try await Holder(2, isFull: true), try await Holder(3)]
+        let replicaNodes = [try await Holder(2, isFull: true), try await Holder(3)]
         let queue = RepairQueue(
             (1...UInt64(20)).map { row in
                 .with {
                     $0.row = row
                     $0.chunk = ChunkID(high: 0, low: row).data
-                    $0.node = holders[0].node.data
+                    $0.node = replicaNodes[0].node.data
                 }
             })
         var place = RepairCursor()
-        let count = try await worker(queue, map(holders))
+        let count = try await worker(queue, map(replicaNodes))
             .round(RangeID(rawValue: 1), &place)
         #expect(count == 0 && queue.count == 20)
-        #expect(holders[0].askCount.withLock { $0 } == 1)
-        #expect(holders[1].askCount.withLock { $0 } == 0)
-        for holder in holders { await holder.stop() }
+        #expect(replicaNodes[0].askCount.withLock { $0 } == 1)
+        #expect(replicaNodes[1].askCount.withLock { $0 } == 0)
+        for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 
     @Test func `a repaired copy is not read again while another replica node is unavailable`()
         async throws
     {
-        let holders = [try await Holder(2), try await Holder(3, isFull: true)]
+        let replicaNodes = [try await Holder(2), try await Holder(3, isFull: true)]
         let queue = RepairQueue(
             (1...UInt64(5)).map { row in
                 .with {
                     $0.row = row
                     $0.chunk = ChunkID(high: 0, low: row).data
-                    $0.node = holders[0].node.data
+                    $0.node = replicaNodes[0].node.data
                 }
             })
-        let worker = try worker(queue, map(holders))
+        let worker = try worker(queue, map(replicaNodes))
         var place = RepairCursor()
         for round in 1...3 {
             #expect(try await worker.round(RangeID(rawValue: 1), &place) == 0)
             #expect(place.after == 0)
             // The other node gets one request per round, to check whether it has recovered.
-            #expect(holders[1].askCount.withLock { $0 } == round)
+            #expect(replicaNodes[1].askCount.withLock { $0 } == round)
         }
-        #expect(holders[0].askCount.withLock { $0 } == 1)
-        for holder in holders { await holder.stop() }
+        #expect(replicaNodes[0].askCount.withLock { $0 } == 1)
+        for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 
     @Test func `rows that cannot be repaired do not block later rows`() async throws {
@@ -297,25 +302,25 @@ private final class Holder: Sendable {
 
     @Test func `a long queue is repaired in batches, around chunks without a source`() async throws
     {
-        let holders = [try await Holder(2), try await Holder(3), try await Holder(4)]
+        let replicaNodes = [try await Holder(2), try await Holder(3), try await Holder(4)]
         let count: UInt64 = 20_000
         let queue = RepairQueue(
             (1...count).map { row in
                 .with {
                     $0.row = row
                     $0.chunk = ChunkID(high: row % 10 == 0 ? Holder.unreadable : 0, low: row).data
-                    $0.node = holders[0].node.data
+                    $0.node = replicaNodes[0].node.data
                 }
             })
         queue.tellsMap.store(true, ordering: .relaxed)
-        let worker = try worker(queue, map(holders))
+        let worker = try worker(queue, map(replicaNodes))
         let range = RangeID(rawValue: 1)
         var place = RepairCursor()
         repeat { _ = try await worker.round(range, &place) } while place.loadedAt != nil
         #expect(queue.count == count / 10)
         #expect(worker.backlog.queue(of: range).noSource == count / 10)
-        #expect(holders[0].askCount.withLock { $0 } <= count / 40)
-        for holder in holders { await holder.stop() }
+        #expect(replicaNodes[0].askCount.withLock { $0 } <= count / 40)
+        for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 
     @Test func `chunks that can survive the fewest failures go first`() {

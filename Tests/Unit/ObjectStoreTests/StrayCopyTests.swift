@@ -9,24 +9,24 @@ import Testing
     private let world = World(nodeCount: 7)
     private let bytes = pattern(100_000)
     private let chunk: ChunkID
-    private let holders: [NodeID]
+    private let replicaNodes: [NodeID]
     private let others: [NodeID]
 
     init() async throws {
         try await world.makeBucket()
         try await world.put("k", bytes)
         chunk = try #require(world.catalogue.referenced.first)
-        holders = world.chunks.copies(of: chunk)
-        others = Set(world.nodes).subtracting(holders).sorted()
+        replicaNodes = world.chunks.copies(of: chunk)
+        others = Set(world.nodes).subtracting(replicaNodes).sorted()
     }
 
     private func leaveCopies(on nodes: [NodeID]) { move(chunk, to: nodes) }
 
     private func move(_ chunk: ChunkID, to nodes: [NodeID]) {
-        let holders = world.chunks.copies(of: chunk)
+        let replicaNodes = world.chunks.copies(of: chunk)
         world.chunks.repair(chunk, on: nodes)
         world.chunks.state.withLock { state in
-            for node in holders { state.nodes[node]?.chunks[chunk] = nil }
+            for node in replicaNodes { state.nodes[node]?.chunks[chunk] = nil }
         }
     }
 
@@ -45,7 +45,7 @@ import Testing
         leaveCopies(on: [others[place]])
         #expect(try await world.get("k") == bytes)
         let sources = world.chunks.state.withLock { $0.sources }
-        #expect(sources.keys.sorted() == holders)
+        #expect(sources.keys.sorted() == replicaNodes)
         #expect(sources.values.allSatisfy { $0.contains(others[place]) })
     }
 
@@ -79,14 +79,14 @@ import Testing
             for node in nodes { search.note(.notFound, from: node) }
             return search.next(in: world.cluster.snapshot, now: MonotonicTime(milliseconds: now))
         }
-        #expect(step(after: holders) == .retryReplicaNodes)
-        let first = step(after: holders).asked
+        #expect(step(after: replicaNodes) == .retryReplicaNodes)
+        let first = step(after: replicaNodes).asked
         now = ObjectStoreLimits.copySearch - 1
         let second = step(after: first).asked
         #expect(Set(first + second).intersection(others).count == 2)
         now += 1
         #expect(step(after: second) == .retryReplicaNodes)
-        let last = step(after: holders)
+        let last = step(after: replicaNodes)
         let error: ObjectStoreError? = if case .fail(let error) = last { error } else { nil }
         #expect(error?.isDamage == false)
     }
@@ -95,7 +95,7 @@ import Testing
     @Test func `the search order is random, so any node can be queried first`() {
         let firsts = (0..<200).flatMap { _ in
             var search = CopySearch(chunk, random: .system)
-            for node in holders { search.note(.notFound, from: node) }
+            for node in replicaNodes { search.note(.notFound, from: node) }
             _ = search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
             return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic).asked
         }
@@ -114,9 +114,9 @@ import Testing
     }
 
     @Test func `each round queries all replica nodes, and no others while none responds`() async {
-        for node in holders { world.chunks.set(.unreachable, on: node) }
+        for node in replicaNodes { world.chunks.set(.unreachable, on: node) }
         #expect(await failure()?.isDamage == false)
-        #expect(fetches(from: holders) == [3, 3, 3])
+        #expect(fetches(from: replicaNodes) == [3, 3, 3])
         #expect(fetches(from: others) == [0, 0, 0, 0])
     }
 
@@ -125,13 +125,13 @@ import Testing
         state: ClusterSnapshot.Health.State
     ) async throws {
         leaveCopies(on: [others[2]])
-        for node in holders { world.chunks.set(.unreachable, on: node) }
+        for node in replicaNodes { world.chunks.set(.unreachable, on: node) }
         world.cluster.update { snapshot in
             snapshot.wasRestored = true
-            for node in holders { snapshot.health[node]?.state = state }
+            for node in replicaNodes { snapshot.health[node]?.state = state }
         }
         #expect(try await world.get("k") == bytes)
-        #expect(fetches(from: holders) == (state == .down ? [0, 0, 0] : [1, 1, 1]))
+        #expect(fetches(from: replicaNodes) == (state == .down ? [0, 0, 0] : [1, 1, 1]))
     }
 
     @Test func `after a restore, replica nodes that count as down are still queried last`()
@@ -139,13 +139,13 @@ import Testing
     {
         world.cluster.update { snapshot in
             snapshot.wasRestored = true
-            for node in holders { snapshot.health[node]?.state = .down }
+            for node in replicaNodes { snapshot.health[node]?.state = .down }
         }
         #expect(try await world.get("k") == bytes)
     }
 
     @Test func `a deleted chunk is neither searched for nor reported`() async {
-        world.chunks.discard([chunk], on: holders)
+        world.chunks.discard([chunk], on: replicaNodes)
         world.cluster.update { $0.health[others[0]]?.state = .down }
         #expect(await failure()?.isDamage == true)
         #expect(fetches(from: others) == [0, 0, 0, 0])
@@ -155,7 +155,7 @@ import Testing
     @Test func `replica nodes are queried again last, as they may have received the copy`() {
         var search = CopySearch(chunk, random: .system)
         func round() -> CopySearch.Step {
-            for node in holders { search.note(.notFound, from: node) }
+            for node in replicaNodes { search.note(.notFound, from: node) }
             return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
         }
         #expect(round() == .retryReplicaNodes)

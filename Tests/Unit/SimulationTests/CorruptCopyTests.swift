@@ -26,18 +26,18 @@ import Testing
         let chunk = ChunkID(partition: partition, createdAt: born, using: &world.time.random)
         let maps = world.nodes.compactMap { $0.process?.follower?.state }
         let map = try #require(maps.first)
-        let holders = map[partition].nodes.compactMap { id in
+        let replicaNodes = map[partition].nodes.compactMap { id in
             world.nodes.first { $0.process?.identity.node == id }
         }
-        try #require(holders.count == 3)
-        for holder in holders {
-            let store = try store(holder)
+        try #require(replicaNodes.count == 3)
+        for replicaNode in replicaNodes {
+            let store = try store(replicaNode)
             let isWritten = world.answer { [payload] in
                 (try? await store.write(chunk, owner: [], payload: payload)) != nil
             }
             try #require(isWritten == true)
         }
-        try body(world, chunk, holders)
+        try body(world, chunk, replicaNodes)
     }
 
     private func store(_ node: SimulatedNode) throws -> ChunkStore {
@@ -56,9 +56,9 @@ import Testing
     }
 
     @Test func `a corrupt copy is removed if another replica node has a tombstone`() throws {
-        try withChunk { world, chunk, holders in
-            let stores = try holders.map(store)
-            spoil(holders[0])
+        try withChunk { world, chunk, replicaNodes in
+            let stores = try replicaNodes.map(store)
+            spoil(replicaNodes[0])
             #expect(throws: ChunkStoreError.corrupt(chunk)) {
                 try world.time.perform { _ = try stores[0].open(chunk).read(0..<1) }
             }
@@ -75,9 +75,9 @@ import Testing
 
     @Test func `a corrupt copy is found and replaced without a client read`() throws {
         let care = try #require(Scenario.named("neglect")?.settings.care)
-        try withChunk({ $0.care = care }) { world, chunk, holders in
-            let stores = try holders.map(store)
-            spoil(holders[0])
+        try withChunk({ $0.care = care }) { world, chunk, replicaNodes in
+            let stores = try replicaNodes.map(store)
+            spoil(replicaNodes[0])
             // A look would be a read that finds it.
             world.time.run(until: world.time.now + SimulatedTime.milliseconds(120_000))
             #expect(stores.map { $0.counters.corruptBlocks > 0 } == [true, false, false])
@@ -87,27 +87,27 @@ import Testing
 
     @Test func `a missing copy is rebuilt although its loss was never reported`() throws {
         let care = try #require(Scenario.named("neglect")?.settings.care)
-        try withChunk({ $0.care = care }) { world, chunk, holders in
-            let stores = try holders.map(store)
+        try withChunk({ $0.care = care }) { world, chunk, replicaNodes in
+            let stores = try replicaNodes.map(store)
             let isDropped = world.answer { [store = stores[1]] in
                 (try? await store.drop([chunk])) != nil
             }
             try #require(isDropped == true)
             world.time.run(until: world.time.now + SimulatedTime.milliseconds(120_000))
             for store in stores { #expect(isGood(chunk, in: store, world)) }
-            #expect(holders.map { $0.process?.storage?.recoveredChunks } == [0, 1, 0])
+            #expect(replicaNodes.map { $0.process?.storage?.recoveredChunks } == [0, 1, 0])
         }
     }
 
     @Test func `a locally deleted chunk does not count as missing`() throws {
         let care = try #require(Scenario.named("neglect")?.settings.care)
-        try withChunk({ $0.care = care }) { world, chunk, holders in
-            let store = try store(holders[1])
+        try withChunk({ $0.care = care }) { world, chunk, replicaNodes in
+            let store = try store(replicaNodes[1])
             let isDeleted = world.answer { (try? await store.delete([chunk])) != nil }
             try #require(isDeleted == true)
             world.time.run(until: world.time.now + SimulatedTime.milliseconds(120_000))
             #expect(try world.time.perform { try store.isDeleted(chunk) })
-            #expect(holders[1].process?.storage?.recoveredChunks == 0)
+            #expect(replicaNodes[1].process?.storage?.recoveredChunks == 0)
         }
     }
 }

@@ -15,7 +15,7 @@ import Wire
 @Suite(.timeLimit(.minutes(2))) struct HolderAnswersTests {
     private let cluster = ClusterID(high: 0, low: 9)
     private let me = NodeID(high: 0, low: 1)
-    private let holder = NodeID(high: 0, low: 2)
+    private let replicaNode = NodeID(high: 0, low: 2)
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     private let gate: WriteGate
 
@@ -28,11 +28,11 @@ import Wire
     }
 
     /// Gives `body` an empty store, and a pool that reaches a replica node serving `routes`.
-    private func withHolder(
+    private func withReplicaNode(
         _ routes: WireRoutes, _ body: (ChunkStore, WirePool) async throws -> Void
     ) async throws {
         let server = WireServer(
-            certificates: try certificates(holder), logger: logger, cluster: { cluster })
+            certificates: try certificates(replicaNode), logger: logger, cluster: { cluster })
         server.setRoutes(routes)
         var settings = PortListener.Configuration(
             address: "127.0.0.1:0", group: MultiThreadedEventLoopGroup.singleton, logger: logger)
@@ -42,7 +42,8 @@ import Wire
         let pool = WirePool(
             WirePool.Configuration(
                 certificates: try certificates(me), group: MultiThreadedEventLoopGroup.singleton,
-                logger: logger, cluster: { cluster }, addressOf: { $0 == holder ? address : nil }))
+                logger: logger, cluster: { cluster },
+                addressOf: { $0 == replicaNode ? address : nil }))
         let folder = FileManager.default.temporaryDirectory
             .appendingPathComponent("holders-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: folder) }
@@ -64,11 +65,11 @@ import Wire
         let away = NodeID(high: 0, low: 3)
         var routes = WireRoutes()
         routes.on(.chunkList) { $0.reply(ProtoListChunksReply.with { $0.status = .staleEpoch }) }
-        try await withHolder(routes) { store, pool in
+        try await withReplicaNode(routes) { store, pool in
             let puller = ChunkPuller(
                 store: store, gate: gate, pool: pool, clocks: SystemClocks(), logger: logger)
             let reply = try await puller.pullPartition(
-                .with { $0.sources = [holder.data, away.data] })
+                .with { $0.sources = [replicaNode.data, away.data] })
             #expect(reply.status == .staleEpoch)
             #expect(reply.unreachable == [away.data])
         }
@@ -76,7 +77,7 @@ import Wire
 
     @Test func `the first replica node requests a valid copy from the others`() async throws {
         var map = ClusterState()
-        let place = ProtoPartitionNodes.with { $0.nodes = [me.data, holder.data] }
+        let place = ProtoPartitionNodes.with { $0.nodes = [me.data, replicaNode.data] }
         _ = map.apply(ProtoChanges.with { $0.partitions = [place] })
         gate.take(map)
         let isAsked = Atomic(false)
@@ -85,7 +86,7 @@ import Wire
             isAsked.store(true, ordering: .relaxed)
             call.reply(ProtoReadChunkReply.with { $0.status = .notFound })
         }
-        try await withHolder(routes) { store, pool in
+        try await withReplicaNode(routes) { store, pool in
             let clocks = SystemClocks()
             let puller = ChunkPuller(
                 store: store, gate: gate, pool: pool, clocks: clocks, logger: logger)
@@ -104,7 +105,7 @@ import Wire
     private func setMap(next: [NodeID] = []) {
         var map = ClusterState()
         let place = ProtoPartitionNodes.with {
-            ($0.nodes, $0.next) = ([holder.data], next.map(\.data))
+            ($0.nodes, $0.next) = ([replicaNode.data], next.map(\.data))
         }
         _ = map.apply(ProtoChanges.with { $0.partitions = [place] })
         gate.take(map)
@@ -125,7 +126,7 @@ import Wire
                 }
             }
         }
-        try await withHolder(routes) { store, pool in
+        try await withReplicaNode(routes) { store, pool in
             let chunk = ChunkID(high: 0, low: 1)
             _ = try await store.write(chunk, owner: [], payload: [1])
             let strays = StrayChunks(

@@ -14,7 +14,7 @@ import Wire
 /// Chunks of partitions that have moved away, and which nodes are contacted about them.
 @Suite struct StrayChunksTests {
     private let me = NodeID(high: 0, low: 1)
-    private let holders = (2...4 as ClosedRange<UInt64>).map { NodeID(high: 0, low: $0) }
+    private let replicaNodes = (2...4 as ClosedRange<UInt64>).map { NodeID(high: 0, low: $0) }
     private let partitions = [7, 8].map { PartitionID(rawValue: $0)! }
 
     /// - Parameters:
@@ -47,10 +47,10 @@ import Wire
             })
         #expect(isTaken)
         map.apply(
-            holders.map { holder in
+            replicaNodes.map { replicaNode in
                 .with {
-                    $0.node = holder.data
-                    $0.state = down.contains(holder) ? .down : .up
+                    $0.node = replicaNode.data
+                    $0.state = down.contains(replicaNode) ? .down : .up
                     $0.isReported = true
                 }
             })
@@ -85,21 +85,21 @@ import Wire
     }
 
     @Test func `no replica node is contacted for a stray while one of them is down`() async throws {
-        let places = [[holders[0], holders[1]], [holders[2], holders[1]]]
-        #expect(try await asked(places, down: [holders[1]]) == [])
+        let places = [[replicaNodes[0], replicaNodes[1]], [replicaNodes[2], replicaNodes[1]]]
+        #expect(try await asked(places, down: [replicaNodes[1]]) == [])
     }
 
     @Test func `an unresponsive node is not contacted again in the same round`() async throws {
-        let places = [[holders[0], holders[1]], [holders[1], holders[0]]]
+        let places = [[replicaNodes[0], replicaNodes[1]], [replicaNodes[1], replicaNodes[0]]]
         #expect(try await asked(places).count == 1)
     }
 
     /// Otherwise a chunk that cannot be pulled in time would block all later strays in every round.
     @Test func `a round starts at a random partition`() async throws {
-        let places = [[holders[0], holders[1]], [holders[1], holders[0]]]
+        let places = [[replicaNodes[0], replicaNodes[1]], [replicaNodes[1], replicaNodes[0]]]
         var first: Set<NodeID> = []
         // The chance of starting at the same partition 64 times is negligible.
         for _ in 0..<64 where first.count < 2 { first.formUnion(try await asked(places)) }
-        #expect(first == [holders[0], holders[1]])
+        #expect(first == [replicaNodes[0], replicaNodes[1]])
     }
 }

@@ -98,7 +98,7 @@ struct GarbageWorker: Sendable {
         let before = mirror.state
         var chunksByNode: [NodeID: [ChunkID]] = [:]
         for chunk in rows.flatMap(\.chunks).compactMap({ ChunkID(bytes: $0) }) {
-            for node in holders(of: chunk, in: before) where !silent.contains(node) {
+            for node in replicaNodes(of: chunk, in: before) where !silent.contains(node) {
                 chunksByNode[node, default: []].append(chunk)
             }
         }
@@ -107,8 +107,8 @@ struct GarbageWorker: Sendable {
         let after = try await newest.state(since: before)
         let done = rows.filter { row in
             row.chunks.compactMap { ChunkID(bytes: $0) }.allSatisfy { chunk in
-                let now = holders(of: chunk, in: after)
-                return now == holders(of: chunk, in: before) && now.isDisjoint(with: failed)
+                let now = replicaNodes(of: chunk, in: after)
+                return now == replicaNodes(of: chunk, in: before) && now.isDisjoint(with: failed)
             }
         }
         // A multipart upload's parts are listed in batches. Its row stays until the last one.
@@ -158,7 +158,7 @@ struct GarbageWorker: Sendable {
 
     /// The chunk's replica nodes and the destinations of a move in progress, except for nodes that
     /// are lost or have left.
-    private func holders(of chunk: ChunkID, in state: ClusterState) -> Set<NodeID> {
+    private func replicaNodes(of chunk: ChunkID, in state: ClusterState) -> Set<NodeID> {
         let place = state.place(of: chunk)
         return Set(place.nodes + place.next).filter {
             let membership = state.nodes[$0]?.membership

@@ -84,7 +84,7 @@ struct RepairPass {
     static func batches(of jobs: [RepairJob], map: ClusterState) -> [[RepairJob]] {
         struct Key: Hashable {
             let node: NodeID
-            let holders: [NodeID]
+            let replicaNodes: [NodeID]
             let isLastCopy: Bool
             let profile: ErasureProfile?
         }
@@ -92,7 +92,7 @@ struct RepairPass {
         var open: [Key: Int] = [:]
         for job in jobs {
             let key = Key(
-                node: job.node, holders: map.place(of: job.chunk).nodes.sorted(),
+                node: job.node, replicaNodes: map.place(of: job.chunk).nodes.sorted(),
                 isLastCopy: job.isLastCopy, profile: job.chunk.profile)
             if let index = open[key], batches[index].count < CoordinatorLimits.repairsPerPull {
                 batches[index].append(job)

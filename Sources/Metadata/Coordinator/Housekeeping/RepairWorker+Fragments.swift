@@ -22,19 +22,20 @@ extension RepairWorker {
         _ outcome: inout Outcome
     ) async throws(NodeFailure) {
         guard let first = jobs.first else { return }
-        let holders = map.place(of: first.chunk).nodes
+        let replicaNodes = map.place(of: first.chunk).nodes
         // Without a spare node, a lost one keeps its slot indefinitely. Its replacement rebuilds
         // the whole slot, so the rows of other replica nodes do not wait for it.
-        let required = holders.filter { node in
+        let required = replicaNodes.filter { node in
             let membership = map.nodes[node]?.membership
-            return membership == .member || membership == .draining || !holders.contains(first.node)
+            return membership == .member || membership == .draining
+                || !replicaNodes.contains(first.node)
         }
         let down = down()
         outcome.failedNodes.formUnion(
             required.filter { down.contains($0) || failedNodes.contains($0) })
         var rest = jobs
         // Each iteration resolves at least one node that kept another node's fragment.
-        for _ in 0...holders.count where !rest.isEmpty {
+        for _ in 0...replicaNodes.count where !rest.isEmpty {
             let asked = required.filter { !outcome.failedNodes.contains($0) }
             let responses = await probe(rest.map(\.chunk), on: asked, &outcome.failedNodes)
             let lacking = zip(rest, responses).map { job, responses in
@@ -46,7 +47,7 @@ extension RepairWorker {
             var repaired: Set<UInt64> = []
             for node in asked {
                 let own = lacking.filter { $0.nodes.contains(node) }.map(\.job)
-                repaired.formUnion(try await pull(own, to: node, of: holders).map(\.row))
+                repaired.formUnion(try await pull(own, to: node, of: replicaNodes).map(\.row))
             }
             outcome.noSourceCount += lacking.count { !$0.nodes.isEmpty } - repaired.count
             rest.removeAll { !repaired.contains($0.row) }

@@ -206,16 +206,16 @@ struct RepairWorker: Sendable {
     ) async -> Outcome {
         var outcome = Outcome()
         let node = jobs[0].node
-        let holders = map.place(of: jobs[0].chunk).nodes
+        let replicaNodes = map.place(of: jobs[0].chunk).nodes
         // A gateway with an outdated map queues the repair for a former replica node, and does not
         // know of the node that replaced it.
-        let isHolder = holders.contains(node)
-        if isHolder, failedNodes.contains(node) { return outcome }
+        let isReplicaNode = replicaNodes.contains(node)
+        if isReplicaNode, failedNodes.contains(node) { return outcome }
         do {
             var good = jobs
-            if isHolder {
+            if isReplicaNode {
                 let new = jobs.filter { !present.contains($0.row) }
-                let copied = try await pull(new, to: node, of: holders)
+                let copied = try await pull(new, to: node, of: replicaNodes)
                 outcome.present = copied.map(\.row)
                 outcome.noSourceCount = new.count - copied.count
                 good = jobs.filter { present.contains($0.row) } + copied
@@ -227,10 +227,10 @@ struct RepairWorker: Sendable {
             // Other replica nodes may lack the chunk too: the gateway's map may have been outdated,
             // or a newer replica node may have copied the partition from the row's node (decision
             // 15).
-            let others = holders.filter { $0 != node }
+            let others = replicaNodes.filter { $0 != node }
             if others.contains(where: failedNodes.contains) { return outcome }
-            for holder in others {
-                let verified = try await pull(good, to: holder, of: holders)
+            for replicaNode in others {
+                let verified = try await pull(good, to: replicaNode, of: replicaNodes)
                 outcome.noSourceCount += good.count - verified.count
                 good = verified
             }
@@ -252,12 +252,12 @@ struct RepairWorker: Sendable {
     ///
     /// - Returns: The jobs for whose chunk the node has an intact copy or a tombstone afterwards.
     func pull(
-        _ jobs: [RepairJob], to node: NodeID, of holders: [NodeID]
+        _ jobs: [RepairJob], to node: NodeID, of replicaNodes: [NodeID]
     ) async throws(NodeFailure) -> [RepairJob] {
         guard let first = jobs.first else { return [] }
         let request = ProtoPullChunksRequest.with {
             $0.chunks = Set(jobs.map(\.chunk)).sorted().map(\.data)
-            $0.sources = holders.filter { $0 != node }.map(\.data)
+            $0.sources = replicaNodes.filter { $0 != node }.map(\.data)
             $0.isLastCopy = first.isLastCopy
         }
         let reply: ProtoPullChunksReply
@@ -275,7 +275,7 @@ struct RepairWorker: Sendable {
         case .invalid, .corrupt, .notFound:
             guard jobs.count > 1 else { return [] }
             var good: [RepairJob] = []
-            for job in jobs { good += try await pull([job], to: node, of: holders) }
+            for job in jobs { good += try await pull([job], to: node, of: replicaNodes) }
             return good
         default: throw NodeFailure(node: node, reason: reply.status.summary(reply.detail))
         }

@@ -23,7 +23,7 @@ extension ProtoMoveStatus {
         let factor = state.replicationFactor
         for (index, (partition, place)) in zip(state.allPartitions, state.allPlaces).enumerated()
         where !place.nodes.isEmpty {
-            let holders = place.nodes.filter(living.contains)
+            let replicaNodes = place.nodes.filter(living.contains)
             guard place.redundancy(counting: living.contains).isReadable else {
                 noSource += 1
                 continue
@@ -36,14 +36,15 @@ extension ProtoMoveStatus {
             let width = place.profile?.width ?? state.targetReplicationFactor
             noDestination += UInt64(max(0, width - wanted.count))
             for node in wanted {
-                if holders.contains(node) {
+                if replicaNodes.contains(node) {
                     if down.contains(node) { awaitingDelay += 1 }
                 } else if full.contains(node) {
                     noDestination += 1
                 } else if !isMoving {
                     notBegun += 1
                 } else if !done.contains(
-                    .init(partition: partition, taker: node, epoch: state.epoch(of: partition)))
+                    .init(
+                        partition: partition, destination: node, epoch: state.epoch(of: partition)))
                 {
                     inProgress += 1
                 }

@@ -114,18 +114,18 @@ struct PartitionMover: Sendable {
         _ pull: PartitionPlanner.Pull, _ outcome: PullQueue.Outcome, _ queue: inout PullQueue
     ) {
         let now = clocks.monotonic.milliseconds
-        if outcome == .full, !queue.excludedNodes(now: now).contains(pull.taker) {
+        if outcome == .full, !queue.excludedNodes(now: now).contains(pull.destination) {
             logger.warning(
                 """
                 storage node accepts no more partitions: its disk is full or has failed. They go \
                 to other nodes; if those have no free space either, add nodes
-                """, metadata: ["node": "\(pull.taker)"])
+                """, metadata: ["node": "\(pull.destination)"])
         }
         if outcome != .done, outcome != .incomplete {
             logger.debug(
                 "a partition could not be copied yet",
                 metadata: [
-                    "partition": "\(pull.partition)", "to": "\(pull.taker)",
+                    "partition": "\(pull.partition)", "to": "\(pull.destination)",
                     "outcome": "\(outcome)",
                 ])
         }
@@ -287,7 +287,7 @@ struct PartitionMover: Sendable {
         }
         do {
             let reply = try await pool.call(
-                .partitionPull, to: pull.taker, request,
+                .partitionPull, to: pull.destination, request,
                 deadline: pool.now + CoordinatorLimits.pullDeadline,
                 as: ProtoPullPartitionReply.self)
             if reply.status == .full || reply.status == .diskFailed { return .full }
@@ -295,8 +295,8 @@ struct PartitionMover: Sendable {
                 let silent = reply.unreachable.compactMap { NodeID(bytes: $0) }
                 let text =
                     silent.isEmpty
-                    ? "\(pull.taker) returned an error (\(reply.status.summary(reply.detail)))"
-                    : "\(pull.taker) cannot reach \(silent.map { "\($0)" }.joined(separator: ", "))"
+                    ? "\(pull.destination) returned an error (\(reply.status.summary(reply.detail)))"
+                    : "\(pull.destination) cannot reach \(silent.map { "\($0)" }.joined(separator: ", "))"
                 return .failed(PullFailures.Reason(silent: silent, text: text))
             }
             if reply.failed.isEmpty { return .done }
@@ -317,8 +317,8 @@ struct PartitionMover: Sendable {
         } catch {
             return .failed(
                 PullFailures.Reason(
-                    silent: Self.isSilence(error) ? [pull.taker] : [],
-                    text: "\(pull.taker): \(error)"))
+                    silent: Self.isSilence(error) ? [pull.destination] : [],
+                    text: "\(pull.destination): \(error)"))
         }
     }
 

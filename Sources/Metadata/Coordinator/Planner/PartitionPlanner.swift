@@ -13,7 +13,7 @@ package struct PartitionPlanner: Sendable {
     /// A copy of a partition that one destination node must make before the move can be committed.
     package struct Pull: Hashable, Sendable {
         package let partition: PartitionID
-        package let taker: NodeID
+        package let destination: NodeID
         /// The living replica nodes to copy from, in order of preference.
         package let sources: [NodeID]
         /// A map epoch at which the move had already begun.
@@ -24,7 +24,7 @@ package struct PartitionPlanner: Sendable {
         }
 
         package var id: PullID {
-            PullID(partition: partition, taker: taker, epoch: epoch)
+            PullID(partition: partition, destination: destination, epoch: epoch)
         }
     }
 
@@ -33,7 +33,7 @@ package struct PartitionPlanner: Sendable {
     /// node.
     package struct PullID: Hashable, Sendable {
         package let partition: PartitionID
-        package let taker: NodeID
+        package let destination: NodeID
         package let epoch: Epoch
     }
 
@@ -182,9 +182,10 @@ package struct PartitionPlanner: Sendable {
         moves.flatMap { partition, place -> [Pull] in
             let sources = place.nodes.filter { living.contains($0) }
             guard place.hasSources(among: living) else { return [] }
-            return place.receivers(among: living).filter(up.contains).map { taker in
+            return place.receivers(among: living).filter(up.contains).map { destination in
                 Pull(
-                    partition: partition, taker: taker, sources: sources.filter { $0 != taker },
+                    partition: partition, destination: destination,
+                    sources: sources.filter { $0 != destination },
                     epoch: state.epoch(of: partition))
             }
         }
@@ -195,7 +196,7 @@ package struct PartitionPlanner: Sendable {
         Set(
             moves.flatMap { partition, place in
                 place.receivers(among: living).map {
-                    PullID(partition: partition, taker: $0, epoch: state.epoch(of: partition))
+                    PullID(partition: partition, destination: $0, epoch: state.epoch(of: partition))
                 }
             })
     }
@@ -209,7 +210,7 @@ package struct PartitionPlanner: Sendable {
         let ready = moves.filter { partition, place in
             let epoch = state.epoch(of: partition)
             return place.receivers(among: living).allSatisfy {
-                let pullID = PullID(partition: partition, taker: $0, epoch: epoch)
+                let pullID = PullID(partition: partition, destination: $0, epoch: epoch)
                 return Mutation.isOn(.commitUnpulledMove)
                     || living.contains($0) && done.contains(pullID)
             }

@@ -59,9 +59,9 @@ struct PullQueue {
         // not report the node as unreachable.
         for pullID in moves.subtracting(pulls.map(\.id)).subtracting(done)
         where inFlight[pullID] == nil {
-            let reason = PullFailures.Reason(silent: [], text: "\(pullID.taker) is down")
+            let reason = PullFailures.Reason(silent: [], text: "\(pullID.destination) is down")
             failures.failed(pullID, reason, begunAt: now, now: now)
-            failures.heard([pullID.taker])
+            failures.heard([pullID.destination])
         }
     }
 
@@ -91,12 +91,13 @@ struct PullQueue {
             return isByUrgency ? (spare, turn) : (turn, spare)
         }
         var busy: [NodeID: Int] = [:]
-        for pullID in inFlight.keys { busy[pullID.taker, default: 0] += 1 }
+        for pullID in inFlight.keys { busy[pullID.destination, default: 0] += 1 }
         let free = waiting.indices.filter { index in
             let isLastCopy = waiting[index].lossesTolerated <= 0
             guard isLastCopy || inFlight.count < CoordinatorLimits.movesMax else { return false }
-            return busy[waiting[index].taker, default: 0] < CoordinatorLimits.pullsPerTakerMax
-                + (isLastCopy ? CoordinatorLimits.lastCopyPullsPerTakerMax : 0)
+            return busy[waiting[index].destination, default: 0] < CoordinatorLimits
+                .pullsPerDestinationMax
+                + (isLastCopy ? CoordinatorLimits.lastCopyPullsPerDestinationMax : 0)
         }
         guard let index = free.min(by: { rank($0) < rank($1) }) else { return nil }
         let pull = waiting.remove(at: index)
@@ -111,7 +112,7 @@ struct PullQueue {
         // Plan again at once when this destination has no more pulls of at least this urgency, so
         // that neither a fast destination nor an urgent repair waits for the other queued pulls.
         let hasMore: Bool = waiting.contains {
-            $0.taker == pull.taker && $0.lossesTolerated <= pull.lossesTolerated
+            $0.destination == pull.destination && $0.lossesTolerated <= pull.lossesTolerated
         }
         if !hasMore { nextPlanAt = 0 }
         switch outcome {
@@ -119,33 +120,33 @@ struct PullQueue {
             if outcome == .incomplete { incomplete.insert(pull.id) }
             done.insert(pull.id)
             failures.succeeded(pull.id)
-            failures.heard(pull.sources + [pull.taker])
+            failures.heard(pull.sources + [pull.destination])
         case .failed(var reason):
-            if isCutOff(pull, reason) { reason.silent = [pull.taker] }
+            if isCutOff(pull, reason) { reason.silent = [pull.destination] }
             failures.failed(pull.id, reason, begunAt: begunAt, now: now)
-            if reason.silent.contains(pull.taker) {
-                if failures.unreachable(now: now).contains(pull.taker) {
-                    exclude(pull.taker, until: now + CoordinatorLimits.deferralMilliseconds)
+            if reason.silent.contains(pull.destination) {
+                if failures.unreachable(now: now).contains(pull.destination) {
+                    exclude(pull.destination, until: now + CoordinatorLimits.deferralMilliseconds)
                 }
             } else if pull.sources.contains(where: { !reason.silent.contains($0) }) {
-                failures.heard([pull.taker])
+                failures.heard([pull.destination])
             }
         case .full:
-            failures.heard([pull.taker])
-            exclude(pull.taker, until: now + CoordinatorLimits.fullNodeBackoffMilliseconds)
+            failures.heard([pull.destination])
+            exclude(pull.destination, until: now + CoordinatorLimits.fullNodeBackoffMilliseconds)
         }
     }
 
     /// Whether the destination responds but reaches none of several sources that are up. The fault
     /// is then the destination's. With a single source, it could be on either side.
     private func isCutOff(_ pull: Pull, _ reason: PullFailures.Reason) -> Bool {
-        let holders = pull.sources.filter(up.contains)
-        return holders.count > 1 && holders.allSatisfy(reason.silent.contains)
+        let replicaNodes = pull.sources.filter(up.contains)
+        return replicaNodes.count > 1 && replicaNodes.allSatisfy(reason.silent.contains)
     }
 
-    private mutating func exclude(_ taker: NodeID, until end: UInt64) {
-        excludedUntil[taker] = end
-        waiting.removeAll { $0.taker == taker }
+    private mutating func exclude(_ destination: NodeID, until end: UInt64) {
+        excludedUntil[destination] = end
+        waiting.removeAll { $0.destination == destination }
     }
 
     /// The nodes that get no pulls for now, because they were full or have long been unreachable.

@@ -34,14 +34,14 @@ struct ChunkWalk {
         guard let last = cursors.compactMap({ $0.page.prefix(share).last }).min() else {
             return nil
         }
-        var holders: [ChunkID: [NodeID]] = [:]
+        var replicaNodes: [ChunkID: [NodeID]] = [:]
         for index in cursors.indices {
             while let chunk = cursors[index].page.first, chunk <= last {
-                holders[chunk, default: []].append(cursors[index].node)
+                replicaNodes[chunk, default: []].append(cursors[index].node)
                 cursors[index].page.removeFirst()
             }
         }
-        return holders
+        return replicaNodes
     }
 
     private func refilled(_ cursor: Cursor) async -> Cursor {

@@ -181,7 +181,8 @@ struct FragmentPull: Sendable {
         if confirmed == .tombstone { return .settled }
         if confirmed == .slot(held) { return await fetch(replacing: true) }
         await probe(includingDown: false)
-        if let keeper = survey.keeper(of: held), await readBack(on: keeper) == .slot(held) {
+        if let slotNode = survey.nodeWithSlot(of: held), await readBack(on: slotNode) == .slot(held)
+        {
             return await fetch(replacing: true)
         }
         return survey.outcome(keeping: held, isDeclined: confirmed != nil)

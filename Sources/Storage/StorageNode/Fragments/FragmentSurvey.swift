@@ -115,7 +115,7 @@ struct FragmentSurvey: Sendable {
         let owner = owners[held]
         let isCycle = isKeptElsewhere(slot) && misplaced.contains(owner)
         guard isDeclined || isCycle || holdings[owner] == .lost else { return .unreachable(owner) }
-        let isDuplicate = holdings[owner] == .slot(held) || keeper(of: held) != nil
+        let isDuplicate = holdings[owner] == .slot(held) || nodeWithSlot(of: held) != nil
         return isDuplicate ? .unreachable(owner) : .present
     }
 
@@ -123,7 +123,7 @@ struct FragmentSurvey: Sendable {
     /// for that slot. A node relies only on nodes before it in a strict order, so that two nodes
     /// with the same slot never both overwrite it: nodes that stay come before destinations, then
     /// lower slots before higher ones.
-    func keeper(of held: Int) -> NodeID? {
+    func nodeWithSlot(of held: Int) -> NodeID? {
         (owners.filter(place.nodes.contains) + place.destinations).prefix { $0 != me }
             .first { $0 != owners[held] && holdings[$0] == .slot(held) }
     }
