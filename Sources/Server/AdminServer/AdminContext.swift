@@ -27,7 +27,7 @@ package struct AdminContext: JobContext {
     let startupFiles: StartupFiles
     /// A fair lock in the form of a budget of one byte, so that only one key derivation at a time
     /// holds memory.
-    let derivationTurn: MemoryBudget
+    let derivationLock: MemoryBudget
 
     package init(
         pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueClient,
@@ -47,7 +47,7 @@ package struct AdminContext: JobContext {
         self.region = region
         self.secretsWarning = secretsWarning
         self.startupFiles = startupFiles
-        derivationTurn = MemoryBudget(bytesMax: 1, clocks: clocks)
+        derivationLock = MemoryBudget(bytesMax: 1, clocks: clocks)
     }
 
     package var system: AdminCatalogue { AdminCatalogue(catalogue: catalogue, clocks: clocks) }

@@ -41,7 +41,7 @@ package final class Exchange: @unchecked Sendable {
     /// Memory reserved for the request's or the response's document, until the response is sent.
     package var reservation: MemoryBudget.Reservation?
     /// Whether the request holds one of the slots that a gateway reserves for administrators.
-    package var hasReservedPlace: Bool = false
+    package var hasReservedSlot: Bool = false
     /// Set once the authorization of an S3 request begins.
     package var grant: AccessGrant?
     /// `nil` unless the request counts for an account with a rate or bandwidth limit.

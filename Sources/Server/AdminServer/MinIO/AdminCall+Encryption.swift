@@ -48,8 +48,8 @@ extension AdminContext {
             ProcessMemory.current.hasSmallBuffers && !caller.client.isAdministrator
         let memory =
             isCounted ? try await objects(for: caller).reserveMemory(Argon2.memoryBytes) : nil
-        let turn = try await derivationTurn.reserve(1, for: Caller(client: caller.client))
-        defer { withExtendedLifetime((turn, memory)) {} }
+        let lock = try await derivationLock.reserve(1, for: Caller(client: caller.client))
+        defer { withExtendedLifetime((lock, memory)) {} }
         return try await Self.derivationThread.run {
             try BodyKey(scheme, salt: salt, secret: caller.secret, argon2: Argon2.key)
         }

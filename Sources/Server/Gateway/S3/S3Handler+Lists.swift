@@ -13,9 +13,9 @@ extension S3Handler {
         var list = try Self.list(bucket, parameters, withOwners: true)
         if !marker.isEmpty { list.start = .after(Array(marker.utf8)) }
         let page = try await request.objects.list(list)
-        let turn = try await turnToWrite(
+        let listingLock = try await lockForLongListing(
             keys: page.objects.map(\.key.bytes) + page.commonPrefixes, for: request)
-        var metadata = MetadataSlots(for: request)
+        var metadata = MetadataInsertions(for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
         Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
@@ -28,7 +28,7 @@ extension S3Handler {
         Self.write(
             page, in: bucket.info, parameters, bucketOwner: bucket.owner, &metadata, to: &xml)
         xml.close("ListBucketResult")
-        turn?.shrink(to: 0)
+        listingLock?.shrink(to: 0)
         return try await reply(xml.bytes, filling: metadata, request)
     }
 
@@ -45,9 +45,9 @@ extension S3Handler {
             list.start = .after(Array(startAfter.utf8))
         }
         let page = try await request.objects.list(list)
-        let turn = try await turnToWrite(
+        let listingLock = try await lockForLongListing(
             keys: page.objects.map(\.key.bytes) + page.commonPrefixes, for: request)
-        var metadata = MetadataSlots(for: request)
+        var metadata = MetadataInsertions(for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
         Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
@@ -59,7 +59,7 @@ extension S3Handler {
             page, in: bucket.info, parameters, bucketOwner: withOwners ? bucket.owner : nil,
             &metadata, to: &xml)
         xml.close("ListBucketResult")
-        turn?.shrink(to: 0)
+        listingLock?.shrink(to: 0)
         return try await reply(xml.bytes, filling: metadata, request)
     }
 
@@ -81,9 +81,9 @@ extension S3Handler {
         list.versionMarker = try VersionID(
             requested: version.isEmpty ? nil : version, in: bucket.info, as: "version-id-marker")
         let page = try await request.objects.listVersions(list)
-        let turn = try await turnToWrite(
+        let listingLock = try await lockForLongListing(
             keys: page.versions.map(\.object.key.bytes) + page.commonPrefixes, for: request)
-        var metadata = MetadataSlots(for: request)
+        var metadata = MetadataInsertions(for: request)
         var xml = XMLWriter(capacity: 512 + page.versions.count * 384)
         xml.openRoot("ListVersionsResult")
         Self.writeHead(parameters, bucket.info.name, page.isTruncated, to: &xml)
@@ -102,7 +102,7 @@ extension S3Handler {
         }
         Self.write(prefixes: page.commonPrefixes, parameters, to: &xml)
         xml.close("ListVersionsResult")
-        turn?.shrink(to: 0)
+        listingLock?.shrink(to: 0)
         return try await reply(xml.bytes, filling: metadata, request)
     }
 
@@ -134,7 +134,7 @@ extension S3Handler {
     /// - Parameter bucketOwner: `nil` for a listing without owners.
     private static func write(
         _ page: ListPage, in bucket: BucketInfo, _ parameters: ListParameters, bucketOwner: String?,
-        _ metadata: inout MetadataSlots, to xml: inout XMLWriter
+        _ metadata: inout MetadataInsertions, to xml: inout XMLWriter
     ) {
         for object in page.objects {
             xml.open("Contents")
@@ -148,7 +148,7 @@ extension S3Handler {
 
     private static func write(
         _ entry: ListedVersion, in bucket: BucketInfo, _ parameters: ListParameters, owner: String,
-        _ metadata: inout MetadataSlots, to xml: inout XMLWriter
+        _ metadata: inout MetadataInsertions, to xml: inout XMLWriter
     ) {
         let name = entry.isDeleteMarker ? "DeleteMarker" : "Version"
         xml.open(name)

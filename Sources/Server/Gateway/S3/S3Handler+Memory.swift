@@ -67,7 +67,7 @@ extension S3Handler {
     ///
     /// Long keys that need escaping take tens of milliseconds. Such pages are written one at a
     /// time, because many would keep the gateway's heartbeats from running.
-    func turnToWrite(keys: [[UInt8]], for request: S3Request) async throws
+    func lockForLongListing(keys: [[UInt8]], for request: S3Request) async throws
         -> MemoryBudget.Reservation?
     {
         let length: Int = keys.reduce(0) { $0 + $1.count }
@@ -80,6 +80,6 @@ extension S3Handler {
             return sum + (isMarkup ? 5 : isURLEncoded && !PercentCoding.isUnreserved(byte) ? 2 : 0)
         }
         try requireReserved(length + extra, for: request)
-        return try await longListingTurn.reserve(1, for: request.objects.caller)
+        return try await longListingLock.reserve(1, for: request.objects.caller)
     }
 }

@@ -6,7 +6,7 @@ import ObjectStore
 import S3
 
 /// The offsets in a listing's document at which `metadata=true` inserts an object's metadata.
-struct MetadataSlots: Sendable {
+struct MetadataInsertions: Sendable {
     private let isWanted: Bool
     private(set) var list: [(offset: Int, address: ObjectAddress)] = []
 
@@ -19,28 +19,28 @@ struct MetadataSlots: Sendable {
 
 /// The metadata of a page can take tens of megabytes, so it is looked up while the page is sent.
 extension S3Handler {
-    func reply(_ document: [UInt8], filling slots: MetadataSlots, _ request: S3Request)
+    func reply(_ document: [UInt8], filling insertions: MetadataInsertions, _ request: S3Request)
         async throws -> Reply
     {
-        guard !slots.list.isEmpty else { return .xml(200, document) }
+        guard !insertions.list.isEmpty else { return .xml(200, document) }
         let (bucket, grant) = (try request.bucketAccess(), request.grant)
         // The slots hold each key a second time.
         let streamBytes: Int =
-            slots.list.reduce(document.count) { $0 + $1.address.key.bytes.count + 256 }
+            insertions.list.reduce(document.count) { $0 + $1.address.key.bytes.count + 256 }
             + GatewayLimits.listingStreamBytes
         try requireReserved(streamBytes, for: request)
         // A failure in the first piece still gets its status.
-        let first = try await piece(of: document, slots, from: 0, in: bucket, grant)
+        let first = try await piece(of: document, insertions, from: 0, in: bucket, grant)
         var reply: Reply = .xml(200, first.bytes)
-        guard first.next < slots.list.count else { return reply }
+        guard first.next < insertions.list.count else { return reply }
         reply.streamBytes = streamBytes
         reply.body = .stream { [self] write in
             var current = first
             try await write([ByteBuffer(bytes: current.bytes)])
-            while current.next < slots.list.count {
+            while current.next < insertions.list.count {
                 try await grant.check()
                 current = try await piece(
-                    of: document, slots, from: current.next, in: bucket, grant)
+                    of: document, insertions, from: current.next, in: bucket, grant)
                 try await write([ByteBuffer(bytes: current.bytes)])
             }
         }
@@ -49,24 +49,25 @@ extension S3Handler {
 
     /// - Returns: The document from the slot before `start`, and the first slot that it leaves out.
     private func piece(
-        of document: [UInt8], _ slots: MetadataSlots, from start: Int, in bucket: BucketAccess,
+        of document: [UInt8], _ insertions: MetadataInsertions, from start: Int,
+        in bucket: BucketAccess,
         _ grant: AccessGrant
     ) async throws -> (bytes: [UInt8], next: Int) {
         var bytes: [UInt8] = []
         var next: Int = start
-        var offset: Int = start == 0 ? 0 : slots.list[start - 1].offset
-        while next < slots.list.count, bytes.count < GatewayLimits.listingPieceBytes {
-            let batch = slots.list[next...].prefix(GatewayLimits.listingLookupsMax)
+        var offset: Int = start == 0 ? 0 : insertions.list[start - 1].offset
+        while next < insertions.list.count, bytes.count < GatewayLimits.listingPieceBytes {
+            let batch = insertions.list[next...].prefix(GatewayLimits.listingLookupsMax)
             let found = try await metadata(of: batch.map(\.address), in: bucket, grant)
-            for slot in batch where bytes.count < GatewayLimits.listingPieceBytes {
+            for insertion in batch where bytes.count < GatewayLimits.listingPieceBytes {
                 var xml: XMLWriter = XMLWriter(fragmentCapacity: 256)
-                found[slot.address]?.write(to: &xml)
-                bytes += document[offset..<slot.offset]
+                found[insertion.address]?.write(to: &xml)
+                bytes += document[offset..<insertion.offset]
                 bytes += xml.bytes
-                (offset, next) = (slot.offset, next + 1)
+                (offset, next) = (insertion.offset, next + 1)
             }
         }
-        if next == slots.list.count { bytes += document[offset...] }
+        if next == insertions.list.count { bytes += document[offset...] }
         return (bytes, next)
     }
 

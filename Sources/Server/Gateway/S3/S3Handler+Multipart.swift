@@ -229,9 +229,9 @@ extension S3Handler {
             list.uploadMarker = marker
         }
         let page = try await request.objects.listUploads(list)
-        let turn = try await turnToWrite(
+        let listingLock = try await lockForLongListing(
             keys: page.uploads.map(\.key.bytes) + page.commonPrefixes, for: request)
-        defer { turn?.shrink(to: 0) }
+        defer { listingLock?.shrink(to: 0) }
         var xml = XMLWriter(capacity: 512 + page.uploads.count * 320)
         xml.openRoot("ListMultipartUploadsResult")
         xml.element("Bucket", list.bucket)

@@ -23,13 +23,13 @@ final class S3Handler: RequestHandler {
 
     let context: GatewayContext
     let features: Features
-    /// A fair lock in the form of a budget of one byte; see ``turnToWrite(keys:for:)``.
-    let longListingTurn: MemoryBudget
+    /// A fair lock in the form of a budget of one byte; see ``lockForLongListing(keys:for:)``.
+    let longListingLock: MemoryBudget
 
     init(context: GatewayContext, features: Features = Features()) {
         self.context = context
         self.features = features
-        longListingTurn = MemoryBudget(bytesMax: 1, clocks: context.clocks)
+        longListingLock = MemoryBudget(bytesMax: 1, clocks: context.clocks)
     }
 
     /// - Parameter operationName: Set once the request is authenticated.

@@ -23,7 +23,7 @@ extension GatewayContext {
     ) async throws -> Value {
         let count = unauthenticatedReads.add(1, ordering: .relaxed).newValue
         defer { unauthenticatedReads.subtract(1, ordering: .relaxed) }
-        guard count <= unauthenticatedReadsMax || exchange.hasReservedPlace else {
+        guard count <= unauthenticatedReadsMax || exchange.hasReservedSlot else {
             throw S3Error(.slowDown)
         }
         let channel = exchange.channel

@@ -29,9 +29,9 @@ final class RequestSlots: RequestHandler {
         if !isAdmitted || context.isUnsignedShareFull(for: exchange.head) {
             // This may wait for a body, and must not occupy a slot meanwhile.
             metrics.addInFlight(-1)
-            exchange.hasReservedPlace = await acquireReserved(for: exchange)
+            exchange.hasReservedSlot = await acquireReserved(for: exchange)
             let count: Int = metrics.addInFlight(1)
-            isAdmitted = exchange.hasReservedPlace || count <= inFlightMax(for: exchange.head)
+            isAdmitted = exchange.hasReservedSlot || count <= inFlightMax(for: exchange.head)
         }
         if isAdmitted { exchange.setAdmitted(true) }
         return isAdmitted
@@ -40,7 +40,7 @@ final class RequestSlots: RequestHandler {
     func release(of exchange: Exchange) {
         metrics.addInFlight(-1)
         exchange.setAdmitted(false)
-        if exchange.hasReservedPlace { reservedSlotsUsed.subtract(1, ordering: .relaxed) }
+        if exchange.hasReservedSlot { reservedSlotsUsed.subtract(1, ordering: .relaxed) }
     }
 
     /// An overloaded gateway still reports its status.
