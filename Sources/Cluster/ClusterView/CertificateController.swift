@@ -137,11 +137,11 @@ package struct CertificateController: Sendable {
         while let address = waiting.first, tried.count < ClusterViewLimits.enrolmentAddressesMax {
             waiting.removeFirst()
             guard tried.insert(address).inserted else { continue }
-            let (answer, leader) = await requestCertificate(address, token)
-            guard let reason = answer.reason else { return answer }
+            let (response, leader) = await requestCertificate(address, token)
+            guard let reason = response.reason else { return response }
             if let leader { waiting.insert(leader, at: 0) }
             // A final refusal by the leader outranks the errors from unreachable coordinators.
-            if answer.isFinal { return answer }
+            if response.isFinal { return response }
             let texts = [outcome.reason ?? "", reason].filter { !$0.isEmpty }
             outcome.reason = texts.joined(separator: "; ")
         }

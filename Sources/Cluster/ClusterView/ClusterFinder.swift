@@ -68,15 +68,15 @@ package struct ClusterFinder: Sendable {
 
     private func probe(_ address: String) async -> (ClusterID?, ContactProblem) {
         do {
-            let answer = try await pool.call(
+            let response = try await pool.call(
                 .formationProbe, address: address, ProtoProbeRequest(),
                 deadline: pool.now + ClusterViewLimits.watchDeadline, as: ProtoProbeReply.self)
-            guard answer.peer.role == .coordinator else {
-                return (nil, "\(address) is a \(answer.peer.role.rawValue), not a coordinator")
+            guard response.peer.role == .coordinator else {
+                return (nil, "\(address) is a \(response.peer.role.rawValue), not a coordinator")
             }
-            addresses.set(address, of: answer.peer.node)
-            guard answer.reply.phase == .formed,
-                let cluster = ClusterID(bytes: answer.reply.proposal.cluster)
+            addresses.set(address, of: response.peer.node)
+            guard response.reply.phase == .formed,
+                let cluster = ClusterID(bytes: response.reply.proposal.cluster)
             else { return (nil, "coordinator \(address) is not in a cluster yet") }
             return (cluster, "")
         } catch {

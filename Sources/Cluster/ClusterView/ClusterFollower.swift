@@ -140,19 +140,19 @@ package final class ClusterFollower: Sendable {
         as id: UInt64, until predicate: @escaping @Sendable (ClusterState) -> Bool
     ) async -> Bool {
         await withCheckedContinuation { continuation in
-            let answer: Bool? = shared.withLock { shared in
+            let response: Bool? = shared.withLock { shared in
                 if predicate(shared.state) { return true }
                 if shared.waiters.count >= ClusterViewLimits.waitersMax { return false }
                 shared.waiters[id] = Waiter(predicate: predicate, continuation: continuation)
                 return nil
             }
-            if let answer { continuation.resume(returning: answer) }
+            if let response { continuation.resume(returning: response) }
         }
     }
 
-    private func release(_ id: UInt64, with answer: Bool) {
+    private func release(_ id: UInt64, with response: Bool) {
         let waiter = shared.withLock { $0.waiters.removeValue(forKey: id) }
-        waiter?.continuation.resume(returning: answer)
+        waiter?.continuation.resume(returning: response)
     }
 
     /// Returns once no gateway serves by a revision older than `revision`, which is committed.
@@ -390,17 +390,17 @@ package final class ClusterFollower: Sendable {
         var nodes: [NodeID] = []
         for address in await seeds() {
             do {
-                let answer = try await pool.call(
+                let response = try await pool.call(
                     .formationProbe, address: address, ProtoProbeRequest(),
                     deadline: pool.now + ClusterViewLimits.watchDeadline, as: ProtoProbeReply.self)
-                guard answer.peer.role == .coordinator else {
+                guard response.peer.role == .coordinator else {
                     let text: ContactProblem =
-                        "\(address): is a \(answer.peer.role.rawValue), not a coordinator"
+                        "\(address): is a \(response.peer.role.rawValue), not a coordinator"
                     shared.withLock { $0.contactErrors.add(text) }
                     continue
                 }
-                addresses.set(address, of: answer.peer.node)
-                nodes.append(answer.peer.node)
+                addresses.set(address, of: response.peer.node)
+                nodes.append(response.peer.node)
             } catch {
                 shared.withLock { $0.contactErrors.add(ContactProblem(error, at: address)) }
             }

@@ -67,10 +67,11 @@ package final class LeaderClient: Sendable {
 
     /// - Parameter isConfirmed: Whether a second replica must return the same response, and know of
     ///   no hold. Required for a response on which something is deleted.
-    package func query<Answer: SwiftProtobuf.Message>(
+    package func query<Response: SwiftProtobuf.Message>(
         _ query: some SwiftProtobuf.Message, of range: RangeID, deadline: NIODeadline,
-        isLongPoll: Bool = false, isConfirmed: Bool = false, as answer: Answer.Type = Answer.self
-    ) async throws(LeaderClientError) -> Answer {
+        isLongPoll: Bool = false, isConfirmed: Bool = false,
+        as response: Response.Type = Response.self
+    ) async throws(LeaderClientError) -> Response {
         let request: ProtoQueryRequest
         do {
             request = try .with {
@@ -84,7 +85,7 @@ package final class LeaderClient: Sendable {
         let (reply, _): (ProtoQueryReply, Bool) = try await sendToLeader(
             isConfirmed ? .confirmedQuery : .query, request, range, deadline: deadline,
             isIdempotent: true, monitor: isLongPoll ? nil : monitor)
-        return try decode(reply.answer)
+        return try decode(reply.response)
     }
 
     /// - Returns: `nil` unless the range's leader is thought to run in this process.
@@ -96,13 +97,13 @@ package final class LeaderClient: Sendable {
     /// - Returns: `nil` if the caller must send it as an ordinary query instead.
     package func lookUp(
         _ query: ProtoRangeQuery, of range: RangeID, by local: LocalLookup
-    ) async -> ProtoRangeAnswer? {
+    ) async -> ProtoRangeResponse? {
         guard let bytes: [UInt8] = try? query.serializedBytes(),
-            let answer = await local.lookUp(
+            let response = await local.lookUp(
                 bytes, of: range, seenIndex: mark?.index(of: range) ?? 0,
                 timeout: ClusterViewLimits.localLookupTimeout)
         else { return nil }
-        return try? ProtoRangeAnswer(serializedBytes: answer)
+        return try? ProtoRangeResponse(serializedBytes: response)
     }
 
     /// Asks the leader of one range which of the chunks are unreferenced there.

@@ -200,10 +200,10 @@ extension ReplicationError {
         switch error {
         case let error as ReplicationError: self = error
         case let error as ObjectStoreError:
-            let answer = S3Error(answering: error)
+            let response = S3Error(storeError: error)
             let reason =
-                "it cannot be read at this site: \(error.logEntry?.text ?? answer.message)"
-            let passes = [.slowDown, .serviceUnavailable, .internalError].contains(answer.code)
+                "it cannot be read at this site: \(error.logEntry?.text ?? response.message)"
+            let passes = [.slowDown, .serviceUnavailable, .internalError].contains(response.code)
             self = passes && error.logEntry?.isDamage != true ? .failed(reason) : .refused(reason)
         case is CancellationError: self = .failed("the transfer was cancelled")
         default: self = .failed("\(error)".printable)

@@ -90,13 +90,13 @@ struct DocumentLoader: Sendable {
 
     private func runQuery(
         _ query: ProtoSystemQuery.OneOf_Kind, absence: ProtoCatalogueFailure?
-    ) async throws(S3Error) -> ProtoSystemAnswer? {
+    ) async throws(S3Error) -> ProtoSystemResponse? {
         let reason: String
         do {
-            let answer = try await system.response(to: query)
-            if answer.failure == .none { return answer }
-            if answer.failure == absence { return nil }
-            reason = answer.failure.summary(answer.detail)
+            let response = try await system.response(to: query)
+            if response.failure == .none { return response }
+            if response.failure == absence { return nil }
+            reason = response.failure.summary(response.detail)
         } catch {
             reason = "\(error)"
         }

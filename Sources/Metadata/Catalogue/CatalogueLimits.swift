@@ -16,11 +16,11 @@ package enum CatalogueLimits {
 
     /// Keys in one DeleteObjects, and entries in one response.
     package static let keysPerCommandMax = 1_000
-    package static let entriesPerAnswerMax = 1_000
+    package static let entriesPerResponseMax = 1_000
     package static var partsWithBodiesPerAnswerMax: Int { ProcessOverrides.limit(100, tight: 1) }
     /// A response ends with the part that reaches this size: a hundred bodies of the most chunks
     /// would exceed a message, and the memory that their reader has reserved.
-    package static let bodyBytesPerAnswerMax = 64 << 10
+    package static let bodyBytesPerResponseMax = 64 << 10
     /// Chunks of one body: 640 for 5 GiB in whole chunks; a writer may have cut shorter ones.
     package static let chunksPerBodyMax = 8_192
     package static let missingCopiesMax = 64 * 1024
@@ -28,7 +28,7 @@ package enum CatalogueLimits {
     /// part each).
     package static var chunksPerGarbageRowMax: Int { ProcessOverrides.limit(1_024, tight: 1) }
     /// Chunks in one response from the garbage queue, which has at least one row.
-    package static let chunksPerGarbageAnswerMax = 8_192
+    package static let chunksPerGarbageResponseMax = 8_192
     /// S3: 2 KiB of user metadata, 8 KiB of headers; stored form.
     package static let headBytesMax = 32 << 10
     /// The key id, the encrypted key and the context of SSE-KMS, together.
@@ -55,7 +55,7 @@ package enum CatalogueLimits {
     /// one chunk.
     package static var bodyInHeadBytesMax: Int { ProcessOverrides.limit(256, tight: 16) }
     /// Keys, tags and inline bodies in one page of a walk.
-    static let walkBytesPerAnswerMax = 256 << 10
+    static let walkBytesPerResponseMax = 256 << 10
     /// Versions of a key that are searched for the completed upload that a repair concerns.
     static let versionsPerRepairMax = 100
     /// With the longest keys, they fill about a quarter of the largest command.
@@ -137,7 +137,7 @@ package enum CatalogueLimits {
             Limits.inlineBytesMax > bodyInHeadBytesMax, "listings do not read inline bodies")
         precondition(ledgerCommandsMax > Int(ledgerBlock) * 2, "pruning works in blocks")
         precondition(
-            chunksPerGarbageRowMax <= chunksPerGarbageAnswerMax, "an answer holds a whole row")
+            chunksPerGarbageRowMax <= chunksPerGarbageResponseMax, "an answer holds a whole row")
         precondition(nodeRowsMax >= Limits.nodeCountMax, "every living node has a row")
     }
 }

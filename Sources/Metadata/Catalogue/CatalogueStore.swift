@@ -8,7 +8,7 @@ import Messages
 ///
 /// The caller's duties:
 /// - `apply`, `checkpoint` and `install` are called from one thread at a time (each may block on
-///   the disk); `answer` and `writeSnapshot` from any thread at any time, also meanwhile.
+///   the disk); `runQuery` and `writeSnapshot` from any thread at any time, also meanwhile.
 /// - After an error of `apply`, `checkpoint` or `install` the store is not used again: the process
 ///   stops, and replays its log after the restart, or the content is replaced with `replace`.
 /// - The log keeps every entry above ``durableIndex``.
@@ -51,10 +51,10 @@ package protocol CatalogueStore: AnyObject, Sendable {
 
     /// Runs a serialized query against one consistent state, and returns the serialized response. A
     /// query that cannot be decoded gets `INVALID_COMMAND`.
-    func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8]
+    func runQuery(_ query: [UInt8]) throws(CatalogueError) -> [UInt8]
 
     /// The same for several queries, which may share a transaction and its file locks.
-    func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]]
+    func runQuery(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]]
 
     /// Makes all that is applied durable: copies the write-ahead log into the file and syncs it.
     ///
@@ -107,8 +107,8 @@ extension CatalogueStore {
         try install(snapshot: path)
     }
 
-    package func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
-        try queries.map { query throws(CatalogueError) in try answer(query) }
+    package func runQuery(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
+        try queries.map { query throws(CatalogueError) in try runQuery(query) }
     }
 
     package var changeRevision: UInt64 { 0 }

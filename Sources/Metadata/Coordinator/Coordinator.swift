@@ -303,7 +303,7 @@ package final class Coordinator: Service {
             secretEncryptionKeys: configuration.secretEncryptionKeys, cluster: proposal.cluster,
             clocks: dependencies.clocks,
             logger: dependencies.logger)
-        dependencies.enrolment.serve { await issuer.answer($0) }
+        dependencies.enrolment.serve { await issuer.handle($0) }
         follower.observe { [server = dependencies.server] in server.setExpelled($0.removedNodes) }
         follower.observe { state in
             consensus.setLowSpaceNodes(

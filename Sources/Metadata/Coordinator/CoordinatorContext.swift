@@ -28,7 +28,7 @@ struct CoordinatorContext: Sendable {
 
     /// Queries the system range and has a second replica (a witness) confirm the response. Use it
     /// when the result decides whether data is deleted.
-    func confirmedAnswer(to query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
+    func confirmedResponse(to query: ProtoSystemQuery) async throws -> ProtoSystemResponse {
         try await client.query(
             query, of: .system, deadline: pool.now + LeaderStateReader.callDeadline,
             isConfirmed: true)

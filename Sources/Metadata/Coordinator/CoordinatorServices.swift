@@ -73,18 +73,18 @@ struct CoordinatorServices: Sendable {
             consensus: consensus, mirror: mirror, upgrade: upgrade, rollback: rollback)
         routes.on(.watch) { call in
             stalls?.track(call)
-            call.respond { try await watch.answer($0) }
+            call.respond { try await watch.handle($0) }
         }
         routes.on(.heartbeat) { call in
             stalls?.track(call)
-            call.respond { try await heartbeats.answer(try $0.decode(), from: $0.peer) }
+            call.respond { try await heartbeats.handle(try $0.decode(), from: $0.peer) }
         }
-        routes.on(.sweep) { call in call.respond { try await answerSweep($0) } }
-        routes.on(.status) { call in call.respond { try await answerStatus(try $0.decode()) } }
+        routes.on(.sweep) { call in call.respond { try await handleSweep($0) } }
+        routes.on(.status) { call in call.respond { try await handleStatus(try $0.decode()) } }
         routes.on(.compare) { call in
-            call.respond { try await compare.answer(try $0.decode(), deadline: $0.deadline) }
+            call.respond { try await compare.handle(try $0.decode(), deadline: $0.deadline) }
         }
-        routes.on(.control) { call in call.respond { try await control.answer(try $0.decode()) } }
+        routes.on(.control) { call in call.respond { try await control.handle(try $0.decode()) } }
         backups.addRoutes(to: &routes)
         comparison.addRoutes(to: &routes)
         witnesses.addRoutes(to: &routes)
@@ -104,7 +104,7 @@ struct CoordinatorServices: Sendable {
         group.addTask { try await comparison.run() }
     }
 
-    private func answerSweep(_ call: ServerCall) async throws -> ProtoSweepReply {
+    private func handleSweep(_ call: ServerCall) async throws -> ProtoSweepReply {
         let request: ProtoSweepRequest = try call.decode()
         let range = RangeID(rawValue: request.range)
         if let refusal = context.consensus.refusal(of: range, seenIndex: request.seenIndex) {
@@ -113,16 +113,16 @@ struct CoordinatorServices: Sendable {
         guard context.mirror.allowsDeletion else {
             throw WireFailure(.unavailable, "the cluster is on hold")
         }
-        return try await sweep.answer(request, deadline: call.deadline)
+        return try await sweep.handle(request, deadline: call.deadline)
     }
 
     var slowDiskNote: String? {
         context.consensus.syncTime.note(now: context.clocks.monotonic.milliseconds)
     }
 
-    private func answerStatus(_ request: ProtoStatusRequest) async throws -> ProtoStatusReply {
+    private func handleStatus(_ request: ProtoStatusRequest) async throws -> ProtoStatusReply {
         let mayRead: Bool = stalls?.blocksReads != true
-        var reply = try await status.answer(request, mayRead: mayRead)
+        var reply = try await status.handle(request, mayRead: mayRead)
         if mayRead {
             await census.describe(in: &reply)
             await comparison.describe(in: &reply)
@@ -148,7 +148,7 @@ struct ControlService: Sendable {
     let upgrade: UpgradeController
     let rollback: RollbackDetector
 
-    func answer(_ request: ProtoControlRequest) async throws -> ProtoControlReply {
+    func handle(_ request: ProtoControlRequest) async throws -> ProtoControlReply {
         guard await upgrade.status() != nil else {
             let leader = await consensus.state(of: .system)?.leader
             return .with {

@@ -20,7 +20,7 @@ struct StatusService: Sendable {
 
     /// - Parameter mayRead: `false` while catalogue reads are stalled. The response then has only
     ///   in-memory state, and does not claim to come from the leader.
-    func answer(_ request: ProtoStatusRequest, mayRead: Bool = true) async throws
+    func handle(_ request: ProtoStatusRequest, mayRead: Bool = true) async throws
         -> ProtoStatusReply
     {
         var reply = ProtoStatusReply()
@@ -87,9 +87,9 @@ struct StatusService: Sendable {
     }
 
     private func addUsage(of range: RangeID, to group: inout ProtoGroupStatus) async throws {
-        func read(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
+        func read(_ query: ProtoRangeQuery) async throws -> ProtoRangeResponse {
             let bytes = try await consensus.localQuery(range, try query.serializedBytes())
-            return try ProtoRangeAnswer(serializedBytes: bytes)
+            return try ProtoRangeResponse(serializedBytes: bytes)
         }
         guard case .usage(let usage) = try await read(.with { $0.usage = .init() }).kind else {
             return
@@ -119,7 +119,7 @@ struct StatusService: Sendable {
     private func localState(nodesOnly: Bool = false) async throws -> ProtoChanges {
         let query = ProtoSystemQuery.with { $0.getChanges.nodesOnly = nodesOnly }
         let bytes = try await consensus.localQuery(.system, try query.serializedBytes())
-        var state = try ProtoSystemAnswer(serializedBytes: bytes).changes
+        var state = try ProtoSystemResponse(serializedBytes: bytes).changes
         state.accessKeys = []
         state.buckets = []
         state.users = []

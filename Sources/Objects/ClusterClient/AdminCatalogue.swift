@@ -27,10 +27,10 @@ package struct AdminCatalogue: Sendable {
         return result.revision
     }
 
-    package func query(_ kind: ProtoSystemQuery.OneOf_Kind) async throws -> ProtoSystemAnswer {
-        let answer = try await response(to: kind)
-        try Self.check(answer.failure, answer.detail)
-        return answer
+    package func query(_ kind: ProtoSystemQuery.OneOf_Kind) async throws -> ProtoSystemResponse {
+        let reply = try await response(to: kind)
+        try Self.check(reply.failure, reply.detail)
+        return reply
     }
 
     /// As ``propose(_:)``, but leaves the catalogue's refusal to the caller.
@@ -49,7 +49,7 @@ package struct AdminCatalogue: Sendable {
 
     /// As ``query(_:)``, but leaves the catalogue's refusal to the caller.
     package func response(to kind: ProtoSystemQuery.OneOf_Kind) async throws(S3Error)
-        -> ProtoSystemAnswer
+        -> ProtoSystemResponse
     {
         do throws(CatalogueClientError) {
             return try await catalogue.query(system: .with { $0.kind = kind }, deadline: deadline)

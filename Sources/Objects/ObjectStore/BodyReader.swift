@@ -227,11 +227,11 @@ package final class BodyReader {
         _ span: BlockSpan, _ decryptor: BlockDecryptor, _ first: PendingFetch?
     ) async throws(ObjectStoreError) -> ByteBuffer {
         var block = span.blocks.lowerBound
-        var answer: (PendingFetch, ChunkFetchReply)?
-        if let first, let reply = await first.take() { answer = (first, reply) }
+        var response: (PendingFetch, ChunkFetchReply)?
+        if let first, let reply = await first.take() { response = (first, reply) }
         var search = CopySearch(span.chunk, random: reading.random)
         while true {
-            if let (fetch, reply) = answer {
+            if let (fetch, reply) = response {
                 for piece in reply.pieces { decryptor.receive(piece) }
                 let (nextBlock, isCorrupt) = decryptor.endInput()
                 block = nextBlock
@@ -239,7 +239,7 @@ package final class BodyReader {
                 let outcome: ChunkFetchFailure =
                     isCorrupt
                     ? .corrupt : reply.failure ?? .unreachable("fewer bytes than were asked for")
-                answer = nil
+                response = nil
                 if fetch.isAbandoned, !outcome.isResponse { continue }
                 if reply.isInconclusive(hasWrongBlock: isCorrupt) {
                     // Only the node's checksums can tell whether its copy is at fault.
@@ -259,7 +259,7 @@ package final class BodyReader {
             guard let node = try await nextNode(for: span.chunk, &search) else { continue }
             let fetch = fetch(
                 span.chunk, block..<span.blocks.upperBound, from: node, into: decryptor)
-            if let reply = await fetch.take() { answer = (fetch, reply) }
+            if let reply = await fetch.take() { response = (fetch, reply) }
         }
         if let strayNode = search.strayCandidate {
             stray = StrayCopy(chunk: span.chunk, node: strayNode)

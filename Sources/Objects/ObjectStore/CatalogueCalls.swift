@@ -59,32 +59,32 @@ extension ObjectService {
     /// Queries the bucket's range, and throws if the response reports a failure.
     package func checkedQuery(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
-    ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
-        let answer = try await query(kind, bucket: bucket)
-        if let error = ObjectStoreError(answer.failure, detail: answer.detail) { throw error }
-        return answer
+    ) async throws(ObjectStoreError) -> ProtoRangeResponse {
+        let response = try await query(kind, bucket: bucket)
+        if let error = ObjectStoreError(response.failure, detail: response.detail) { throw error }
+        return response
     }
 
     /// Queries the bucket's range. A failure in the response is not thrown: the caller checks
     /// `failure`.
     package func query(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
-    ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
+    ) async throws(ObjectStoreError) -> ProtoRangeResponse {
         var query = ProtoRangeQuery()
         query.kind = kind
-        let answer: ProtoRangeAnswer
+        let response: ProtoRangeResponse
         do {
-            answer = try await catalogue.query(query, bucket: bucket, deadline: deadline)
+            response = try await catalogue.query(query, bucket: bucket, deadline: deadline)
         } catch {
             throw ObjectStoreError(error)
         }
         // Coordinators before release 0.4.0 do not send the key.
-        if case .getObject(let wanted) = kind, case .object(let found) = answer.kind,
+        if case .getObject(let wanted) = kind, case .object(let found) = response.kind,
             !found.key.isEmpty, found.key != wanted.key
         {
             throw .damaged("the catalogue returned the row of another key")
         }
-        return answer
+        return response
     }
 
     /// Sends a query that release 0.1.0 does not support. It is sent even if this gateway's view of
@@ -94,12 +94,12 @@ extension ObjectService {
     /// - Returns: `nil` if the range does not support the query yet.
     package func queryIfSupported(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
-    ) async throws(ObjectStoreError) -> ProtoRangeAnswer? {
+    ) async throws(ObjectStoreError) -> ProtoRangeResponse? {
         let mayBeUnknown = !cluster.snapshot.hasVersions
-        let answer = try await query(kind, bucket: bucket)
-        if answer.failure == .invalidCommand, mayBeUnknown { return nil }
-        if let error = ObjectStoreError(answer.failure, detail: answer.detail) { throw error }
-        return answer
+        let response = try await query(kind, bucket: bucket)
+        if response.failure == .invalidCommand, mayBeUnknown { return nil }
+        if let error = ObjectStoreError(response.failure, detail: response.detail) { throw error }
+        return response
     }
 
     func requireVersions() throws(ObjectStoreError) {
@@ -124,17 +124,17 @@ extension ObjectService {
 
     func checkedQuery(
         system kind: ProtoSystemQuery.OneOf_Kind
-    ) async throws(ObjectStoreError) -> ProtoSystemAnswer {
+    ) async throws(ObjectStoreError) -> ProtoSystemResponse {
         var query = ProtoSystemQuery()
         query.kind = kind
-        let answer: ProtoSystemAnswer
+        let response: ProtoSystemResponse
         do {
-            answer = try await catalogue.query(system: query, deadline: deadline)
+            response = try await catalogue.query(system: query, deadline: deadline)
         } catch {
             throw ObjectStoreError(error)
         }
-        if let error = ObjectStoreError(answer.failure, detail: answer.detail) { throw error }
-        return answer
+        if let error = ObjectStoreError(response.failure, detail: response.detail) { throw error }
+        return response
     }
 
     // MARK: Buckets by name
@@ -149,9 +149,9 @@ extension ObjectService {
 
     /// Reads the bucket from the catalogue, bypassing the cache.
     func lookUp(_ reference: BucketReference) async throws(ObjectStoreError) -> BucketInfo {
-        var question = ProtoGetBucket()
-        question.name = reference.name
-        let bucket = BucketInfo(try await checkedQuery(system: .getBucket(question)).bucket)
+        var query = ProtoGetBucket()
+        query.name = reference.name
+        let bucket = BucketInfo(try await checkedQuery(system: .getBucket(query)).bucket)
         guard reference.matches(.pinned(bucket)) else { throw .noSuchBucket }
         return bucket
     }

@@ -14,13 +14,13 @@ package protocol CatalogueClient: Sendable {
     ) async throws(CatalogueClientError) -> ProtoRangeResult
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoSystemResult
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse
 }
 
 package enum CatalogueClientError: Error, Hashable, Sendable {

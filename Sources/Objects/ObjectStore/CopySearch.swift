@@ -92,8 +92,8 @@ struct CopySearch {
 
     /// The final error. It reports damage only if every node that could have a copy has responded.
     private var verdict: ObjectStoreError {
-        let answers = failures.map { "\($0.node): \($0.failure)" }.joined(separator: "; ")
-        let text = "chunk \(chunk): \(answers)"
+        let responses = failures.map { "\($0.node): \($0.failure)" }.joined(separator: "; ")
+        let text = "chunk \(chunk): \(responses)"
         guard !failures.isEmpty, failures.allSatisfy(\.failure.isResponse) else {
             return .slowDown(.other(text))
         }

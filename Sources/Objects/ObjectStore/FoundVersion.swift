@@ -17,21 +17,23 @@ struct FoundVersion: Sendable {
     private(set) var remoteParts: [ProtoPart] = []
 
     /// - Throws: The response's failure, or ``ObjectStoreError/deleteMarker(_:modified:isNamed:)``.
-    init(_ answer: ProtoRangeAnswer, to query: ProtoGetObject) throws(ObjectStoreError) {
-        if answer.hasMarker {
+    init(_ response: ProtoRangeResponse, to query: ProtoGetObject) throws(ObjectStoreError) {
+        if response.hasMarker {
             throw .deleteMarker(
-                try VersionID(stored: answer.marker.version),
-                modified: WallTime(milliseconds: answer.marker.modifiedMs),
+                try VersionID(stored: response.marker.version),
+                modified: WallTime(milliseconds: response.marker.modifiedMs),
                 isNamed: query.hasVersion)
         }
-        let found = answer.object
+        let found = response.object
         // A leader of release 0.1.0 ignores the version id and returns the key's only version.
-        if query.hasVersion, answer.failure == .none, found.head.version != query.version {
+        if query.hasVersion, response.failure == .none, found.head.version != query.version {
             throw .noSuchVersion
         }
-        if let error = ObjectStoreError(answer.failure, detail: answer.detail) { throw error }
+        if let error = ObjectStoreError(response.failure, detail: response.detail) { throw error }
         var info = ObjectInfo(found.head)
-        if answer.versioning != .never { info.version = try VersionID(stored: found.head.version) }
+        if response.versioning != .never {
+            info.version = try VersionID(stored: found.head.version)
+        }
         if query.withTags { info.tags = found.tags.tags }
         info.isCurrent = found.noncurrentMs == 0
         self.info = info

@@ -95,9 +95,9 @@ extension ObjectService {
             for start in starts {
                 group.addTask { [catalogue] in
                     // Any failure means that the usage is unknown, which only rules the range out.
-                    let answer = try? await catalogue.query(
+                    let response = try? await catalogue.query(
                         .with { $0.usage = .init() }, bucket: start, deadline: deadline)
-                    guard case .usage(let usage) = answer?.kind else { return (start, nil) }
+                    guard case .usage(let usage) = response?.kind else { return (start, nil) }
                     return (start, usage.objectCount)
                 }
             }
@@ -221,12 +221,12 @@ extension ObjectService {
         var buckets: [BucketInfo] = []
         var nextAfter: String? = after
         while let after = nextAfter, buckets.count < limit {
-            var question = ProtoListBuckets()
-            question.owner = owner ?? ""
-            question.prefix = prefix
-            question.after = after
-            question.limit = UInt32(limit - buckets.count)
-            let list = try await checkedQuery(system: .listBuckets(question)).buckets
+            var query = ProtoListBuckets()
+            query.owner = owner ?? ""
+            query.prefix = prefix
+            query.after = after
+            query.limit = UInt32(limit - buckets.count)
+            let list = try await checkedQuery(system: .listBuckets(query)).buckets
             buckets += list.buckets.map(BucketInfo.init)
             nextAfter = list.isTruncated ? list.buckets.last?.name : nil
         }

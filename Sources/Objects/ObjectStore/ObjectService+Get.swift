@@ -82,27 +82,27 @@ extension ObjectService {
         withParts: Bool = false, withTags: Bool = false, needsLock: Bool = false,
         _ authorize: ObjectAuthorizer? = nil
     ) async throws(ObjectStoreError) -> FoundVersion {
-        var question = ProtoGetObject()
-        question.bucket = bucket.id.rawValue
-        question.key = address.key.data
-        if let version = address.version { question.version = version.data }
-        question.withBody = withBody
-        question.withTags = withTags
-        let answer: ProtoRangeAnswer
+        var request = ProtoGetObject()
+        request.bucket = bucket.id.rawValue
+        request.key = address.key.data
+        if let version = address.version { request.version = version.data }
+        request.withBody = withBody
+        request.withTags = withTags
+        let response: ProtoRangeResponse
         var remote: (any RemoteObject)?
         var headETag: String?
         if bucket.readsThrough {
-            let visible = try await requireReadThrough().lookUp(question, in: bucket, of: self)
-            answer = visible.answer
+            let visible = try await requireReadThrough().lookUp(request, in: bucket, of: self)
+            response = visible.answer
             remote = visible.remote
             headETag = visible.headETag
         } else {
-            answer = try await query(.getObject(question), bucket: bucket.id)
+            response = try await query(.getObject(request), bucket: bucket.id)
         }
-        let lacksLock = needsLock && !answer.isLockEnabled
+        let lacksLock = needsLock && !response.isLockEnabled
         var found: FoundVersion
         do {
-            found = try FoundVersion(answer, to: question)
+            found = try FoundVersion(response, to: request)
         } catch {
             guard error.isAbsence else { throw error }
             if authorize?(nil) == false { throw .accessDenied }
@@ -121,12 +121,11 @@ extension ObjectService {
     func current(
         _ key: Data, in bucket: BucketID
     ) async throws(ObjectStoreError) -> ObjectInfo? {
-        var question = ProtoGetObject()
-        question.bucket = bucket.rawValue
-        question.key = key
+        var query = ProtoGetObject()
+        query.bucket = bucket.rawValue
+        query.key = key
         do {
-            return ObjectInfo(
-                try await checkedQuery(.getObject(question), bucket: bucket).object.head)
+            return ObjectInfo(try await checkedQuery(.getObject(query), bucket: bucket).object.head)
         } catch .noSuchKey {
             return nil
         }
@@ -158,12 +157,12 @@ extension ObjectService {
                 $0.isTruncated = rest.count > limit
             }
         }
-        var question = ProtoListParts()
-        question.bucket = bucket.id.rawValue
-        question.upload = found.body.multipart.upload
-        question.afterNumber = UInt32(min(after, Limits.partCountMax))
-        question.limit = UInt32(limit)
-        return try await checkedQuery(.listParts(question), bucket: bucket.id).parts
+        var query = ProtoListParts()
+        query.bucket = bucket.id.rawValue
+        query.upload = found.body.multipart.upload
+        query.afterNumber = UInt32(min(after, Limits.partCountMax))
+        query.limit = UInt32(limit)
+        return try await checkedQuery(.listParts(query), bucket: bucket.id).parts
     }
 
     /// GetObjectAttributes, with at most `partLimit` parts whose numbers are above `after`.

@@ -14,14 +14,14 @@ extension ObjectService {
             }
         let limit = max(0, min(request.limit, ObjectStoreLimits.pageEntriesMax))
         return try await withBucket(request.reference) { bucket throws(ObjectStoreError) in
-            var question = ProtoListObjects()
-            question.bucket = bucket.id.rawValue
-            question.prefix = Data(request.prefix)
-            question.delimiter = Data(request.delimiter)
-            question.after = Data(after)
-            question.limit = UInt32(limit)
-            question.withOwners = request.withOwners
-            let list = try await visibleObjects(question, in: bucket)
+            var query = ProtoListObjects()
+            query.bucket = bucket.id.rawValue
+            query.prefix = Data(request.prefix)
+            query.delimiter = Data(request.delimiter)
+            query.after = Data(after)
+            query.limit = UInt32(limit)
+            query.withOwners = request.withOwners
+            let list = try await visibleObjects(query, in: bucket)
             // As in S3, a page with a limit of 0 is never truncated.
             let isTruncated = list.isTruncated && limit > 0
             let next = isTruncated ? Array(list.nextAfter) : []

@@ -213,11 +213,11 @@ extension ObjectService {
         _ address: UploadAddress
     ) async throws(ObjectStoreError) -> (BucketInfo, ProtoUpload) {
         try await withBucket(address.object.reference) { bucket throws(ObjectStoreError) in
-            var question = ProtoGetUpload()
-            question.bucket = bucket.id.rawValue
-            question.key = address.object.key.data
-            question.upload = address.upload.data
-            let upload = try await checkedQuery(.getUpload(question), bucket: bucket.id).upload
+            var query = ProtoGetUpload()
+            query.bucket = bucket.id.rawValue
+            query.key = address.object.key.data
+            query.upload = address.upload.data
+            let upload = try await checkedQuery(.getUpload(query), bucket: bucket.id).upload
             if upload.isImport, bucket.readsThrough { throw .noSuchUpload }
             return (bucket, upload)
         }

@@ -51,8 +51,8 @@ extension ObjectService {
         guard bucket.readsThrough else { return }
         try await requireReadThrough().importForChange(
             address, withTags: withTags, needsLock: needsLock, in: bucket, of: self
-        ) { answer, query throws(ObjectStoreError) in
-            let info = try FoundVersion(answer, to: query).info
+        ) { response, query throws(ObjectStoreError) in
+            let info = try FoundVersion(response, to: query).info
             if authorize?(info) == false { throw .accessDenied }
             try check(info)
         }

@@ -9,8 +9,8 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> BucketSettings {
         try await withBucket(bucket.bucketReference) { bucket throws(ObjectStoreError) in
             let query = ProtoGetBucketSettings.with { $0.bucket = bucket.id.rawValue }
-            let answer = try await queryIfSupported(.getBucketSettings(query), bucket: bucket.id)
-            let stored = answer?.settings ?? ProtoBucketSettings()
+            let response = try await queryIfSupported(.getBucketSettings(query), bucket: bucket.id)
+            let stored = response?.settings ?? ProtoBucketSettings()
             var settings = BucketSettings(isLockEnabled: stored.isLockEnabled)
             if stored.hasDefaultRetention { settings.defaultRetention = stored.defaultRetention }
             switch stored.versioning {

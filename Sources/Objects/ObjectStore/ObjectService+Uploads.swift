@@ -33,13 +33,13 @@ extension ObjectService {
     package func parts(
         of address: UploadAddress, _ bucket: BucketInfo, after: Int, limit: Int
     ) async throws(ObjectStoreError) -> ProtoPartList {
-        var question = ProtoListParts()
-        question.bucket = bucket.id.rawValue
-        question.key = address.object.key.data
-        question.upload = address.upload.data
-        question.afterNumber = UInt32(min(after, Limits.partCountMax))
-        question.limit = UInt32(limit)
-        let parts = try await checkedQuery(.listParts(question), bucket: bucket.id).parts
+        var query = ProtoListParts()
+        query.bucket = bucket.id.rawValue
+        query.key = address.object.key.data
+        query.upload = address.upload.data
+        query.afterNumber = UInt32(min(after, Limits.partCountMax))
+        query.limit = UInt32(limit)
+        let parts = try await checkedQuery(.listParts(query), bucket: bucket.id).parts
         // A completed upload keeps its part rows for readers, but is no longer open.
         guard parts.hasUpload else { throw .noSuchUpload }
         if parts.upload.isImport, bucket.readsThrough { throw .noSuchUpload }
@@ -51,16 +51,16 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> UploadPage {
         let limit = max(0, min(request.limit, ObjectStoreLimits.pageEntriesMax))
         return try await withBucket(request.reference) { bucket throws(ObjectStoreError) in
-            var question = ProtoListUploads()
-            question.bucket = bucket.id.rawValue
-            question.prefix = Data(request.prefix)
-            question.delimiter = Data(request.delimiter)
-            question.afterKey = Data(request.keyMarker)
+            var query = ProtoListUploads()
+            query.bucket = bucket.id.rawValue
+            query.prefix = Data(request.prefix)
+            query.delimiter = Data(request.delimiter)
+            query.afterKey = Data(request.keyMarker)
             if !request.keyMarker.isEmpty {
-                question.afterUpload = request.uploadMarker?.data ?? Data()
+                query.afterUpload = request.uploadMarker?.data ?? Data()
             }
-            question.limit = UInt32(limit)
-            let list = try await checkedQuery(.listUploads(question), bucket: bucket.id).uploads
+            query.limit = UInt32(limit)
+            let list = try await checkedQuery(.listUploads(query), bucket: bucket.id).uploads
             var uploads: [UploadInfo] = []
             for upload in list.uploads { uploads.append(try UploadInfo(upload)) }
             let isTruncated = list.isTruncated && limit > 0

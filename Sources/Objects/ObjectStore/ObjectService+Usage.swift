@@ -48,9 +48,9 @@ extension ObjectService {
 
     private func usage(ofPage ids: [UInt64]) async -> UsageResult {
         do {
-            let answer = try await checkedQuery(
+            let response = try await checkedQuery(
                 .getBucketUsage(.with { $0.buckets = ids }), bucket: BucketID(rawValue: ids[0]))
-            return .success(answer.bucketUsage.buckets)
+            return .success(response.bucketUsage.buckets)
         } catch {
             return .failure(error)
         }

@@ -191,12 +191,12 @@ package final class ObjectService: Sendable {
     private func parts(
         of upload: UploadID, in bucket: BucketID, from offset: Int
     ) async throws(ObjectStoreError) -> [ProtoPart] {
-        var question = ProtoReadParts()
-        question.bucket = bucket.rawValue
-        question.upload = upload.data
-        question.offset = UInt64(offset)
-        question.limit = UInt32(ObjectStoreLimits.readPartsMax)
-        let answer = try await checkedQuery(.readParts(question), bucket: bucket)
-        return answer.parts.parts
+        var query = ProtoReadParts()
+        query.bucket = bucket.rawValue
+        query.upload = upload.data
+        query.offset = UInt64(offset)
+        query.limit = UInt32(ObjectStoreLimits.readPartsMax)
+        let response = try await checkedQuery(.readParts(query), bucket: bucket)
+        return response.parts.parts
     }
 }

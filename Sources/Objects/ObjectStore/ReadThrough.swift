@@ -10,7 +10,7 @@ package protocol ReadThrough: AnyObject, Sendable {
     func lookUp(
         _ query: ProtoGetObject, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> (
-        answer: ProtoRangeAnswer, remote: (any RemoteObject)?, headETag: String?
+        answer: ProtoRangeResponse, remote: (any RemoteObject)?, headETag: String?
     )
 
     /// - Returns: `nil` if the migration has ended.
@@ -34,7 +34,7 @@ package protocol ReadThrough: AnyObject, Sendable {
     func importForChange(
         _ address: ObjectAddress, withTags: Bool, needsLock: Bool, in bucket: BucketInfo,
         of service: ObjectService,
-        check: (ProtoRangeAnswer, ProtoGetObject) throws(ObjectStoreError) -> Void
+        check: (ProtoRangeResponse, ProtoGetObject) throws(ObjectStoreError) -> Void
     ) async throws(ObjectStoreError)
 
     /// Imports a key's current version, if the conditions hold for it.

@@ -4,7 +4,7 @@ import S3
 extension S3Error {
     /// Maps a failed operation to the error that the client receives. The switch has no default, so
     /// a new case does not compile until it is mapped.
-    package init(answering error: ObjectStoreError) {
+    package init(storeError error: ObjectStoreError) {
         switch error {
         case .noSuchBucket: self.init(.noSuchBucket)
         case .noSuchKey: self.init(.noSuchKey)

@@ -14,13 +14,13 @@ package struct StoredVersion: Sendable {
         _ item: ProtoReplicationItem, key: ObjectKey, in bucket: BucketInfo,
         of service: ObjectService
     ) async throws(ObjectStoreError) {
-        var answer = ProtoRangeAnswer()
-        answer.object = .with {
+        var response = ProtoRangeResponse()
+        response.object = .with {
             $0.head = item.head
             $0.body = item.body
         }
-        answer.versioning = .enabled
-        let locked = try FoundVersion(answer, to: ProtoGetObject())
+        response.versioning = .enabled
+        let locked = try FoundVersion(response, to: ProtoGetObject())
         if locked.info.kms != nil, service.importKeys == nil { throw .kms(.kmsNotConfigured) }
         found = try await locked.unlocked(
             by: RequestKeys(kms: service.importKeys), at: ObjectAddress(bucket: bucket, key: key))

@@ -18,8 +18,8 @@ package struct LocalLookup: Sendable {
     private final class Waiter: NIOScheduledCallbackHandler, Sendable {
         let continuation = Mutex<UnsafeContinuation<[UInt8]?, Never>?>(nil)
 
-        func resume(_ answer: [UInt8]?) {
-            continuation.withLock { $0.take() }?.resume(returning: answer)
+        func resume(_ response: [UInt8]?) {
+            continuation.withLock { $0.take() }?.resume(returning: response)
         }
 
         func handleScheduledCallback(eventLoop: some EventLoop) { resume(nil) }
@@ -39,8 +39,8 @@ package struct LocalLookup: Sendable {
             guard let timer = try? loop.scheduleCallback(at: deadline, handler: waiter) else {
                 return waiter.resume(nil)
             }
-            handler(range, query, seenIndex, deadline, loop) { answer in
-                waiter.resume(answer)
+            handler(range, query, seenIndex, deadline, loop) { response in
+                waiter.resume(response)
                 timer.cancel()
             }
         }

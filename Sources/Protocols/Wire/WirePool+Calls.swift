@@ -17,9 +17,9 @@ extension WirePool {
         _ method: Method, to node: NodeID, _ message: some SwiftProtobuf.Message,
         deadline: NIODeadline, tag: UInt32? = nil, as reply: Reply.Type = Reply.self
     ) async throws(WireError) -> Reply {
-        let answer = try await call(
+        let response = try await call(
             method, .node(node), ByteBuffer(message: message), deadline: deadline, tag: tag)
-        return try Self.decode(answer.reply)
+        return try Self.decode(response.reply)
     }
 
     /// The callback form. `done` is called exactly once, on an event loop.
@@ -37,10 +37,10 @@ extension WirePool {
         _ method: Method, address: String, _ message: some SwiftProtobuf.Message,
         deadline: NIODeadline, as reply: Reply.Type = Reply.self
     ) async throws(WireError) -> (peer: PeerIdentity, reply: Reply) {
-        let answer = try await call(
+        let response = try await call(
             method, .address(address), ByteBuffer(message: message), deadline: deadline)
-        guard let peer = answer.peer else { throw .malformedReply("the sender is unknown") }
-        return (peer, try Self.decode(answer.reply))
+        guard let peer = response.peer else { throw .malformedReply("the sender is unknown") }
+        return (peer, try Self.decode(response.reply))
     }
 
     /// Returns the identity of the node at `address`, of any role; `nil` if no node responds.
@@ -73,10 +73,10 @@ extension WirePool {
         _ method: Method, _ target: PeerLink.Target, _ message: ByteBuffer, deadline: NIODeadline,
         tag: UInt32? = nil
     ) async throws(WireError) -> (peer: PeerIdentity?, reply: ByteBuffer) {
-        typealias Answer = Result<(PeerIdentity?, ByteBuffer), WireError>
+        typealias Response = Result<(PeerIdentity?, ByteBuffer), WireError>
         let (stream, link) = prepare(method, target, message, deadline: deadline, isUnary: true)
         stream.tag = tag
-        let answer: Answer = await withTaskCancellationHandler {
+        let response: Response = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 link.open(
                     stream,
@@ -88,7 +88,7 @@ extension WirePool {
         } onCancel: {
             stream.inbox.perform { stream.cancel() }
         }
-        return try answer.get()
+        return try response.get()
     }
 
     // MARK: Streams

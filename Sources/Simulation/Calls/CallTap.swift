@@ -39,7 +39,7 @@ final class CallTap {
     private let raftListener: ((ByteBuffer) -> Void)?
     private var departures = FrameReader()
     private var requests = FrameReader()
-    private var answers = FrameReader()
+    private var responses = FrameReader()
     private var calls: [UInt32: (call: SeenCall, check: AnswerChecker.Check?)] = [:]
 
     init(from caller: String, to callee: String, _ listeners: CallListeners) {
@@ -82,7 +82,7 @@ final class CallTap {
 
     /// Bytes that leave the callee.
     func leave(_ bytes: ByteBuffer) {
-        answers.read(bytes) { frame in
+        responses.read(bytes) { frame in
             guard let (call, check) = calls[frame.stream] else { return }
             if frame.isEnd { calls[frame.stream] = nil }
             if frame.kind == .reply { check?(frame.payload) }

@@ -27,17 +27,17 @@ package struct ClientHistory: Sendable, CustomStringConvertible {
         _ kind: ClientOperation.Kind, by client: String, at time: UInt64
     ) -> Ticket {
         operations.append(
-            ClientOperation(client: client, kind, began: time, ended: nil, answer: .unknown))
+            ClientOperation(client: client, kind, began: time, ended: nil, response: .unknown))
         return Ticket(number: operations.count - 1)
     }
 
     /// Ends a write, or a read that failed.
     package mutating func end(
-        _ ticket: Ticket, _ answer: ClientOperation.Answer, at time: UInt64
+        _ ticket: Ticket, _ response: ClientOperation.Response, at time: UInt64
     ) {
         let begun = operations[ticket.number]
-        precondition(begun.isWrite || answer != .ok, "a read that worked has seen something")
-        finish(ticket, as: begun.kind, answer, at: time)
+        precondition(begun.isWrite || response != .ok, "a read that worked has seen something")
+        finish(ticket, as: begun.kind, response, at: time)
     }
 
     /// Ends a successful read or page. It also ends a write whose `If-Match` got a 404, which
@@ -49,13 +49,13 @@ package struct ClientHistory: Sendable, CustomStringConvertible {
     }
 
     private mutating func finish(
-        _ ticket: Ticket, as kind: ClientOperation.Kind, _ answer: ClientOperation.Answer,
+        _ ticket: Ticket, as kind: ClientOperation.Kind, _ response: ClientOperation.Response,
         at time: UInt64
     ) {
         let begun = operations[ticket.number]
         precondition(begun.ended == nil, "an operation ends once")
         operations[ticket.number] = ClientOperation(
-            client: begun.client, kind, began: begun.began, ended: time, answer: answer)
+            client: begun.client, kind, began: begun.began, ended: time, response: response)
     }
 
     /// The counts by kind and response, which show whether a run has covered what it meant to.
@@ -71,7 +71,7 @@ package struct ClientHistory: Sendable, CustomStringConvertible {
                 case .read: "read"
                 case .list: "list"
                 }
-            counts["\(kind) \(operation.answer)", default: 0] += 1
+            counts["\(kind) \(operation.response)", default: 0] += 1
         }
         return counts.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
             .joined(separator: ", ")

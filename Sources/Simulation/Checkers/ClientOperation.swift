@@ -47,7 +47,7 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
         }
     }
 
-    package enum Answer: String, Sendable {
+    package enum Response: String, Sendable {
         case ok
         /// The condition of a put did not hold; for an `If-Match` there was another object.
         case refused
@@ -64,14 +64,14 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
     /// When the client got a response or timed out; `nil` if it is still waiting. Invariant: not
     /// before `began`, and `nil` only if the outcome is unknown.
     package let ended: UInt64?
-    package let answer: Answer
+    package let response: Response
 
     package init(
-        client: String, _ kind: Kind, began: UInt64, ended: UInt64?, answer: Answer = .ok
+        client: String, _ kind: Kind, began: UInt64, ended: UInt64?, response: Response = .ok
     ) {
         precondition(ended ?? began >= began, "an operation ends after it began")
-        precondition(ended != nil || answer == .unknown, "an answer has a time")
-        if answer == .refused {
+        precondition(ended != nil || response == .unknown, "an answer has a time")
+        if response == .refused {
             guard case .put(_, _, let condition) = kind, condition != .always else {
                 preconditionFailure("only a conditional put is refused")
             }
@@ -80,7 +80,7 @@ package struct ClientOperation: Sendable, CustomStringConvertible {
         self.kind = kind
         self.began = began
         self.ended = ended
-        self.answer = answer
+        self.response = response
     }
 
     /// Whether it reads or writes the key.
@@ -105,7 +105,7 @@ extension ClientOperation {
 
     /// - Parameter key: If given, a page shows only what it saw of this key.
     package func description(on key: String?) -> String {
-        "[\(times)] \(client) \(summary(on: key)): \(answer)"
+        "[\(times)] \(client) \(summary(on: key)): \(response)"
     }
 
     private var times: String {
@@ -119,9 +119,9 @@ extension ClientOperation {
         case .put(let key, let value, .match(let old)):
             "put \(key) = \(Self.short(value)) if it is \(Self.short(old))"
         case .delete(let key): "delete \(key)"
-        case .read(let key, _) where answer != .ok: "read \(key)"
+        case .read(let key, _) where response != .ok: "read \(key)"
         case .read(let key, let value): "read \(key) -> \(Self.short(value))"
-        case .list(let page): Self.summary(of: page, on: key, hasResult: answer == .ok)
+        case .list(let page): Self.summary(of: page, on: key, hasResult: response == .ok)
         }
     }
 

@@ -33,7 +33,7 @@ struct KeyHistory {
             uniqueKeysWithValues: perKey.enumerated().map { ($0.element.key, $0.offset) })
         for (number, operation) in history.operations.enumerated() {
             if case .list(let page) = operation.kind {
-                guard operation.answer == .ok else { continue }
+                guard operation.response == .ok else { continue }
                 let first = perKey.partitionIndex { Page.isInOrder(page.after, $0.key) }
                 let end = page.upto.map { upto in
                     perKey.partitionIndex { Page.isInOrder(upto, $0.key) }
@@ -53,14 +53,14 @@ struct KeyHistory {
     private typealias Page = ClientOperation.Page
 
     private mutating func append(_ number: Int, _ operation: ClientOperation, _ event: Event) {
-        let ended = operation.answer == .unknown ? nil : operation.ended
+        let ended = operation.response == .unknown ? nil : operation.ended
         entries.append(Entry(number: number, event: event, began: operation.began, ended: ended))
     }
 
     private static func keys(of history: ClientHistory) -> [String] {
         var keys: Set<String> = []
         for operation in history.operations {
-            if case .list(let page) = operation.kind, operation.answer == .ok {
+            if case .list(let page) = operation.kind, operation.response == .ok {
                 keys.formUnion(page.seen.keys)
             } else if let (key, _) = single(operation) {
                 keys.insert(key)
@@ -71,7 +71,7 @@ struct KeyHistory {
 
     /// What an operation on a single key says, if anything.
     private static func single(_ operation: ClientOperation) -> (key: String, Event)? {
-        switch (operation.kind, operation.answer) {
+        switch (operation.kind, operation.response) {
         case (_, .failed), (.list, _), (.read, .unknown), (.read, .refused): nil
         case (.put(let key, _, let condition), .refused): (key, .refused(condition))
         case (.put(let key, let value, let condition), _): (key, .wrote(value, if: condition))

@@ -37,7 +37,7 @@ package struct LinearizabilityViolation: Error, CustomStringConvertible {
             .map(\.element)
             .sorted { ($0.ended ?? $0.began, $0.began) < ($1.ended ?? $1.began, $1.began) }
         let writes = earlier.filter(\.isWrite).suffix(beforeCountMax)
-        let reads = earlier.filter { !$0.isWrite && $0.answer == .ok }.suffix(beforeCountMax)
+        let reads = earlier.filter { !$0.isWrite && $0.response == .ok }.suffix(beforeCountMax)
         return (writes + reads).sorted {
             ($0.began, $0.ended ?? .max) < ($1.began, $1.ended ?? .max)
         }

@@ -3,7 +3,7 @@ import ObjectStore
 
 /// Conditional reads (RFC 9110 section 13), in which the ETag condition alone must decide.
 extension SoleClient {
-    private enum Answer: Equatable {
+    private enum Response: Equatable {
         case bytes(Range<Int>)
         case notModified, refused
     }
@@ -16,7 +16,7 @@ extension SoleClient {
         let isSame = asked == etag
         do {
             var request = GetRequest(try address(key))
-            let expected: Answer
+            let expected: Response
             switch draw(0...2) {
             case 0:
                 request.conditions.ifMatch = [asked]
@@ -32,10 +32,10 @@ extension SoleClient {
                 request.range = .from(1)
                 expected = .bytes(isSame ? 1..<content.size : 0..<content.size)
             }
-            let (answer, bytes) = try await answer(to: request, gateway)
-            if answer != expected {
-                complain("\(key): \(answer) instead of \(expected) by \(request.conditions)")
-            } else if case .bytes(let range) = answer, bytes != Array(content.bytes[range]) {
+            let (response, bytes) = try await handle(to: request, gateway)
+            if response != expected {
+                complain("\(key): \(response) instead of \(expected) by \(request.conditions)")
+            } else if case .bytes(let range) = response, bytes != Array(content.bytes[range]) {
                 complain("\(key): other bytes than \(range), by \(request.conditions)")
             }
         } catch {
@@ -43,9 +43,9 @@ extension SoleClient {
         }
     }
 
-    private func answer(
+    private func handle(
         to request: GetRequest, _ gateway: ObjectService
-    ) async throws -> (answer: Answer, bytes: [UInt8]) {
+    ) async throws -> (answer: Response, bytes: [UInt8]) {
         let found: GetResult
         do {
             found = try await gateway.get(request)

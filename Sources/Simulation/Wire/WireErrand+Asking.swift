@@ -78,8 +78,8 @@ extension WireErrand {
         _ peer: NodeID, _ pool: WirePool, _ deadline: NIODeadline, _ clocks: SimulatedClocks
     ) {
         if plan.isUnary {
-            return pool.call(.query, to: peer, message(), deadline: deadline) { answer in
-                switch answer {
+            return pool.call(.query, to: peer, message(), deadline: deadline) { response in
+                switch response {
                 case .success(let reply):
                     self.expect(reply == self.message(), "its answer is another one")
                     self.tell(nil)

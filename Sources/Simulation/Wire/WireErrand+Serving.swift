@@ -51,7 +51,7 @@ extension WireErrand {
         call.onCancel { self.isServed() }
         let progress = Progress()
         call.readBody { event in
-            guard !progress.isAnswered else { return }
+            guard !progress.hasResponded else { return }
             switch event {
             case .bytes(let bytes):
                 self.arrived(bytes, at: progress.count, ofAll: self.plan.upBytes)
@@ -64,12 +64,12 @@ extension WireErrand {
                     "its body ends after \(progress.count) bytes")
             case .failed: return self.isServed()
             }
-            progress.isAnswered = true
-            self.answer(call)
+            progress.hasResponded = true
+            self.handle(call)
         }
     }
 
-    private func answer(_ call: ServerCall) {
+    private func handle(_ call: ServerCall) {
         switch plan.ending {
         case .failure: call.fail(WireFailure(.internalError, "as planned"))
         case .silence: return
@@ -100,6 +100,6 @@ extension WireErrand {
     /// `@unchecked Sendable`: confined to the simulation's thread.
     private final class Progress: @unchecked Sendable {
         var count = 0
-        var isAnswered = false
+        var hasResponded = false
     }
 }

@@ -47,7 +47,7 @@ struct WatchedCatalogue: CatalogueClient {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         try await door.query(query, bucket: bucket, deadline: deadline)
     }
 
@@ -59,7 +59,7 @@ struct WatchedCatalogue: CatalogueClient {
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse {
         try await door.query(system: query, deadline: deadline)
     }
 }

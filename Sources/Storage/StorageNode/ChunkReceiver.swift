@@ -188,12 +188,12 @@ private final class SmallWrite: Sendable {
             } catch {
                 return responder.respond(.failure(error))
             }
-            let answer = self.responder
+            let response = self.responder
             bytes.withUnsafeReadableBytes { raw in
                 store.write(
                     announced.chunk, owner: announced.owner, payload: raw,
                     fragment: announced.fragment, checksum: sent
-                ) { answer.respond($0) }
+                ) { response.respond($0) }
             }
         case .failed: responder.abandon()
         }

@@ -141,12 +141,12 @@ enum ChunkSender {
         _ read: (UnsafeMutableRawBufferPointer) -> Output
     ) -> Output {
         let count = reader.byteRange(of: blocks).count
-        var answer: Output?
+        var response: Output?
         bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { raw in
-            answer = read(UnsafeMutableRawBufferPointer(rebasing: raw[..<count]))
+            response = read(UnsafeMutableRawBufferPointer(rebasing: raw[..<count]))
             return count
         }
-        return answer!
+        return response!
     }
 }
 

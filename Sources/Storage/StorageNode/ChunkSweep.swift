@@ -204,9 +204,9 @@ struct ChunkSweep: Sendable {
         var candidates = chunks
         let asked = Mutation.isOn(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
         for range in asked where !candidates.isEmpty {
-            let answer = try await sweepClient.findUnreferenced(candidates, in: range).chunks
+            let response = try await sweepClient.findUnreferenced(candidates, in: range).chunks
             // Intersect, so that a faulty response cannot add chunks that were not asked about.
-            candidates = candidates.filter(Set(answer).contains)
+            candidates = candidates.filter(Set(response).contains)
         }
         examined.add(chunks.count)
         return candidates

@@ -80,18 +80,18 @@ private func feed(_ input: [UInt8], to store: MemoryStore) {
         var number: UInt64 = 0
         while !script.isEmpty, number < 32 {
             number += 1
-            let isQuestion = script.byte() % 4 == 3
+            let isQuery = script.byte() % 4 == 3
             let bytes = script.bytes(Int(script.number(UInt16.self)))
-            if isQuestion {
+            if isQuery {
                 // As readers see it: after the batch.
                 try writer.registers.write(to: store.connection)
                 try store.connection.execute("COMMIT")
-                let answer = try store.machine.answer(bytes, on: store.connection)
+                let response = try store.machine.runQuery(bytes, on: store.connection)
                 try store.connection.execute("BEGIN")
-                check(isReadable(answer, by: store.machine, isAnswer: true), "an odd answer")
+                check(isReadable(response, by: store.machine, isResponse: true), "an odd answer")
             } else if let command = store.complete(bytes, number) {
                 let result = try store.machine.execute(command, in: writer)
-                check(isReadable(result, by: store.machine, isAnswer: false), "an odd result")
+                check(isReadable(result, by: store.machine, isResponse: false), "an odd result")
                 let again = try store.machine.execute(command, in: writer)
                 check(again == result, "a command that comes again answers something else")
             }
@@ -104,15 +104,15 @@ private func feed(_ input: [UInt8], to store: MemoryStore) {
 }
 
 private func isReadable(
-    _ bytes: [UInt8], by machine: any StoreMachine, isAnswer: Bool
+    _ bytes: [UInt8], by machine: any StoreMachine, isResponse: Bool
 ) -> Bool {
     if machine is RangeMachine {
-        return isAnswer
-            ? (try? ProtoRangeAnswer(serializedBytes: bytes)) != nil
+        return isResponse
+            ? (try? ProtoRangeResponse(serializedBytes: bytes)) != nil
             : (try? ProtoRangeResult(serializedBytes: bytes)) != nil
     }
-    return isAnswer
-        ? (try? ProtoSystemAnswer(serializedBytes: bytes)) != nil
+    return isResponse
+        ? (try? ProtoSystemResponse(serializedBytes: bytes)) != nil
         : (try? ProtoSystemResult(serializedBytes: bytes)) != nil
 }
 
@@ -126,7 +126,7 @@ private enum CatalogueSeeds {
         step(0, ProtoRangeCommand.with { fill(&$0) })
     }
 
-    private static func question(_ fill: (inout ProtoRangeQuery) -> Void) -> [UInt8] {
+    private static func query(_ fill: (inout ProtoRangeQuery) -> Void) -> [UInt8] {
         step(3, ProtoRangeQuery.with { fill(&$0) })
     }
 
@@ -192,34 +192,34 @@ private enum CatalogueSeeds {
     }
 
     static func range() -> [[UInt8]] {
-        let get = question {
+        let get = query {
             $0.getObject.bucket = 1
             $0.getObject.key = key
             $0.getObject.withBody = true
         }
-        let list = question {
+        let list = query {
             $0.listObjects.bucket = 1
             $0.listObjects.delimiter = Data("/".utf8)
             $0.listObjects.limit = 10
         }
-        let parts = question {
+        let parts = query {
             $0.listParts.bucket = 1
             $0.listParts.key = key
             $0.listParts.upload = upload
             $0.listParts.limit = 10
             $0.listParts.withBodies = true
         }
-        let read = question {
+        let read = query {
             $0.readParts.bucket = 1
             $0.readParts.upload = upload
             $0.readParts.offset = 5
             $0.readParts.limit = 10
         }
-        let uploads = question {
+        let uploads = query {
             $0.listUploads.bucket = 1
             $0.listUploads.limit = 10
         }
-        let garbage = question {
+        let garbage = query {
             $0.listGarbage.limit = 10
             $0.listGarbage.knownRow = 100
         }
@@ -271,7 +271,7 @@ private enum CatalogueSeeds {
                 action in .with { ($0.action, $0.key, $0.expected.etag) = (action, key, "e") }
             }
         }
-        let list = question {
+        let list = query {
             ($0.listVersions.bucket, $0.listVersions.limit) = (1, 2)
             ($0.listVersions.afterKey, $0.listVersions.afterVersion) = (key, Data())
         }
@@ -293,11 +293,11 @@ private enum CatalogueSeeds {
                 $0.updateVersion = .with { ($0.bucket, $0.key, $0.change) = (1, key, change) }
             }
         }
-        let get = question {
+        let get = query {
             ($0.getObject.bucket, $0.getObject.key) = (1, key)
             ($0.getObject.version, $0.getObject.withTags) = (Data(), true)
         }
-        return [lock, updates, put, get, question { $0.getBucketSettings.bucket = 1 }].flatMap {
+        return [lock, updates, put, get, query { $0.getBucketSettings.bucket = 1 }].flatMap {
             $0
         }
     }
@@ -311,9 +311,9 @@ private enum CatalogueSeeds {
         let steps = [
             command { $0.countUsage.limit = 1 },
             command { ($0.setQuota.bucket, $0.setQuota.quota.bytes) = (1, 10_000) },
-            question { $0.getBucketUsage.buckets = [1, 2] },
-            question { ($0.checkQuota.bucket, $0.checkQuota.size) = (1, 9_000) }, access,
-            question {
+            query { $0.getBucketUsage.buckets = [1, 2] },
+            query { ($0.checkQuota.bucket, $0.checkQuota.size) = (1, 9_000) }, access,
+            query {
                 ($0.listObjects.bucket, $0.listObjects.limit) = (1, 10)
                 $0.listObjects.withOwners = true
             },
@@ -322,7 +322,7 @@ private enum CatalogueSeeds {
     }
 
     private static func census(of key: Data) -> [UInt8] {
-        let walk = question { ($0.walk.limit, $0.walk.withBodies) = (1, true) }
+        let walk = query { ($0.walk.limit, $0.walk.withBodies) = (1, true) }
         let findings = [ProtoDamage.none, .noCopy].map { damage in
             ProtoFinding.with {
                 ($0.address.bucket, $0.address.key, $0.damage) = (1, key, damage)
@@ -330,9 +330,9 @@ private enum CatalogueSeeds {
             }
         }
         let reads = [
-            question { $0.listDamaged.limit = 1 }, question { $0.listRepairs.limit = 1 },
-            question { $0.findQueued.chunks = [Data(count: 16)] },
-            question { $0.getCensus = ProtoGetCensus() },
+            query { $0.listDamaged.limit = 1 }, query { $0.listRepairs.limit = 1 },
+            query { $0.findQueued.chunks = [Data(count: 16)] },
+            query { $0.getCensus = ProtoGetCensus() },
         ]
         let record = command { $0.recordFindings.findings = findings }
         return walk + record + command { $0.finishCensus.request = 1 } + reads.flatMap { $0 }
@@ -341,7 +341,7 @@ private enum CatalogueSeeds {
     private static func pinning(_ steps: [UInt8]) -> [UInt8] {
         let raise = command { $0.raiseFeatureVersion.version = UInt32(FeatureVersion.recovery) }
         let pin = command { $0.pinGarbage.backup = "b" }
-        let list = question { $0.listPins = ProtoListPins() }
+        let list = query { $0.listPins = ProtoListPins() }
         return raise + pin + steps + list + command { $0.unpinGarbage.backup = "b" }
     }
 

@@ -26,11 +26,11 @@ private func feedDNS(_ input: [UInt8]) {
         _ = record.name.description
     }
     for type in [DNSQuestion.RecordType.a, .aaaa, .srv] {
-        let question = DNSQuestion(name: reply.name, type: type)
-        guard let answer = try? DNSAnswer(reply, to: question) else { continue }
-        check(answer.ttl >= DiscoveryLimits.dnsTTLMin, "a time to live of \(answer.ttl)")
-        check(answer.ttl <= DiscoveryLimits.dnsTTLMax, "a time to live of \(answer.ttl)")
-        if case .found(let data, _) = answer {
+        let query = DNSQuestion(name: reply.name, type: type)
+        guard let response = try? DNSAnswer(reply, to: query) else { continue }
+        check(response.ttl >= DiscoveryLimits.dnsTTLMin, "a time to live of \(response.ttl)")
+        check(response.ttl <= DiscoveryLimits.dnsTTLMax, "a time to live of \(response.ttl)")
+        if case .found(let data, _) = response {
             check((1...DiscoveryLimits.dnsAddressesMax).contains(data.count), "\(data.count)")
         }
     }

@@ -107,12 +107,12 @@ struct BucketUsageTests {
         try apply(make.putPart(1, of: upload, key: "m", size: 30, etag: "a"))
         for (key, part, most) in [("a", 0, 70), ("b", 0, 20), ("m", 1, 50), ("m", 2, 20)] {
             for size in [most, most + 1] {
-                let answer = try store.ask {
+                let response = try store.ask {
                     ($0.checkQuota.bucket, $0.checkQuota.key) = (1, Data(key.utf8))
                     ($0.checkQuota.part, $0.checkQuota.size) = (UInt32(part), UInt64(size))
                     if part > 0 { $0.checkQuota.upload = upload }
                 }
-                #expect(answer.failure == (size == most ? .none : .quotaExceeded))
+                #expect(response.failure == (size == most ? .none : .quotaExceeded))
             }
         }
     }

@@ -186,17 +186,18 @@ extension CatalogueStore {
         return try ProtoSystemResult(serializedBytes: results[0])
     }
 
-    func ask(_ fill: (inout ProtoRangeQuery) -> Void) throws -> ProtoRangeAnswer {
-        try ProtoRangeAnswer(
-            serializedBytes: answer(ProtoRangeQuery.with(fill).serializedBytes()))
+    func ask(_ fill: (inout ProtoRangeQuery) -> Void) throws -> ProtoRangeResponse {
+        try ProtoRangeResponse(
+            serializedBytes: runQuery(ProtoRangeQuery.with(fill).serializedBytes()))
     }
 
-    func ask(_ fill: (inout ProtoSystemQuery) -> Void) throws -> ProtoSystemAnswer {
-        try ProtoSystemAnswer(
-            serializedBytes: answer(ProtoSystemQuery.with(fill).serializedBytes()))
+    func ask(_ fill: (inout ProtoSystemQuery) -> Void) throws -> ProtoSystemResponse {
+        try ProtoSystemResponse(
+            serializedBytes: runQuery(ProtoSystemQuery.with(fill).serializedBytes()))
     }
 
-    func get(_ key: String, bucket: UInt64 = 1, withBody: Bool = true) throws -> ProtoRangeAnswer {
+    func get(_ key: String, bucket: UInt64 = 1, withBody: Bool = true) throws -> ProtoRangeResponse
+    {
         try ask { (query: inout ProtoRangeQuery) in
             query.getObject.bucket = bucket
             query.getObject.key = Data(key.utf8)

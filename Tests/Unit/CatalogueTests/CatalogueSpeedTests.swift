@@ -60,15 +60,15 @@ struct CatalogueSpeedTests {
         var make = CommandMaker()
         try load(10_000, batch: 1, make: &make)
         try load(20_000, batch: 16, target: 60, make: &make)
-        let questions = try (0..<20_000).map { number -> [UInt8] in
+        let queries = try (0..<20_000).map { number -> [UInt8] in
             try ProtoRangeQuery.with {
                 $0.getObject.bucket = 1
                 $0.getObject.key = Data(key(number).utf8)
                 $0.getObject.withBody = true
             }.serializedBytes()
         }
-        try measure("get", count: questions.count, target: 20) {
-            for question in questions { _ = try store.answer(question) }
+        try measure("get", count: queries.count, target: 20) {
+            for query in queries { _ = try store.runQuery(query) }
         }
     }
 

@@ -61,10 +61,10 @@ final class IAMTableTests {
         for number in 0..<20 where directory == nil {
             if number > 0 { try betweenPages(number) }
             let since = update.since
-            let answer = try store.ask { (query: inout ProtoSystemQuery) in
+            let response = try store.ask { (query: inout ProtoSystemQuery) in
                 query.getIamChanges.since = since
             }
-            directory = update.add(answer.iamChanges)
+            directory = update.add(response.iamChanges)
         }
         return try #require(directory)
     }

@@ -96,7 +96,7 @@ struct LargeRangeTests {
         var make = CommandMaker(seed: 2)
         func status() throws -> ProtoCensusStatus {
             let query = ProtoRangeQuery.with { $0.getCensus = .init() }
-            return try ProtoRangeAnswer(serializedBytes: store.answer(query.serializedBytes()))
+            return try ProtoRangeResponse(serializedBytes: store.runQuery(query.serializedBytes()))
                 .census
         }
         let checkpoint = ProtoCensusCheckpoint.with {

@@ -35,7 +35,7 @@ final class MigrationTablesTests {
         try store.apply(make.system(fill)).failure
     }
 
-    private func ask(_ kind: ProtoSystemQuery.OneOf_Kind) throws -> ProtoSystemAnswer {
+    private func ask(_ kind: ProtoSystemQuery.OneOf_Kind) throws -> ProtoSystemResponse {
         try store.ask { (query: inout ProtoSystemQuery) in query.kind = kind }
     }
 

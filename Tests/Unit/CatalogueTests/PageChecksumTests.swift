@@ -22,8 +22,8 @@ struct PageChecksumTests {
             })
         else { return }
         defer { store.close() }
-        for (key, answer) in zip(sample.keys, sample.answers) {
-            #expect(try unlessDamaged { try store.get(key) } ?? answer == answer)
+        for (key, response) in zip(sample.keys, sample.responses) {
+            #expect(try unlessDamaged { try store.get(key) } ?? response == response)
         }
         #expect(try unlessDamaged { try store.check() } == nil)
         #expect(try unlessDamaged { try store.writeSnapshot(to: path + ".snapshot") } == nil)

@@ -257,8 +257,8 @@ struct RangeObjectTests {
             CatalogueEntry(index: store.appliedIndex + 1, payload: [0xFF, 0xFF, 0xFF])
         ])
         #expect(try ProtoRangeResult(serializedBytes: noise[0]).failure == .invalidCommand)
-        let answer = try store.answer([0xFF])
-        #expect(try ProtoRangeAnswer(serializedBytes: answer).failure == .invalidCommand)
+        let response = try store.runQuery([0xFF])
+        #expect(try ProtoRangeResponse(serializedBytes: response).failure == .invalidCommand)
         #expect(try store.usage() == ProtoRangeUsageFound())
     }
 }

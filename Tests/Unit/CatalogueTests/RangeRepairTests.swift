@@ -37,9 +37,9 @@ struct RangeRepairTests {
             defer { store.close() }
             var unreferenced: Int64 = 0
             for case .unidentified(let count) in findings { unreferenced += count }
-            for (key, answer) in zip(sample.keys, sample.answers) {
+            for (key, response) in zip(sample.keys, sample.responses) {
                 let found = try store.get(key).object
-                if found.body == answer.object.body { continue }
+                if found.body == response.object.body { continue }
                 #expect(!found.hasBody && source == .nothing, "page \(page), \(key)")
                 if !findings.contains(.lost(ObjectName(bucket: 1, key: Data(key.utf8)))) {
                     unreferenced -= 1
@@ -69,13 +69,13 @@ struct RangeRepairTests {
     @Test func `without checksums, the log corrects a chunk id and a body's row`() throws {
         let sample = try SampleRange(hasChecksums: false)
         let place = try #require(
-            sample.bytes.firstRange(of: sample.answers[2].object.body.chunkIDs[0]))
+            sample.bytes.firstRange(of: sample.responses[2].object.body.chunkIDs[0]))
         let path = try sample.copy { $0[place.upperBound - 1] ^= 1 }
         try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 64)
             .execute("UPDATE heads SET body_row = body_row + 1 WHERE etag = 'key-103'")
         #expect(try repair(path, sample, from: .log) == [])
         let store = try RangeStore.open(path: sample.scratch.file("new"), range: SampleRange.range)
-        #expect(try sample.keys.map { try store.get($0) } == sample.answers)
+        #expect(try sample.keys.map { try store.get($0) } == sample.responses)
     }
 
     @Test func `one flipped bit in a page is corrected`() throws {

@@ -25,7 +25,7 @@ struct RangeUploadTests {
 
     private func parts(
         of upload: Data, key: String = "k", after: UInt32 = 0, limit: UInt32 = 1000
-    ) throws -> ProtoRangeAnswer {
+    ) throws -> ProtoRangeResponse {
         try store.ask { (query: inout ProtoRangeQuery) in
             query.listParts.bucket = 1
             query.listParts.key = Data(key.utf8)

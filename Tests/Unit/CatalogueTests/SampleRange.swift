@@ -12,7 +12,7 @@ struct SampleRange {
     let scratch: ScratchDirectory
     let keys = (0..<120).map { "key-\($0 + 100)" } + ["parts"]
     /// For each key.
-    let answers: [ProtoRangeAnswer]
+    let responses: [ProtoRangeResponse]
     let commands: [ProtoRangeCommand]
     let objectCount: UInt64
     let bytes: [UInt8]
@@ -47,7 +47,7 @@ struct SampleRange {
         if hasChecksums { try store.addChecksums() }
         for command in commands { _ = try store.apply(command) }
         self.commands = commands
-        answers = try keys.map { try store.get($0) }
+        responses = try keys.map { try store.get($0) }
         objectCount = try store.usage().objectCount
         store.close()
         try FileSync.remove(store.path + "-wal")

@@ -98,10 +98,10 @@ struct SweepTests {
         let new = make.chunk()
         #expect(try store.unreferenced([old, new], fence: fence(30), make: &make) == [old])
         #expect(try store.unreferenced([new], fence: fence(30), make: &make).isEmpty)
-        let answer = try store.ask { (query: inout ProtoRangeQuery) in
+        let response = try store.ask { (query: inout ProtoRangeQuery) in
             query.findUnreferenced.chunks = [Data([1, 2, 3])]
         }
-        #expect(answer.failure == .invalidCommand)
+        #expect(response.failure == .invalidCommand)
     }
 
     @Test mutating func `a file of version 1 gets the table from its rows`() throws {

@@ -79,7 +79,8 @@ final class UserAndDocumentTests {
         }
     }
 
-    private func documents(_ subject: ProtoGetDocuments.OneOf_Subject) throws -> ProtoSystemAnswer {
+    private func documents(_ subject: ProtoGetDocuments.OneOf_Subject) throws -> ProtoSystemResponse
+    {
         try store.ask { (query: inout ProtoSystemQuery) in query.getDocuments.subject = subject }
     }
 

@@ -84,7 +84,7 @@ final class VersionedBucket {
         }.failure
     }
 
-    func get(_ key: String = "k", version: Data? = nil) throws -> ProtoRangeAnswer {
+    func get(_ key: String = "k", version: Data? = nil) throws -> ProtoRangeResponse {
         try store.ask {
             ($0.getObject.bucket, $0.getObject.key) = (1, Data(key.utf8))
             ($0.getObject.withBody, $0.getObject.withTags) = (true, true)

@@ -8,13 +8,13 @@ import Testing
 
 /// Answers requests from a closure and records them.
 final class ScriptedTransport: CloudTransport {
-    typealias Answer =
+    typealias Response =
         @Sendable (OutboundRequest, _ index: Int) -> Result<OutboundResponse, CloudError>
 
-    private let answer: Answer
+    private let response: Response
     private let sent = Mutex<[OutboundRequest]>([])
 
-    init(_ answer: @escaping Answer) { self.answer = answer }
+    init(_ response: @escaping Response) { self.response = response }
 
     var requests: [OutboundRequest] { sent.withLock { $0 } }
 
@@ -25,7 +25,7 @@ final class ScriptedTransport: CloudTransport {
             sent.append(request)
             return sent.count - 1
         }
-        return try answer(request, index).get()
+        return try response(request, index).get()
     }
 }
 
@@ -56,8 +56,8 @@ struct CloudWorld {
         func append(_ pause: Duration) { list.withLock { $0.append(pause) } }
     }
 
-    init(_ answer: @escaping ScriptedTransport.Answer) {
-        transport = ScriptedTransport(answer)
+    init(_ response: @escaping ScriptedTransport.Response) {
+        transport = ScriptedTransport(response)
         let (clocks, sleeps) = (clocks, sleeps)
         shell = CloudShell(
             endpoints: CloudEndpoints(), transport: transport, clocks: clocks,

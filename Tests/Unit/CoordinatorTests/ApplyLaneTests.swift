@@ -41,7 +41,7 @@ private final class FailingStore: CatalogueStore {
     }
 
     func checkpoint() throws(CatalogueError) -> UInt64 { throw .full(path: "a") }
-    func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] { [] }
+    func runQuery(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] { [] }
     func writeSnapshot(to path: String) throws(CatalogueError) -> CatalogueSnapshot {
         throw .full(path: path)
     }
@@ -89,13 +89,13 @@ struct ApplyLaneTests {
         lane.submit(.checkpoint)
         submit(4)
         store.goOn()
-        var answers = told.makeAsyncIterator()
-        for _ in 1...4 { await answers.next() }
+        var responses = told.makeAsyncIterator()
+        for _ in 1...4 { await responses.next() }
         while !inbox.take().contains(where: { if case .failed = $0 { true } else { false } }) {
             try await Task.sleep(for: .milliseconds(1))
         }
         submit(5)
-        await answers.next()
+        await responses.next()
         await lane.end(isClosing: true)
         let outcomes = heard.withLock { $0 }
         #expect(outcomes.keys.sorted() == [1, 2, 3, 4, 5])

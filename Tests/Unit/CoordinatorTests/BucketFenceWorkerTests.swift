@@ -10,8 +10,8 @@ import Wire
 @Suite struct BucketFenceWorkerTests {
     /// A confirmed fence is never checked again, so its bucket would stay listed but refuse writes.
     @Test func `a bucket fence is not confirmed while its bucket may still exist`() async throws {
-        let fences = ProtoRangeAnswer.with { $0.fences.buckets = [7] }
-        let consensus = FakeConsensus(.init(answer: try fences.serializedBytes()))
+        let fences = ProtoRangeResponse.with { $0.fences.buckets = [7] }
+        let consensus = FakeConsensus(.init(response: try fences.serializedBytes()))
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let worker = BucketFenceWorker(
             consensus: consensus,

@@ -23,7 +23,7 @@ struct CounterState: Codable, Equatable, Sendable {
 
     var byteCount: Int { results.keys.reduce(0) { $0 + $1.utf8.count } }
 
-    func answer(_ query: [UInt8]) -> [UInt8] {
+    func runQuery(_ query: [UInt8]) -> [UInt8] {
         let words = String(decoding: query, as: UTF8.self).split(separator: " ")
         return Array("\(counters[String(words.last ?? "")] ?? 0)".utf8)
     }
@@ -115,11 +115,11 @@ final class CounterStore: CatalogueStore {
         }
     }
 
-    func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] {
+    func runQuery(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] {
         if disk.isUnreadable.load(ordering: .relaxed) {
             throw .failed(path: "counters", detail: "a bad sector")
         }
-        return state.withLock { $0.answer(query) }
+        return state.withLock { $0.runQuery(query) }
     }
 
     func checkpoint() throws(CatalogueError) -> UInt64 {

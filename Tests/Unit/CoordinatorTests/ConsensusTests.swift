@@ -229,8 +229,8 @@ struct ConsensusTests {
             #expect(state?.leader == leader.me)
             #expect(state?.logFirstIndex == 1)
             #expect((state?.appliedIndex ?? 0) >= 2)
-            let answer = try await leader.localQuery(testRange, Array("get x".utf8))
-            #expect(answer == Array("1".utf8))
+            let response = try await leader.localQuery(testRange, Array("get x".utf8))
+            #expect(response == Array("1".utf8))
         }
     }
 }

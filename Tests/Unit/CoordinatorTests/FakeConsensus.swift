@@ -15,7 +15,7 @@ final class FakeConsensus: Consensus {
         /// The active feature version of every group.
         var featureVersion = 1
         /// The response to every leader query; `nil` if another node leads.
-        var answer: [UInt8]?
+        var response: [UInt8]?
         /// The number of proposals, all of which are refused.
         var proposalCount = 0
     }
@@ -35,7 +35,7 @@ final class FakeConsensus: Consensus {
             return content.changes
         }
         guard let changes else { throw Unreadable() }
-        return try ProtoSystemAnswer.with { $0.changes = changes }.serializedBytes()
+        return try ProtoSystemResponse.with { $0.changes = changes }.serializedBytes()
     }
 
     var now: NIODeadline { .now() }
@@ -58,7 +58,7 @@ final class FakeConsensus: Consensus {
     func query(
         _ range: RangeID, _ query: [UInt8], deadline: NIODeadline
     ) async -> ConsensusOutcome {
-        content.withLock { $0.answer }.map { .done($0) } ?? .notLeader(nil)
+        content.withLock { $0.response }.map { .done($0) } ?? .notLeader(nil)
     }
     func change(
         _ range: RangeID, _ step: VoterPlan.Step, deadline: NIODeadline

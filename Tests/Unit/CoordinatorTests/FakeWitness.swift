@@ -8,9 +8,9 @@ struct FakeWitness: Witnessing {
     var isEmpty = false
 
     func confirm(
-        _ query: ProtoRangeQuery, of range: RangeID, agrees: (ProtoRangeAnswer) -> Bool
-    ) async throws -> ProtoRangeAnswer? {
-        if isEmpty, !agrees(ProtoRangeAnswer()) { throw Unconfirmed.disputed }
+        _ query: ProtoRangeQuery, of range: RangeID, agrees: (ProtoRangeResponse) -> Bool
+    ) async throws -> ProtoRangeResponse? {
+        if isEmpty, !agrees(ProtoRangeResponse()) { throw Unconfirmed.disputed }
         return nil
     }
 }

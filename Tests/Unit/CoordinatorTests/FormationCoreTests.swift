@@ -131,9 +131,9 @@ import Testing
         let proposal = FormationProposal(
             id: CommandID(high: 1, low: 1), cluster: ClusterID(high: 1, low: 1),
             members: cores.map(\.me), settings: Self.settings, proposer: cores[0].me.node)
-        let answer = cores[1].handleProposal(proposal)
-        #expect(!answer.isAccepted)
-        #expect(answer.actions == [])
+        let response = cores[1].handleProposal(proposal)
+        #expect(!response.isAccepted)
+        #expect(response.actions == [])
     }
 
     @Test func `coordinators without a NODE_ID form a cluster`() {

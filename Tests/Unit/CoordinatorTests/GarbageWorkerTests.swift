@@ -205,48 +205,48 @@ private final class GarbageQueue: Consensus {
         _ range: RangeID, _ query: [UInt8], deadline: NIODeadline
     ) async -> ConsensusOutcome {
         guard isLeader(range) else { return .notLeader(nil) }
-        return .done(answer(range, query))
+        return .done(respond(range, query))
     }
 
     func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
-        answer(range, query)
+        respond(range, query)
     }
 
-    private func answer(_ range: RangeID, _ query: [UInt8]) -> [UInt8] {
+    private func respond(_ range: RangeID, _ query: [UInt8]) -> [UInt8] {
         guard range != .system, let query = try? ProtoRangeQuery(serializedBytes: query) else {
             return map
         }
-        var answer = ProtoRangeAnswer()
+        var response = ProtoRangeResponse()
         rows.withLock { rows in
             let asked = query.listGarbage
-            answer.garbage.rows = Array(
+            response.garbage.rows = Array(
                 rows.filter { $0.row > asked.afterRow && $0.row <= asked.knownRow }
                     .prefix(Int(asked.limit)))
-            answer.garbage.newestRow = rows.last?.row ?? 0
-            answer.garbage.fenceS = fence.load(ordering: .relaxed)
+            response.garbage.newestRow = rows.last?.row ?? 0
+            response.garbage.fenceS = fence.load(ordering: .relaxed)
         }
-        return (try? answer.serializedBytes()) ?? []
+        return (try? response.serializedBytes()) ?? []
     }
 
     private var map: [UInt8] {
-        var answer = ProtoSystemAnswer()
-        answer.changes.revision = 1
-        answer.changes.epoch = 1
-        answer.changes.nodes = [
+        var response = ProtoSystemResponse()
+        response.changes.revision = 1
+        response.changes.epoch = 1
+        response.changes.nodes = [
             .with {
                 $0.id = replicaNode.data
                 $0.role = .storage
                 $0.membership = .member
             }
         ]
-        answer.changes.partitions = [.with { $0.nodes = [replicaNode.data] }]
+        response.changes.partitions = [.with { $0.nodes = [replicaNode.data] }]
         if isMoving.load(ordering: .relaxed) {
-            answer.changes.revision = 2
-            answer.changes.epoch = 2
-            answer.changes.partitions.append(
+            response.changes.revision = 2
+            response.changes.epoch = 2
+            response.changes.partitions.append(
                 .with { ($0.partition, $0.next) = (1, [replicaNode.data]) })
         }
-        return (try? answer.serializedBytes()) ?? []
+        return (try? response.serializedBytes()) ?? []
     }
 
     func isLeader(_ range: RangeID) -> Bool { isLeading.load(ordering: .relaxed) }

@@ -44,7 +44,7 @@ import Testing
             return taken.count
         }
 
-        var answers: [Int: ConsensusOutcome] { outcomes.withLock { $0 } }
+        var responses: [Int: ConsensusOutcome] { outcomes.withLock { $0 } }
     }
 
     @Test(arguments: [(1, 1), (32, 1), (33, 2), (70, 3)])
@@ -54,23 +54,23 @@ import Testing
         let bench = Bench()
         try await bench.add(0..<count, to: bench.batcher())
         #expect(try await bench.runJobs() == jobs)
-        for number in 0..<count { #expect(bench.answers[number] == .done([UInt8(number)])) }
+        for number in 0..<count { #expect(bench.responses[number] == .done([UInt8(number)])) }
     }
 
     @Test func `look-ups beyond the limit are refused until others finish`() async throws {
         let (bench, limit) = (Bench(), RaftHostLimits.readerJobsMax)
         let batcher = bench.batcher()
         try await bench.add(0..<limit + 1, to: batcher)
-        #expect(bench.answers == [limit: .overloaded])
+        #expect(bench.responses == [limit: .overloaded])
         _ = try await bench.runJobs()
         try await bench.add(limit..<limit + 1, to: batcher)
         #expect(try await bench.runJobs() == 1)
-        #expect(bench.answers[limit] == .done([UInt8(limit % 256)]))
+        #expect(bench.responses[limit] == .done([UInt8(limit % 256)]))
     }
 
     @Test func `a refused job refuses each of its look-ups`() async throws {
         let bench = Bench()
         try await bench.add(0..<2, to: LookupBatcher(read: { _ in [] }, offer: { _ in false }))
-        #expect(bench.answers == [0: .overloaded, 1: .overloaded])
+        #expect(bench.responses == [0: .overloaded, 1: .overloaded])
     }
 }

@@ -45,8 +45,8 @@ private final class RepairQueue: Consensus {
         let found = rows.withLock { rows in
             Array(rows.lazy.filter { $0.row > page.afterRow }.prefix(Int(page.limit)))
         }
-        let answer = ProtoRangeAnswer.with { $0.repairs.rows = found }
-        guard let bytes: [UInt8] = try? answer.serializedBytes() else { return .uncertain }
+        let response = ProtoRangeResponse.with { $0.repairs.rows = found }
+        guard let bytes: [UInt8] = try? response.serializedBytes() else { return .uncertain }
         return .done(bytes)
     }
 

@@ -10,7 +10,7 @@ import Wire
     private final class Told: Sendable {
         let isLeaving = Mutex<[Bool]>([])
         let isHeld = Mutex(false)
-        let mayAnswer = Mutex(false)
+        let mayRespond = Mutex(false)
     }
 
     @Test func `a heartbeat begun before the shutdown notice does not mark the node up again`()
@@ -25,7 +25,7 @@ import Wire
             [node = leader.node] (request: ProtoHeartbeatRequest) in
             if !request.isLeaving {
                 told.isHeld.withLock { $0 = true }
-                while !told.mayAnswer.withLock({ $0 }) {
+                while !told.mayRespond.withLock({ $0 }) {
                     try await Task.sleep(for: .milliseconds(10))
                 }
             }
@@ -45,7 +45,7 @@ import Wire
         while !told.isHeld.withLock({ $0 }) { try await Task.sleep(for: .milliseconds(10)) }
         await heartbeats.sendShutdownNotice()
         #expect(told.isLeaving.withLock { $0 } == [true])
-        told.mayAnswer.withLock { $0 = true }
+        told.mayRespond.withLock { $0 = true }
         while told.isLeaving.withLock({ $0.count }) < 2 {
             try await Task.sleep(for: .milliseconds(10))
         }

@@ -85,7 +85,7 @@ private final class LoneRange: Consensus {
             $0.listUploads.bucket = 1
             $0.listUploads.limit = 1000
         }
-        return try ProtoRangeAnswer(serializedBytes: store.answer(query.serializedBytes()))
+        return try ProtoRangeResponse(serializedBytes: store.runQuery(query.serializedBytes()))
             .uploads.uploads.map { String(decoding: $0.key, as: UTF8.self) }
     }
 
@@ -101,8 +101,8 @@ private final class LoneRange: Consensus {
     func query(
         _ range: RangeID, _ query: [UInt8], deadline: NIODeadline
     ) async -> ConsensusOutcome {
-        guard let answer = try? store.answer(query) else { return .uncertain }
-        return .done(answer)
+        guard let response = try? store.runQuery(query) else { return .uncertain }
+        return .done(response)
     }
 
     func localQuery(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] { [] }

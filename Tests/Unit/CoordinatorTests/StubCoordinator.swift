@@ -21,7 +21,7 @@ struct StubCoordinator {
 
     init<Request: Message & Sendable, Reply: Message & Sendable>(
         _ number: UInt64, at address: String = "127.0.0.1:0", _ method: Method,
-        _ answer: @escaping @Sendable (Request) async throws -> Reply
+        _ response: @escaping @Sendable (Request) async throws -> Reply
     ) async throws {
         node = NodeID(high: 0, low: number)
         server = WireServer(
@@ -29,7 +29,7 @@ struct StubCoordinator {
             cluster: { Self.cluster })
         var routes = WireRoutes()
         routes.on(.formationProbe) { call in call.respond { _ in ProtoProbeReply() } }
-        routes.on(method) { call in call.respond { try await answer(try $0.decode()) } }
+        routes.on(method) { call in call.respond { try await response(try $0.decode()) } }
         server.setRoutes(routes)
         var settings = PortListener.Configuration(
             address: address, group: MultiThreadedEventLoopGroup.singleton, logger: Self.logger)

@@ -33,7 +33,7 @@ private final class OneBucket: CatalogueClient {
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse {
         let now = state.withLock { state in
             state.fetches += 1
             return state
@@ -69,7 +69,7 @@ private final class OneBucket: CatalogueClient {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer { throw .unavailable("no ranges") }
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse { throw .unavailable("no ranges") }
 }
 
 struct AccessStoreTests {

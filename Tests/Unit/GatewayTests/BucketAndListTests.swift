@@ -144,9 +144,9 @@ import Testing
                 "<Delete><Object><Key>a</Key></Object><Object><Key>none</Key></Object></Delete>"
                     .utf8)
             let md5 = ("content-md5", Base64.encode(Digest.of(document, .md5)))
-            let answer = try await world.ask("POST", "/bucket?delete", [md5], body: document)
-            let deleted = try read(answer).children.compactMap { $0.text(of: "Key") }
-            #expect(answer.status == 200 && deleted == ["a", "none"])
+            let response = try await world.ask("POST", "/bucket?delete", [md5], body: document)
+            let deleted = try read(response).children.compactMap { $0.text(of: "Key") }
+            #expect(response.status == 200 && deleted == ["a", "none"])
             let bad = ("content-md5", Base64.encode(Digest.of([1], .md5)))
             let refused = try await world.ask("POST", "/bucket?delete", [bad], body: document)
             #expect(refused.code == "BadDigest")

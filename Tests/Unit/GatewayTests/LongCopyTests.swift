@@ -57,8 +57,8 @@ import Testing
 
     private func begin(_ world: GatewayWorld) async throws -> String {
         _ = try await world.ask("PUT", "/bucket")
-        let answer = try await world.ask("POST", "/bucket/k?uploads")
-        return try XMLReader.read(answer.body).text(of: "UploadId") ?? ""
+        let response = try await world.ask("POST", "/bucket/k?uploads")
+        return try XMLReader.read(response.body).text(of: "UploadId") ?? ""
     }
 
     @Test func `a client receives the start of the response before a long copy is done`()

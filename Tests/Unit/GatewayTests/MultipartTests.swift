@@ -14,8 +14,8 @@ import Testing
         _ world: GatewayWorld, _ headers: [(String, String)] = []
     ) async throws -> String {
         _ = try await world.ask("PUT", "/bucket")
-        let answer = try await world.ask("POST", "/bucket/k?uploads", headers)
-        return try XMLReader.read(answer.body).text(of: "UploadId") ?? ""
+        let response = try await world.ask("POST", "/bucket/k?uploads", headers)
+        return try XMLReader.read(response.body).text(of: "UploadId") ?? ""
     }
 
     private func complete(
@@ -35,10 +35,10 @@ import Testing
             let upload = try await begin(world, [("content-type", "a/b"), ("x-amz-meta-x", "1")])
             var tags: [(Int, String)] = []
             for (index, part) in parts.enumerated() {
-                let answer = try await world.ask(
+                let response = try await world.ask(
                     "PUT", "/bucket/k?partNumber=\(index + 1)&uploadId=\(upload)", body: part)
-                #expect(answer.status == 200)
-                tags.append((index + 1, answer["etag"] ?? ""))
+                #expect(response.status == 200)
+                tags.append((index + 1, response["etag"] ?? ""))
             }
             let list = try XMLReader.read(
                 try await world.ask("GET", "/bucket/k?uploadId=\(upload)&max-parts=2").body)
@@ -71,9 +71,9 @@ import Testing
             _ = try await world.ask("PUT", "/bucket/plain")
             for key in ["k", "plain"] {
                 for method in ["GET", "HEAD"] {
-                    let answer = try await world.ask(method, "/bucket/\(key)?partNumber=1")
-                    #expect(answer.status == 200 && answer["content-length"] == "0")
-                    #expect(answer["content-range"] == nil, "\(method) \(key)")
+                    let response = try await world.ask(method, "/bucket/\(key)?partNumber=1")
+                    #expect(response.status == 200 && response["content-length"] == "0")
+                    #expect(response["content-range"] == nil, "\(method) \(key)")
                 }
             }
         }
@@ -93,8 +93,8 @@ import Testing
                 ([(1, "\"00\"")], "InvalidPart"), ([(2, last), (1, small)], "InvalidPartOrder"),
                 ([(9, last)], "InvalidPart"), ([], "MalformedXML"),
             ] {
-                let answer = try await complete(world, upload, tags)
-                #expect(answer.status == 400 && answer.code == code)
+                let response = try await complete(world, upload, tags)
+                #expect(response.status == 400 && response.code == code)
             }
             #expect(try await put("0", [1]).code == "InvalidArgument")
             #expect(try await put("10001", [1]).code == "InvalidArgument")
@@ -118,14 +118,14 @@ import Testing
             var tags: [(Int, String)] = []
             for (number, range) in [(1, "bytes=0-\(Self.large - 1)"), (2, "bytes=5242880-5242881")]
             {
-                let answer = try await world.ask(
+                let response = try await world.ask(
                     "PUT", "/bucket/k?partNumber=\(number)&uploadId=\(upload)",
                     [
                         ("x-amz-copy-source", "/bucket/source"),
                         ("x-amz-copy-source-range", range),
                     ])
-                #expect(answer.status == 200)
-                tags.append((number, try XMLReader.read(answer.body).text(of: "ETag") ?? ""))
+                #expect(response.status == 200)
+                tags.append((number, try XMLReader.read(response.body).text(of: "ETag") ?? ""))
             }
             let sum = ChecksumHasher.of(parts[0] + parts[2], .crc64nvme).text
             let wrong = try await complete(

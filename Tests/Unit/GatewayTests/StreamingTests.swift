@@ -48,9 +48,9 @@ import Testing
             for mode in [
                 "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER", "STREAMING-UNSIGNED-PAYLOAD-TRAILER",
             ] {
-                let answer = try await put(
+                let response = try await put(
                     world, "/bucket/k", mode: mode, trailer: (algorithm.headerName, sum))
-                #expect(answer.status == 200 && answer[algorithm.headerName] == sum, "\(mode)")
+                #expect(response.status == 200 && response[algorithm.headerName] == sum, "\(mode)")
             }
             let get = try await world.ask("GET", "/bucket/k", [("x-amz-checksum-mode", "ENABLED")])
             #expect(get.body == body && get[algorithm.headerName] == sum)
@@ -170,8 +170,8 @@ import Testing
             #expect(try await ask("GET", "/-/admin/v1/keys").code == "InvalidRequest")
             // What is signed is so however it is written.
             for name in ["response-content-type", "%72esponse-content-type"] {
-                let answer = try await ask("GET", "/bucket/k", adding: "&\(name)=text/html")
-                #expect(answer.code == "SignatureDoesNotMatch", "\(name)")
+                let response = try await ask("GET", "/bucket/k", adding: "&\(name)=text/html")
+                #expect(response.code == "SignatureDoesNotMatch", "\(name)")
             }
         }
     }

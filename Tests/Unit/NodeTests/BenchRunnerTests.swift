@@ -14,7 +14,7 @@ private final class TinyStore: Sendable {
     let sizes = Mutex<[String: Int]>([:])
     let counts = Mutex<[String: Int]>([:])
 
-    func answer(_ head: HTTPRequestHead, _ bodyBytes: Int) -> (HTTPResponseStatus, Int) {
+    func respond(_ head: HTTPRequestHead, _ bodyBytes: Int) -> (HTTPResponseStatus, Int) {
         let path = String(head.uri.prefix { $0 != "?" })
         counts.withLock { $0[head.method.rawValue, default: 0] += 1 }
         return sizes.withLock { sizes in
@@ -51,7 +51,7 @@ private final class TinyHandler: ChannelInboundHandler {
         case .body(let bytes): bodyBytes += bytes.readableBytes
         case .end:
             guard let head else { return }
-            let (status, size) = store.answer(head, bodyBytes)
+            let (status, size) = store.respond(head, bodyBytes)
             let headers: HTTPHeaders = status == .noContent ? [:] : ["content-length": "\(size)"]
             context.write(
                 wrapOutboundOut(.head(.init(version: .http1_1, status: status, headers: headers))),

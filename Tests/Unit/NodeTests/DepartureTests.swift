@@ -17,7 +17,7 @@ private final class HandClocks: Clocks {
 
 /// A cloud that announces what the test says, and remembers the answers.
 private final class Watch: LifecycleWatch {
-    let answers = Mutex<[LifecycleResult]>([])
+    let responses = Mutex<[LifecycleResult]>([])
     private let notice: LifecycleNotice
 
     init(_ notice: LifecycleNotice) { self.notice = notice }
@@ -29,7 +29,7 @@ private final class Watch: LifecycleWatch {
     func acknowledge(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {
-        answers.withLock { $0.append(result) }
+        responses.withLock { $0.append(result) }
     }
 }
 
@@ -79,7 +79,7 @@ private final class Watch: LifecycleWatch {
     @Test func `the cloud's notice is acknowledged once`() async throws {
         let (watch, cloud) = watch(notice())
         let running = Task { await watch.run() }
-        while cloud.answers.withLock({ $0.isEmpty }) {
+        while cloud.responses.withLock({ $0.isEmpty }) {
             clocks.advance(DepartureLimits.settleMilliseconds)
             try await Task.sleep(for: .milliseconds(5))
         }
@@ -87,31 +87,31 @@ private final class Watch: LifecycleWatch {
         try await Task.sleep(for: DepartureLimits.pause * 2)
         running.cancel()
         await running.value
-        #expect(cloud.answers.withLock { $0 } == [.safe])
+        #expect(cloud.responses.withLock { $0 } == [.safe])
     }
 
     @Test func `the shutdown notice is sent before the cloud's notice is acknowledged`()
         async throws
     {
         let cloud = Watch(notice())
-        let answersBefore = Mutex<[Int]>([])
+        let responsesBefore = Mutex<[Int]>([])
         let node = DepartureHooks(
             depart: { _ in }, departureBlocker: { nil },
             sendShutdownNotice: {
-                let count = cloud.answers.withLock { $0.count }
-                answersBefore.withLock { $0.append(count) }
+                let count = cloud.responses.withLock { $0.count }
+                responsesBefore.withLock { $0.append(count) }
             })
         let watch = DepartureWatch(
             watch: cloud, node: node, clocks: clocks,
             logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
         let running = Task { await watch.run() }
-        while cloud.answers.withLock({ $0.isEmpty }) {
+        while cloud.responses.withLock({ $0.isEmpty }) {
             clocks.advance(DepartureLimits.settleMilliseconds)
             try await Task.sleep(for: .milliseconds(5))
         }
         running.cancel()
         await running.value
-        #expect(answersBefore.withLock { $0 } == [0])
+        #expect(responsesBefore.withLock { $0 } == [0])
     }
 
     @Test func `a restart is not a departure`() async throws {
@@ -121,7 +121,7 @@ private final class Watch: LifecycleWatch {
         try await Task.sleep(for: .milliseconds(50))
         running.cancel()
         await running.value
-        #expect(cloud.answers.withLock { $0.isEmpty })
+        #expect(cloud.responses.withLock { $0.isEmpty })
     }
 
     @Test func `the limits agree with each other`() { DepartureLimits.check() }

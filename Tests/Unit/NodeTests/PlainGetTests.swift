@@ -9,8 +9,8 @@ private final class OneAnswer: Sendable {
     let address: HostPort
     private let listener: Int32
 
-    /// - Parameter answer: `nil`: it accepts and is silent.
-    init(_ answer: String?) throws {
+    /// - Parameter response: `nil`: it accepts and is silent.
+    init(_ response: String?) throws {
         let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         var place = sockaddr_in()
         place.sin_family = sa_family_t(AF_INET)
@@ -25,13 +25,13 @@ private final class OneAnswer: Sendable {
         try #require(isBound)
         self.listener = listener
         address = HostPort(host: "127.0.0.1", port: Int(UInt16(bigEndian: place.sin_port)))
-        guard let answer else { return }
+        guard let response else { return }
         Thread.detachNewThread {
             let client = accept(listener, nil, nil)
             guard client >= 0 else { return }
             var buffer = [UInt8](repeating: 0, count: 1024)
             _ = buffer.withUnsafeMutableBytes { recv(client, $0.baseAddress, $0.count, 0) }
-            let bytes = Array(answer.utf8)
+            let bytes = Array(response.utf8)
             _ = bytes.withUnsafeBytes {
                 send(client, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
             }
@@ -48,7 +48,7 @@ private final class OneAnswer: Sendable {
 @Suite struct PlainGetTests {
     private func ask(_ address: HostPort, within limit: Duration = .seconds(5)) async -> String {
         switch await PlainGet.getOnThread(address, "/health", within: limit) {
-        case .success(let answer): "\(answer.status) \(answer.text)"
+        case .success(let response): "\(response.status) \(response.text)"
         case .failure(let failure): "\(failure)"
         }
     }

@@ -4,34 +4,35 @@ import Testing
 @testable import Benchmark
 
 @Suite struct ResponseScannerTests {
-    private static let answers: [(text: String, isHead: Bool, expected: ResponseScanner.Response)] =
-        [
-            (
-                "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello", false,
-                .init(status: 200, bodyBytes: 5, closes: false)
-            ),
-            (
-                "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n", false,
-                .init(status: 204, bodyBytes: 0, closes: true)
-            ),
-            (
-                "HTTP/1.1 200 OK\r\nContent-Length: 77\r\n\r\n", true,
-                .init(status: 200, bodyBytes: 0, closes: false)
-            ),
-            (
-                "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n10;x=y\r\n"
-                    + "0123456789abcdef\r\n0\r\nx-a: b\r\n\r\n",
-                false, .init(status: 200, bodyBytes: 21, closes: false)
-            ),
-            (
-                "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n",
-                false, .init(status: 403, bodyBytes: 0, closes: false)
-            ),
-        ]
+    private static let responses:
+        [(text: String, isHead: Bool, expected: ResponseScanner.Response)] =
+            [
+                (
+                    "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello", false,
+                    .init(status: 200, bodyBytes: 5, closes: false)
+                ),
+                (
+                    "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n", false,
+                    .init(status: 204, bodyBytes: 0, closes: true)
+                ),
+                (
+                    "HTTP/1.1 200 OK\r\nContent-Length: 77\r\n\r\n", true,
+                    .init(status: 200, bodyBytes: 0, closes: false)
+                ),
+                (
+                    "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n10;x=y\r\n"
+                        + "0123456789abcdef\r\n0\r\nx-a: b\r\n\r\n",
+                    false, .init(status: 200, bodyBytes: 21, closes: false)
+                ),
+                (
+                    "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n",
+                    false, .init(status: 403, bodyBytes: 0, closes: false)
+                ),
+            ]
 
     @Test(arguments: 0..<5)
     func `the end of a response is found however the input is split`(index: Int) throws {
-        let (text, isHead, expected) = Self.answers[index]
+        let (text, isHead, expected) = Self.responses[index]
         let bytes = Array(text.utf8)
         for size in 1...bytes.count {
             var scanner = ResponseScanner()

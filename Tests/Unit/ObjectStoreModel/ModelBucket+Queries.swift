@@ -3,21 +3,21 @@ import Foundation
 import Messages
 
 extension ModelBucket {
-    func answer(_ query: ProtoGetObject) -> ProtoRangeAnswer {
-        var answer = ProtoRangeAnswer()
-        answer.versioning = settings.versioning
-        answer.isLockEnabled = settings.isLockEnabled
+    func respond(_ query: ProtoGetObject) -> ProtoRangeResponse {
+        var response = ProtoRangeResponse()
+        response.versioning = settings.versioning
+        response.isLockEnabled = settings.isLockEnabled
         let id = query.hasVersion ? query.version : nil
         if let (failure, marker) = absence(of: id, query.key) {
-            answer.failure = failure
-            if let marker { answer.marker = marker }
+            response.failure = failure
+            if let marker { response.marker = marker }
         } else if let found = version(id, of: query.key), let body = found.body {
-            (answer.object.key, answer.object.head) = (query.key, found.head)
-            answer.object.noncurrentMs = found.noncurrentSince
-            if query.withBody { answer.object.body = body }
-            if query.withTags, !found.tags.isEmpty { answer.object.tags.tags = found.tags }
+            (response.object.key, response.object.head) = (query.key, found.head)
+            response.object.noncurrentMs = found.noncurrentSince
+            if query.withBody { response.object.body = body }
+            if query.withTags, !found.tags.isEmpty { response.object.tags.tags = found.tags }
         }
-        return answer
+        return response
     }
 
     private static func commonPrefix(of key: Data, _ prefix: Data, _ delimiter: Data) -> Data? {

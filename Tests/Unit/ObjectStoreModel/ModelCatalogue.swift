@@ -104,9 +104,9 @@ package final class ModelCatalogue: CatalogueClient {
 
     package func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         await Task.yield()
-        return state.withLock { $0.answer(query) }
+        return state.withLock { $0.respond(query) }
     }
 
     package func propose(
@@ -151,28 +151,28 @@ package final class ModelCatalogue: CatalogueClient {
 
     package func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse {
         await Task.yield()
         return state.withLock { state in
-            var answer = ProtoSystemAnswer()
+            var response = ProtoSystemResponse()
             switch query.kind {
-            case .getBucket(let question):
-                guard let bucket = state.buckets[question.name] else {
-                    answer.failure = .noSuchBucket
-                    return answer
+            case .getBucket(let query):
+                guard let bucket = state.buckets[query.name] else {
+                    response.failure = .noSuchBucket
+                    return response
                 }
-                answer.bucket = bucket
-            case .listBuckets(let question):
+                response.bucket = bucket
+            case .listBuckets(let query):
                 let all = state.buckets.values.filter {
-                    $0.name > question.after && $0.name.hasPrefix(question.prefix)
-                        && ["", UserName.user(ofOwner: $0.owner)].contains(question.owner)
+                    $0.name > query.after && $0.name.hasPrefix(query.prefix)
+                        && ["", UserName.user(ofOwner: $0.owner)].contains(query.owner)
                 }.sorted { $0.name < $1.name }
-                let limit = min(Int(question.limit), ObjectStoreLimits.pageEntriesMax)
-                answer.buckets.buckets = Array(all.prefix(limit))
-                answer.buckets.isTruncated = all.count > limit
-            default: answer.failure = .invalidCommand
+                let limit = min(Int(query.limit), ObjectStoreLimits.pageEntriesMax)
+                response.buckets.buckets = Array(all.prefix(limit))
+                response.buckets.isTruncated = all.count > limit
+            default: response.failure = .invalidCommand
             }
-            return answer
+            return response
         }
     }
 }

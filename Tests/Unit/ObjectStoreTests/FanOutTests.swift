@@ -18,7 +18,7 @@ import Testing
         }
         private let waiting = Mutex<[@Sendable (ChunkWriteReply) -> Void]>([])
 
-        func answer(_ replies: [ChunkWriteReply]) {
+        func respond(_ replies: [ChunkWriteReply]) {
             for reply in replies { waiting.withLock { $0.removeFirst() }(reply) }
         }
 
@@ -61,7 +61,7 @@ import Testing
 
     @Test func `a lost quorum does not make the next attempt avoid the healthy node`() throws {
         _ = try startWrite()
-        client.answer([.refused(.full), .lost("no route"), .cancelled])
+        client.respond([.refused(.full), .lost("no route"), .cancelled])
         #expect(avoided.current(now: clocks.monotonic) == [nodes[0], nodes[1]])
     }
 
@@ -74,23 +74,23 @@ import Testing
     func `a write leaves an unresponsive node early, and its late ack ends the stall`() async throws
     {
         let fanOut = try startWrite()
-        client.answer([.acked, .acked])
+        client.respond([.acked, .acked])
         pass(ObjectStoreLimits.stragglerWait, fanOut)
         #expect(try await fanOut.decision() == .committed(missing: [nodes[2]]))
         #expect(fanOut.hasStragglers && slowNodes.stalled(now: clocks.monotonic) == [nodes[2]])
-        client.answer([.acked])
+        client.respond([.acked])
         #expect(!fanOut.hasStragglers && slowNodes.stalled(now: clocks.monotonic).isEmpty)
         #expect(slowNodes.slow(now: clocks.monotonic) == [nodes[2]])
     }
 
     @Test func `a node that acknowledges other writes is waited for`() async throws {
         let fanOut = try startWrite()
-        client.answer([.acked, .acked])
+        client.respond([.acked, .acked])
         for _ in 0..<5 {
             slowNodes.noteAck(from: nodes[2], now: clocks.monotonic)
             pass(ObjectStoreLimits.stragglerWait - 1, fanOut)
         }
-        client.answer([.acked])
+        client.respond([.acked])
         #expect(try await fanOut.decision() == .committed(missing: []))
     }
 
@@ -100,9 +100,9 @@ import Testing
             slowNodes.noteLate(nodes[index], isStalled: true, now: clocks.monotonic)
         }
         let fanOut = try startWrite()
-        client.answer([.acked])
+        client.respond([.acked])
         pass(ObjectStoreLimits.writeGrace, fanOut)
-        client.answer([.acked])
+        client.respond([.acked])
         #expect(try await fanOut.decision() == .committed(missing: [nodes[2]]))
     }
 
@@ -112,7 +112,7 @@ import Testing
         let fanOut = try startWrite()
         fanOut.cancel()
         // The nodes say so before the writer has woken up.
-        client.answer(nodes.map { _ in .lost("cancelled") })
+        client.respond(nodes.map { _ in .lost("cancelled") })
         await #expect(throws: CancellationError.self) { try await fanOut.decision() }
         #expect(avoided.current(now: clocks.monotonic).isEmpty)
     }

@@ -71,9 +71,9 @@ final class MirroredCatalogue: CatalogueClient {
     }
 
     /// Of the real range alone.
-    func ask(_ query: ProtoRangeQuery) throws -> ProtoRangeAnswer {
+    func ask(_ query: ProtoRangeQuery) throws -> ProtoRangeResponse {
         try state.withLock {
-            try ProtoRangeAnswer(serializedBytes: $0.store.answer(query.serializedBytes()))
+            try ProtoRangeResponse(serializedBytes: $0.store.runQuery(query.serializedBytes()))
         }
     }
 
@@ -134,15 +134,15 @@ final class MirroredCatalogue: CatalogueClient {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
-        let real: ProtoRangeAnswer
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse {
+        let real: ProtoRangeResponse
         do { real = try ask(query) } catch {
             Issue.record(error)
             throw .unavailable("\(error)")
         }
         switch query.kind {
         case .getObject, .listObjects, .listVersions, .getBucketSettings:
-            let expected = model.state.withLock { $0.answer(query) }
+            let expected = model.state.withLock { $0.respond(query) }
             if real.contract != expected.contract {
                 state.withLock { $0.hasDiverged = true }
                 Issue.record("\(query)\nthe range: \(real)\nthe model: \(expected)")
@@ -160,7 +160,7 @@ final class MirroredCatalogue: CatalogueClient {
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse {
         try await model.query(system: query, deadline: deadline)
     }
 }
@@ -192,15 +192,15 @@ extension ProtoRangeResult {
     }
 }
 
-extension ProtoRangeAnswer {
+extension ProtoRangeResponse {
     /// Without the text for people, and the range's own bookkeeping.
     fileprivate var contract: Self {
-        var answer = self
-        answer.detail = ""
+        var response = self
+        response.detail = ""
         if case .object(let found) = kind {
-            if found.tags.tags.isEmpty { answer.object.clearTags() }
-            answer.object.head.nullSequence = 0
+            if found.tags.tags.isEmpty { response.object.clearTags() }
+            response.object.head.nullSequence = 0
         }
-        return answer
+        return response
     }
 }

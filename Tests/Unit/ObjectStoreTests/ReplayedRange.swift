@@ -53,9 +53,9 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
             rows.flatMap(\.chunks).compactMap { ChunkID(bytes: $0) }, on: world.nodes)
     }
 
-    func ask(_ query: ProtoRangeQuery) throws -> ProtoRangeAnswer {
+    func ask(_ query: ProtoRangeQuery) throws -> ProtoRangeResponse {
         let store = try #require(state.withLock { $0.store })
-        return try ProtoRangeAnswer(serializedBytes: store.answer(query.serializedBytes()))
+        return try ProtoRangeResponse(serializedBytes: store.runQuery(query.serializedBytes()))
     }
 
     private func apply(_ command: ProtoRangeCommand) throws -> ProtoRangeResult {
@@ -84,7 +84,7 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         do { return try ask(query) } catch { throw .unavailable("\(error)") }
     }
 
@@ -96,7 +96,7 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse {
         try await world.catalogue.query(system: query, deadline: deadline)
     }
 

@@ -72,7 +72,7 @@ import Testing
         let replicas = Array(nodes.prefix(count))
         let min = count / 2 + 1
         var quorum = WriteQuorum(replicas: replicas, ackedCountMin: min)
-        var answers: [NodeID: Bool] = [:]
+        var responses: [NodeID: Bool] = [:]
         var isDecided = false
         var hasGrace = false
         for _ in 0..<12 {
@@ -80,16 +80,16 @@ import Testing
             let dice = Int.random(in: 0..<5, using: &random)
             let event: WriteQuorum.Event =
                 dice == 0 ? .graceExpired : dice < 4 ? .acked(node) : .failed(node)
-            let isNews = event != .graceExpired && answers[node] == nil
-            if isNews { answers[node] = dice < 4 }
-            let acked = answers.values.filter { $0 }.count
-            let failed = answers.count - acked
-            let missing = replicas.filter { answers[$0] != true }
+            let isNews = event != .graceExpired && responses[node] == nil
+            if isNews { responses[node] = dice < 4 }
+            let acked = responses.values.filter { $0 }.count
+            let failed = responses.count - acked
+            let missing = replicas.filter { responses[$0] != true }
             var expected = WriteQuorum.Action.none
             if !isDecided {
                 if isNews, count - failed < min {
                     expected = .lost
-                } else if acked >= min, event == .graceExpired || answers.count == count {
+                } else if acked >= min, event == .graceExpired || responses.count == count {
                     expected = .commit(missing: missing)
                 } else if isNews, acked >= min, !hasGrace {
                     expected = .startGrace

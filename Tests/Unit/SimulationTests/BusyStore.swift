@@ -40,7 +40,7 @@ struct BusyStore {
             store.operations.append(
                 ClientOperation(
                     client: "c\(request.client)", kind, began: request.began,
-                    ended: request.ended, answer: .unknown))
+                    ended: request.ended, response: .unknown))
         }
         return store.operations
     }
@@ -50,7 +50,8 @@ struct BusyStore {
         _ read: ClientOperation, in operations: [ClientOperation]
     ) -> ClientOperation? {
         guard case .read(let key, let value) = read.kind else { return nil }
-        for case .put(key, let old, .always) in operations.filter({ $0.answer == .ok }).map(\.kind)
+        for case .put(key, let old, .always) in operations.filter({ $0.response == .ok }).map(
+            \.kind)
         {
             if old == value { return nil }
             return ClientOperation(
@@ -92,11 +93,11 @@ struct BusyStore {
     }
 
     private mutating func note(_ request: Request, _ kind: ClientOperation.Kind) {
-        let answer = perform(kind) ? ClientOperation.Answer.ok : .refused
+        let response = perform(kind) ? ClientOperation.Response.ok : .refused
         operations.append(
             ClientOperation(
                 client: "c\(request.client)", kind, began: request.began, ended: request.ended,
-                answer: answer))
+                response: response))
     }
 
     /// - Returns: `false` if the condition did not hold.

@@ -55,8 +55,8 @@ import Testing
     }
 
     @Test func `an operation is one line`() {
-        func told(_ kind: ClientOperation.Kind, _ answer: ClientOperation.Answer) -> String {
-            ClientOperation(client: "c", kind, began: 0, ended: 1, answer: answer).description
+        func told(_ kind: ClientOperation.Kind, _ response: ClientOperation.Response) -> String {
+            ClientOperation(client: "c", kind, began: 0, ended: 1, response: response).description
         }
         #expect(
             told(.put(key: "k", value: "v", if: .absent), .refused)

@@ -9,17 +9,17 @@ import Testing
     private func put(
         _ value: String, _ began: UInt64, _ ended: UInt64,
         if condition: Operation.Condition = .always,
-        _ answer: Operation.Answer = .ok
+        _ response: Operation.Response = .ok
     ) -> Operation {
         Operation(
             client: "w", .put(key: "k", value: value, if: condition), began: began, ended: ended,
-            answer: answer)
+            response: response)
     }
 
     private func delete(
-        _ began: UInt64, _ ended: UInt64, _ answer: Operation.Answer = .ok
+        _ began: UInt64, _ ended: UInt64, _ response: Operation.Response = .ok
     ) -> Operation {
-        Operation(client: "d", .delete(key: "k"), began: began, ended: ended, answer: answer)
+        Operation(client: "d", .delete(key: "k"), began: began, ended: ended, response: response)
     }
 
     private func read(_ value: String?, _ began: UInt64, _ ended: UInt64) -> Operation {
@@ -205,7 +205,7 @@ import Testing
     @Test func `two writes of one value are a mistake of the test`() async {
         await #expect(processExitsWith: .failure) {
             let put = ClientOperation(
-                client: "w", .put(key: "k", value: "a"), began: 0, ended: 1, answer: .ok)
+                client: "w", .put(key: "k", value: "a"), began: 0, ended: 1, response: .ok)
             _ = try LinearizabilityChecker().check(ClientHistory([put, put]))
         }
     }

@@ -104,14 +104,14 @@ struct RandomHistory {
 
     /// It takes effect somewhere near its number.
     private mutating func add(
-        _ kind: ClientOperation.Kind, _ number: Int, _ answer: ClientOperation.Answer = .ok
+        _ kind: ClientOperation.Kind, _ number: Int, _ response: ClientOperation.Response = .ok
     ) {
         let middle = 30 + UInt64(number) * 10
         let began = middle - .random(in: 0..<25, using: &random)
         let ended = middle + .random(in: 0..<25, using: &random)
         operations.append(
             ClientOperation(
-                client: "c\(number)", kind, began: began, ended: ended, answer: answer))
+                client: "c\(number)", kind, began: began, ended: ended, response: response))
     }
 }
 
@@ -152,9 +152,9 @@ struct BruteForce {
             func atom(_ key: String, _ effect: Effect) -> Atom {
                 Atom(
                     key: key, effect: effect, began: operation.began,
-                    ended: operation.ended ?? .max, isDoubtful: operation.answer == .unknown)
+                    ended: operation.ended ?? .max, isDoubtful: operation.response == .unknown)
             }
-            switch (operation.kind, operation.answer) {
+            switch (operation.kind, operation.response) {
             case (_, .failed), (.read, .unknown), (.list, .unknown): return []
             case (.read(let key, let value), _): return [atom(key, .read(value))]
             case (.delete(let key), _): return [atom(key, .write(nil, .always))]

@@ -30,7 +30,7 @@ import Testing
                 let request = try call.decode(ProtoQueryRequest.self)
                 var reply = ProtoQueryReply()
                 reply.status = .done
-                reply.answer = request.query
+                reply.response = request.query
                 return reply
             }
         }
@@ -41,7 +41,7 @@ import Testing
             let reply: ProtoQueryReply = try await client.pool.call(
                 .query, to: server.id, request, deadline: .seconds(10))
             #expect(reply.status == .done)
-            #expect(Array(reply.answer) == [1, 2, 3])
+            #expect(Array(reply.response) == [1, 2, 3])
         }
     }
 
@@ -255,22 +255,22 @@ import Testing
         try await withPair(
             routes: routes, serverSettings: settings, clientSettings: WireSettings()
         ) { server, client in
-            let answers: Mutex<[Result<ByteBuffer, WireError>]> = Mutex([])
+            let responses: Mutex<[Result<ByteBuffer, WireError>]> = Mutex([])
             for _ in 0..<6 {
                 client.pool.call(.query, to: server.id, ByteBuffer(), deadline: .seconds(30)) {
-                    answer in answers.withLock { $0.append(answer) }
+                    response in responses.withLock { $0.append(response) }
                 }
             }
-            try await eventually { answers.withLock { $0.count } == 2 }
-            for answer in answers.withLock({ $0 }) {
-                guard case .failure(.remote(let failure)) = answer else {
-                    Issue.record("\(answer)")
+            try await eventually { responses.withLock { $0.count } == 2 }
+            for response in responses.withLock({ $0 }) {
+                guard case .failure(.remote(let failure)) = response else {
+                    Issue.record("\(response)")
                     continue
                 }
                 #expect(failure.code == .overloaded)
             }
             for call in held.withLock({ $0 }) { call.reply(ByteBuffer()) }
-            try await eventually { answers.withLock { $0.count } == 6 }
+            try await eventually { responses.withLock { $0.count } == 6 }
         }
     }
 }

@@ -89,10 +89,10 @@ import Testing
             WirePool.Configuration(
                 certificates: certificates, group: LoopbackNode.group, logger: Self.logger,
                 cluster: { LoopbackNode.cluster }, addressOf: { _ in nil }))
-        let answer = try await pool.call(
+        let response = try await pool.call(
             .formationProbe, address: server.address, ProtoProbeRequest(),
             deadline: .now() + .seconds(10), as: ProtoProbeReply.self)
-        #expect(answer.peer == server.identity)
+        #expect(response.peer == server.identity)
         await pool.shutdown()
 
         var renewal = Self.request(try EnrolmentKey(existingKey: key.bytes))

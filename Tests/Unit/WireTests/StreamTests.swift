@@ -105,22 +105,22 @@ import Testing
                     number, role: .storage, addresses: addresses, routes: Self.digesting()))
         }
         let client = try await LoopbackNode(9, role: .gateway, addresses: addresses)
-        let answers: Mutex<[StreamEvent]> = Mutex([])
+        let responses: Mutex<[StreamEvent]> = Mutex([])
         let streams = replicas.map { replica in
             client.pool.open(
                 .chunkWrite, to: replica.id, ByteBuffer(), deadline: .seconds(60)
-            ) { event in answers.withLock { $0.append(event) } }
+            ) { event in responses.withLock { $0.append(event) } }
         }
         for number in 0..<32 {
             let piece = Self.pattern(number * 65_552..<(number + 1) * 65_552)
             for stream in streams { stream.enqueue(piece, end: number == 31) }
         }
-        try await eventually { answers.withLock { $0.count } == 6 }
-        for answer in answers.withLock({ $0 }) {
-            if case .reply(let message) = answer {
+        try await eventually { responses.withLock { $0.count } == 6 }
+        for response in responses.withLock({ $0 }) {
+            if case .reply(let message) = response {
                 #expect(message.getInteger(at: message.readerIndex, as: Int.self) == 32 * 65_552)
             } else {
-                #expect(answer == .end)
+                #expect(response == .end)
             }
         }
         await client.stop()

@@ -18,13 +18,13 @@ package struct BackupRecords: Sendable {
     package func list(within timeout: TimeAmount = callTimeout, isConfirmed: Bool = false)
         async throws -> [ProtoBackupRecord]
     {
-        let answer: ProtoSystemAnswer = try await call(timeout) {
+        let response: ProtoSystemResponse = try await call(timeout) {
             try await $0.query(
                 ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }, of: .system,
                 deadline: $1, isConfirmed: isConfirmed)
         }
-        try Self.check(answer.failure, answer.detail)
-        return answer.backups.backups
+        try Self.check(response.failure, response.detail)
+        return response.backups.backups
     }
 
     /// - Returns: By backup, the bytes that its pins hold in all ranges.
@@ -32,15 +32,15 @@ package struct BackupRecords: Sendable {
         of records: [ProtoBackupRecord], within timeout: TimeAmount = callTimeout
     ) async throws -> [String: UInt64] {
         guard records.contains(where: { $0.pin == .held }) else { return [:] }
-        return try await withThrowingTaskGroup(of: ProtoRangeAnswer.self) { group in
+        return try await withThrowingTaskGroup(of: ProtoRangeResponse.self) { group in
             let query = ProtoRangeQuery.with { $0.listPins = ProtoListPins() }
             for range in dataRanges {
                 group.addTask {
                     try await call(timeout) { try await $0.query(query, of: range, deadline: $1) }
                 }
             }
-            return try await group.reduce(into: [:]) { bytes, answer in
-                for pin in answer.pins.pins { bytes[pin.backup, default: 0] += pin.heldBytes }
+            return try await group.reduce(into: [:]) { bytes, response in
+                for pin in response.pins.pins { bytes[pin.backup, default: 0] += pin.heldBytes }
             }
         }
     }
@@ -93,10 +93,10 @@ package struct BackupRecords: Sendable {
             $0.getObject.bucket = bucket.id
             $0.getObject.key = .init(key.utf8)
         }
-        let answer: ProtoRangeAnswer = try await call(Self.callTimeout) {
+        let response: ProtoRangeResponse = try await call(Self.callTimeout) {
             try await $0.query(query, of: range, deadline: $1)
         }
-        return answer.failure == .none
+        return response.failure == .none
     }
 
     private func call<Value>(

@@ -184,13 +184,13 @@ package struct ChangeLog: Sendable {
 
     private func runQuery(
         _ kind: ProtoRangeQuery.OneOf_Kind, _ bucket: BucketID, wait: UInt32 = 0
-    ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
-        let answer: ProtoRangeAnswer
+    ) async throws(ObjectStoreError) -> ProtoRangeResponse {
+        let response: ProtoRangeResponse
         do {
-            answer = try await catalogue.query(
+            response = try await catalogue.query(
                 .with { $0.kind = kind }, bucket: bucket, deadline: deadline(wait: wait))
         } catch { throw ObjectStoreError(error) }
-        if let error = ObjectStoreError(answer.failure, detail: answer.detail) { throw error }
-        return answer
+        if let error = ObjectStoreError(response.failure, detail: response.detail) { throw error }
+        return response
     }
 }

@@ -17,11 +17,11 @@ struct ConversionCatalogue: Sendable {
     private var deadline: NIODeadline { context.pool.now + .seconds(timeoutSeconds) }
 
     func control() async throws -> ProtoConversionControl {
-        let answer: ProtoSystemAnswer = try await client.query(
+        let response: ProtoSystemResponse = try await client.query(
             ProtoSystemQuery.with { $0.getConversionControl = .init() }, of: .system,
             deadline: deadline)
-        try AdminCatalogue.check(answer.failure, answer.detail)
-        return answer.conversionControl
+        try AdminCatalogue.check(response.failure, response.detail)
+        return response.conversionControl
     }
 
     /// - Returns: `false` if another gateway holds the lease.
@@ -66,10 +66,10 @@ struct ConversionCatalogue: Sendable {
         }
         let ranges = survey.state.ranges.map(\.range)
         let queues = try await ranges.concurrentMap(Self.rangesAtOnce) { range in
-            let answer: ProtoRangeAnswer = try await client.query(
+            let response: ProtoRangeResponse = try await client.query(
                 query, of: range, deadline: deadline)
-            try AdminCatalogue.check(answer.failure, answer.detail)
-            return answer.conversionQueue
+            try AdminCatalogue.check(response.failure, response.detail)
+            return response.conversionQueue
         }
         for (range, queue) in zip(ranges, queues) { survey.queues[range] = queue }
         return survey

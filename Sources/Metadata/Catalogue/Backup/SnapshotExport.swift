@@ -70,8 +70,8 @@ package struct SystemExport {
 
     private static func runQuery(
         _ query: ProtoSystemQuery.OneOf_Kind, _ connection: SQLiteConnection
-    ) throws -> ProtoSystemAnswer {
-        try decode(ProtoSystemAnswer.self, SystemReader(connection: connection).answer(query))
+    ) throws -> ProtoSystemResponse {
+        try decode(ProtoSystemResponse.self, SystemReader(connection: connection).runQuery(query))
     }
 }
 
@@ -113,13 +113,13 @@ package struct RangeExport {
         guard try Registers.read(.changeRevision, on: connection) > 0 else { return bucket }
         let all = try ChangeLogTables(connection: connection).consumers(of: id, withRules: true)
         for kind in [ProtoConsumerKind.notification, .replication] {
-            let answer = try connection.prepare(
+            let response = try connection.prepare(
                 "SELECT content FROM consumer_documents WHERE bucket = ?1 AND kind = ?2")
-            guard try answer.bind(1, RangeSchema.column(id)).bind(2, kind.rawValue).step() else {
+            guard try response.bind(1, RangeSchema.column(id)).bind(2, kind.rawValue).step() else {
                 continue
             }
             var command = ProtoSetConsumers()
-            (command.kind, command.document) = (kind, answer.data(0))
+            (command.kind, command.document) = (kind, response.data(0))
             for consumer in all where consumer.spec.kind == kind {
                 command.consumers.append(consumer.spec)
                 bucket.undelivered += consumer.backlog + consumer.progress.failed

@@ -74,11 +74,11 @@ extension RangeReader {
         let page = try changeLog.records(
             of: query.readsFailed ? -queue : queue, after: query.after,
             limit: Self.limit(query.limit), bytesMax: UInt64(Self.pageBytesMax))
-        var (records, answer) = (ProtoWriter(), ProtoWriter())
+        var (records, response) = (ProtoWriter(), ProtoWriter())
         for row in page.rows { records.message(1, row.stored) }
         records.number(2, page.isTruncated ? 1 : 0)
-        answer.message(55, records.bytes)
-        return answer.bytes
+        response.message(55, records.bytes)
+        return response.bytes
     }
 
     func document(_ query: ProtoGetConsumerDocument) throws(SQLiteError) -> [UInt8] {

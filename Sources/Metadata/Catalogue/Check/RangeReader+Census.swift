@@ -56,7 +56,7 @@ extension RangeReader {
     }
 
     func queued(_ query: ProtoFindQueued) throws(SQLiteError) -> [UInt8] {
-        guard query.chunks.count <= CatalogueLimits.entriesPerAnswerMax else {
+        guard query.chunks.count <= CatalogueLimits.entriesPerResponseMax else {
             return Self.failure(.invalidCommand, "at most 1,000 chunks")
         }
         var found = ProtoQueuedChunks()

@@ -26,7 +26,7 @@ struct RangeWalk {
     private var rowsLeft: Int
     private var chunksLeft: Int
     private var contentBytesLeft: Int
-    private var answerBytesLeft = CatalogueLimits.walkBytesPerAnswerMax
+    private var responseBytesLeft = CatalogueLimits.walkBytesPerResponseMax
 
     static func page(
         _ query: ProtoWalkObjects, on connection: SQLiteConnection
@@ -72,7 +72,7 @@ struct RangeWalk {
     }
 
     private var isFull: Bool {
-        rowsLeft <= 0 || chunksLeft <= 0 || contentBytesLeft <= 0 || answerBytesLeft <= 0
+        rowsLeft <= 0 || chunksLeft <= 0 || contentBytesLeft <= 0 || responseBytesLeft <= 0
             || task != nil && page.entries.count >= ConversionLimits.chunksPerPageMax
     }
 
@@ -130,7 +130,7 @@ struct RangeWalk {
                 var upload = ProtoWalkUpload()
                 (upload.key, upload.upload) = (address.key, address.upload)
                 upload.initiatedMs = try decode(ProtoUpload.self, rows.bytes(3)).initiatedMs
-                answerBytesLeft -= address.key.count
+                responseBytesLeft -= address.key.count
                 page.uploads.append(upload)
             } else {
                 try parts(of: address.upload, at: address, modified: nil)
@@ -210,7 +210,7 @@ struct RangeWalk {
             if state.hasRetention { head.retention = state.retention }
         }
         if query.scope.withTags { found.tags = try table.tags(of: version) }
-        answerBytesLeft -= found.tags.tags.reduce(version.key.count) {
+        responseBytesLeft -= found.tags.tags.reduce(version.key.count) {
             $0 + $1.key.utf8.count + $1.value.utf8.count
         }
         page.versions.append(found)
@@ -313,10 +313,10 @@ struct RangeWalk {
             entry.firstChunk = UInt32(first)
             if query.withBodies { entry.body.chunked.chunks = Array(chunked.chunks[first..<end]) }
         } else if query.withBodies {
-            answerBytesLeft -= body.inline.ciphertext.count
+            responseBytesLeft -= body.inline.ciphertext.count
         }
         if let damage = try damaged?.find(entry.address) { entry.damage = damage }
-        answerBytesLeft -= entry.address.key.count * (entry.hasDamage ? 2 : 1)
+        responseBytesLeft -= entry.address.key.count * (entry.hasDamage ? 2 : 1)
         page.entries.append(entry)
     }
 }

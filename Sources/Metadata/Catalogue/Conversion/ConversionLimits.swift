@@ -6,7 +6,7 @@ enum ConversionLimits {
     /// Beyond this many tasks in a range, a key is covered by the task of its whole bucket.
     static var tasksMax: Int { ProcessOverrides.limit(10_000, tight: 2) }
     static var chunksPerPageMax: Int { ProcessOverrides.limit(16, tight: 2) }
-    static let tasksPerAnswerMax = 16
+    static let tasksPerResponseMax = 16
 
     static func violation(by policy: ProtoConversionPolicy) -> String? {
         if policy.revision > Int64.max { return "the revision is out of range" }

@@ -114,7 +114,7 @@ struct ConversionTables {
             SELECT value FROM conversions LEFT JOIN bucket_profiles USING (bucket)
             WHERE failed < ?1 AND ((?3 >> coalesce(profile, ?4)) & 1) = 0 ORDER BY row LIMIT ?2
             """)
-        due.bind(1, max(1, query.retryBeforeMs)).bind(2, ConversionLimits.tasksPerAnswerMax)
+        due.bind(1, max(1, query.retryBeforeMs)).bind(2, ConversionLimits.tasksPerResponseMax)
             .bind(3, Int64(query.blockedProfiles)).bind(4, registers[.conversionProfile])
         for var task in try tasks(due) {
             task.profile = try profile(of: task.bucket, registers)
@@ -123,7 +123,7 @@ struct ConversionTables {
         queue.failed = try tasks(
             connection.statement(
                 "SELECT value FROM conversions WHERE failed > 0 ORDER BY row LIMIT ?1"
-            ).bind(1, ConversionLimits.tasksPerAnswerMax))
+            ).bind(1, ConversionLimits.tasksPerResponseMax))
         // Unlike sum(), total() cannot fail with an overflow.
         let totals = try connection.statement(
             "SELECT total(failed > 0), total(remaining) FROM conversions")

@@ -18,18 +18,18 @@ extension RangeReader {
             found.isOverridden[index] = try tables.isOverridden(
                 query.bucket, name.key, id: name.version)
         }
-        return Self.answer(.overrides(found), with: settings)
+        return Self.runQuery(.overrides(found), with: settings)
     }
 
     func changedKeys(_ query: ProtoListChangedKeys) throws(SQLiteError) -> [UInt8] {
         let settings = try settings(of: query.bucket)
         var list = ProtoChangedKeyList()
         guard settings.migration != 0 else {
-            return Self.answer(.changedKeys(list), with: settings)
+            return Self.runQuery(.changedKeys(list), with: settings)
         }
         var scan = KeyScan(
             prefix: Array(query.prefix), delimiter: Array(query.delimiter),
-            limit: min(Int(query.limit), CatalogueLimits.entriesPerAnswerMax))
+            limit: min(Int(query.limit), CatalogueLimits.entriesPerResponseMax))
         try scan.run(from: scan.start(after: Array(query.after))) {
             (key: [UInt8]) throws(SQLiteError) -> SQLiteStatement in
             try connection.statement(
@@ -49,7 +49,7 @@ extension RangeReader {
         }
         list.isTruncated = scan.isTruncated
         if !scan.isTruncated { list.nextAfter = Data() }
-        return Self.answer(.changedKeys(list), with: settings)
+        return Self.runQuery(.changedKeys(list), with: settings)
     }
 
     private func current(_ bucket: UInt64, _ key: Data) throws(SQLiteError) -> ProtoListedVersion? {
@@ -67,8 +67,8 @@ extension RangeReader {
         return try row.step() ? Self.listed(row) : nil
     }
 
-    private static func answer(
-        _ kind: ProtoRangeAnswer.OneOf_Kind, with settings: ProtoBucketSettings
+    private static func runQuery(
+        _ kind: ProtoRangeResponse.OneOf_Kind, with settings: ProtoBucketSettings
     ) -> [UInt8] {
         var suffix = ProtoWriter()
         append(settings, to: &suffix)

@@ -119,11 +119,12 @@ struct RangeMachine: StoreMachine {
         }
     }
 
-    func answer(_ query: [UInt8], on connection: SQLiteConnection) throws(SQLiteError) -> [UInt8] {
+    func runQuery(_ query: [UInt8], on connection: SQLiteConnection) throws(SQLiteError) -> [UInt8]
+    {
         guard let query = try? ProtoRangeQuery(serializedBytes: query), let kind = query.kind else {
             return RangeReader.failure(.invalidCommand, "the question cannot be decoded")
         }
-        return try RangeReader(connection: connection).answer(kind)
+        return try RangeReader(connection: connection).runQuery(kind)
     }
 }
 

@@ -26,7 +26,7 @@ extension RangeReader {
     func uploads(_ query: ProtoListUploads) throws(SQLiteError) -> [UInt8] {
         var scan = KeyScan(
             prefix: Array(query.prefix), delimiter: Array(query.delimiter),
-            limit: min(Int(query.limit), CatalogueLimits.entriesPerAnswerMax))
+            limit: min(Int(query.limit), CatalogueLimits.entriesPerResponseMax))
         let afterKey = Array(query.afterKey)
         var start = scan.start(after: afterKey)
         // To resume within a key, the first search starts after the given upload, not after the
@@ -145,7 +145,7 @@ extension RangeReader {
         var bodyBytes = 0
         defer { rows.reset() }
         while try rows.step() {
-            if list.parts.count == limit || bodyBytes >= CatalogueLimits.bodyBytesPerAnswerMax {
+            if list.parts.count == limit || bodyBytes >= CatalogueLimits.bodyBytesPerResponseMax {
                 list.isTruncated = true
                 break
             }
@@ -174,7 +174,7 @@ extension RangeReader {
         defer { rows.reset() }
         var list = ProtoGarbageList()
         var chunkCount = 0
-        while chunkCount < CatalogueLimits.chunksPerGarbageAnswerMax, try rows.step() {
+        while chunkCount < CatalogueLimits.chunksPerGarbageResponseMax, try rows.step() {
             var row = ProtoGarbageRow()
             row.row = try rows.unsigned(0)
             row.queuedMs = rows.integer(1)

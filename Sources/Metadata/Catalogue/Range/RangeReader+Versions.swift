@@ -28,7 +28,7 @@ extension RangeReader {
         defer { row.reset() }
         guard try row.step() else { return nil }
         try row.checkAddress(query.bucket, query.key, from: 4)
-        var answer = row.withBytes(1) { head in
+        var response = row.withBytes(1) { head in
             row.withBytes(row.isNothing(2) ? 3 : 2) { body in
                 let size =
                     ProtoWriter.size(field: 1, count: head.count)
@@ -46,9 +46,9 @@ extension RangeReader {
         if !row.isNothing(0) {
             let settings = try decode(ProtoBucketSettings.self, row.bytes(0))
             if settings.mayHaveStaleStatus { return nil }
-            Self.append(settings, to: &answer)
+            Self.append(settings, to: &response)
         }
-        return answer.bytes
+        return response.bytes
     }
 
     func object(_ query: ProtoGetObject) throws(SQLiteError) -> [UInt8] {
@@ -59,7 +59,7 @@ extension RangeReader {
             ? try table.head(query.bucket, query.key)
             : try table.find(
                 query.bucket, query.key, version: query.hasVersion ? query.version : nil)
-        var answer = ProtoWriter()
+        var response = ProtoWriter()
         if let version, !version.isMarker {
             var found = ProtoWriter()
             found.message(
@@ -69,22 +69,22 @@ extension RangeReader {
             if query.withTags { found.message(3, encode(try table.tags(of: version))) }
             found.number(4, UInt64(clamping: version.noncurrentMs))
             found.blob(5, Array(version.key))
-            answer.message(3, found.bytes)
+            response.message(3, found.bytes)
         } else {
             if version == nil, try isFenced(query.bucket) { return Self.failure(.noSuchBucket) }
             let failure = ProtoCatalogueFailure.missing(
                 hasVersionID: query.hasVersion, isMarker: version != nil)
-            answer.number(1, UInt64(failure.rawValue))
-            if let version { answer.message(17, encode(version.marker)) }
+            response.number(1, UInt64(failure.rawValue))
+            if let version { response.message(17, encode(version.marker)) }
         }
-        Self.append(settings, to: &answer)
-        return answer.bytes
+        Self.append(settings, to: &response)
+        return response.bytes
     }
 
-    static func append(_ settings: ProtoBucketSettings, to answer: inout ProtoWriter) {
-        answer.number(15, UInt64(clamping: settings.versioning.rawValue))
-        answer.number(16, settings.isLockEnabled ? 1 : 0)
-        answer.number(18, settings.migration)
+    static func append(_ settings: ProtoBucketSettings, to response: inout ProtoWriter) {
+        response.number(15, UInt64(clamping: settings.versioning.rawValue))
+        response.number(16, settings.isLockEnabled ? 1 : 0)
+        response.number(18, settings.migration)
     }
 
     func settings(_ query: ProtoGetBucketSettings) throws(SQLiteError) -> [UInt8] {
@@ -106,7 +106,7 @@ extension RangeReader {
         }
         var scan = KeyScan(
             prefix: Array(query.prefix), delimiter: Array(query.delimiter),
-            limit: min(Int(query.limit), CatalogueLimits.entriesPerAnswerMax))
+            limit: min(Int(query.limit), CatalogueLimits.entriesPerResponseMax))
         let afterKey = Array(query.afterKey)
         let isWithinKey =
             query.hasAfterVersion && afterKey.starts(with: scan.prefix)

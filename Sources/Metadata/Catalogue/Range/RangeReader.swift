@@ -7,7 +7,7 @@ import SQLite
 struct RangeReader {
     let connection: SQLiteConnection
 
-    func answer(_ query: ProtoRangeQuery.OneOf_Kind) throws(SQLiteError) -> [UInt8] {
+    func runQuery(_ query: ProtoRangeQuery.OneOf_Kind) throws(SQLiteError) -> [UInt8] {
         // One statement sees one state by itself; several need a transaction around them.
         if case .getObject(let query) = query, let found = try currentObject(query) { return found }
         let ownsTransaction = !connection.isInTransaction
@@ -59,9 +59,9 @@ struct RangeReader {
         }
     }
 
-    static func bytes(_ fill: (inout ProtoRangeAnswer) -> Void) -> [UInt8] {
+    static func bytes(_ fill: (inout ProtoRangeResponse) -> Void) -> [UInt8] {
         // Encoding fails only for text that is not UTF-8, which decoding has refused.
-        (try? ProtoRangeAnswer.with(fill).serializedBytes()) ?? []
+        (try? ProtoRangeResponse.with(fill).serializedBytes()) ?? []
     }
 
     /// A fenced bucket is empty, so only a query that found nothing needs to check for the fence.
@@ -83,7 +83,7 @@ struct RangeReader {
     private func objects(_ query: ProtoListObjects) throws(SQLiteError) -> [UInt8] {
         var scan = KeyScan(
             prefix: Array(query.prefix), delimiter: Array(query.delimiter),
-            limit: min(Int(query.limit), CatalogueLimits.entriesPerAnswerMax))
+            limit: min(Int(query.limit), CatalogueLimits.entriesPerResponseMax))
         var list = ProtoWriter(capacity: scan.limit * 96 + 64)
         var groups = ProtoWriter()
         var last: [UInt8] = []
@@ -124,9 +124,9 @@ struct RangeReader {
             list.number(3, 1)
             list.blob(4, last)
         }
-        var answer = ProtoWriter(capacity: list.bytes.count + 8)
-        answer.message(4, list.bytes)
-        return answer.bytes
+        var response = ProtoWriter(capacity: list.bytes.count + 8)
+        response.message(4, list.bytes)
+        return response.bytes
     }
 
     // MARK: Queues
@@ -163,7 +163,7 @@ struct RangeReader {
 
     private func findUnreferenced(_ query: ProtoFindUnreferenced) throws(SQLiteError) -> [UInt8] {
         let ids = query.chunks.compactMap { ChunkID(bytes: $0) }
-        guard ids.count == query.chunks.count, ids.count <= CatalogueLimits.entriesPerAnswerMax
+        guard ids.count == query.chunks.count, ids.count <= CatalogueLimits.entriesPerResponseMax
         else { return Self.failure(.invalidCommand, "at most 1,000 chunks, of 16 bytes each") }
         let fence = try Registers.read(.sweepFence, on: connection)
         let referenced = ReferencedChunks(connection: connection)
@@ -194,7 +194,7 @@ struct RangeReader {
     /// The requested page size, capped; 0 requests the maximum.
     static func limit(_ limit: UInt32) -> Int {
         limit == 0
-            ? CatalogueLimits.entriesPerAnswerMax
-            : min(Int(limit), CatalogueLimits.entriesPerAnswerMax)
+            ? CatalogueLimits.entriesPerResponseMax
+            : min(Int(limit), CatalogueLimits.entriesPerResponseMax)
     }
 }

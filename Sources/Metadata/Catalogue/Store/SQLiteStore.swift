@@ -82,12 +82,12 @@ package class SQLiteStore: CatalogueStore, @unchecked Sendable {
         try file.apply(entries, note: note)
     }
 
-    package func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] {
-        try file.answer(query)
+    package func runQuery(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] {
+        try file.runQuery(query)
     }
 
-    package func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
-        try file.answer(all: queries)
+    package func runQuery(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
+        try file.runQuery(all: queries)
     }
 
     package func checkpoint() throws(CatalogueError) -> UInt64 { try file.checkpoint() }

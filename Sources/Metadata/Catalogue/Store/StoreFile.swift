@@ -197,22 +197,22 @@ final class StoreFile: Sendable {
 
     // MARK: Queries
 
-    func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] {
+    func runQuery(_ query: [UInt8]) throws(CatalogueError) -> [UInt8] {
         try withReader { (connection) throws(SQLiteError) -> [UInt8] in
-            try machine.answer(query, on: connection)
+            try machine.runQuery(query, on: connection)
         }
     }
 
-    func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
-        if queries.count == 1 { return [try answer(queries[0])] }
-        var answers: [[UInt8]] = []
+    func runQuery(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
+        if queries.count == 1 { return [try runQuery(queries[0])] }
+        var responses: [[UInt8]] = []
         _ = try withReader { (connection) throws(SQLiteError) -> [UInt8] in
             try connection.statement("BEGIN").run()
             defer { try? connection.statement("COMMIT").run() }
-            for query in queries { answers.append(try machine.answer(query, on: connection)) }
+            for query in queries { responses.append(try machine.runQuery(query, on: connection)) }
             return []
         }
-        return answers
+        return responses
     }
 
     /// Lends a reading connection: a free one, or else the next in turn.
@@ -229,10 +229,10 @@ final class StoreFile: Sendable {
         }
         do throws(SQLiteError) {
             for slot in readers {
-                let answer = try slot.connection.withLockIfAvailable {
+                let response = try slot.connection.withLockIfAvailable {
                     (connection) throws(SQLiteError) -> [UInt8] in try use(&connection)
                 }
-                if let answer { return answer }
+                if let response { return response }
             }
             let number = nextReader.wrappingAdd(1, ordering: .relaxed).newValue
             let slot = readers[Int(UInt(bitPattern: number) % UInt(readers.count))]

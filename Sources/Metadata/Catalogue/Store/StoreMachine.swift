@@ -26,7 +26,7 @@ protocol StoreMachine: Sendable {
     /// error thrown stops the store.
     func execute(_ payload: [UInt8], in writer: StoreWriter) throws(SQLiteError) -> [UInt8]
 
-    func answer(_ query: [UInt8], on connection: SQLiteConnection) throws(SQLiteError) -> [UInt8]
+    func runQuery(_ query: [UInt8], on connection: SQLiteConnection) throws(SQLiteError) -> [UInt8]
 }
 
 extension StoreMachine {

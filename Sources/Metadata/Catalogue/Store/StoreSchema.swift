@@ -106,9 +106,9 @@ enum StoreSchema {
             }
         }
         for check in checks {
-            let answer = try connection.text(check) ?? "no answer"
-            guard answer == "ok" else {
-                throw SQLiteError.damage(answer)
+            let response = try connection.text(check) ?? "no answer"
+            guard response == "ok" else {
+                throw SQLiteError.damage(response)
             }
         }
     }

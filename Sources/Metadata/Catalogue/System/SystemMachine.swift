@@ -40,11 +40,12 @@ struct SystemMachine: StoreMachine {
         return result
     }
 
-    func answer(_ query: [UInt8], on connection: SQLiteConnection) throws(SQLiteError) -> [UInt8] {
+    func runQuery(_ query: [UInt8], on connection: SQLiteConnection) throws(SQLiteError) -> [UInt8]
+    {
         let reader = SystemReader(connection: connection)
         guard let query = try? ProtoSystemQuery(serializedBytes: query), let kind = query.kind
         else { return reader.failure(.invalidCommand, "the question cannot be decoded") }
-        return try reader.answer(kind)
+        return try reader.runQuery(kind)
     }
 }
 

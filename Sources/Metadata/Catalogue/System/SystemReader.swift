@@ -8,7 +8,7 @@ import SwiftProtobuf
 struct SystemReader {
     let connection: SQLiteConnection
 
-    func answer(_ query: ProtoSystemQuery.OneOf_Kind) throws(SQLiteError) -> [UInt8] {
+    func runQuery(_ query: ProtoSystemQuery.OneOf_Kind) throws(SQLiteError) -> [UInt8] {
         try connection.statement("BEGIN").run()
         defer { try? connection.statement("COMMIT").run() }
         switch query {
@@ -68,9 +68,9 @@ struct SystemReader {
         }
     }
 
-    private func bytes(_ fill: (inout ProtoSystemAnswer) -> Void) -> [UInt8] {
+    private func bytes(_ fill: (inout ProtoSystemResponse) -> Void) -> [UInt8] {
         // Encoding fails only for text that is not UTF-8, which decoding has refused.
-        (try? ProtoSystemAnswer.with(fill).serializedBytes()) ?? []
+        (try? ProtoSystemResponse.with(fill).serializedBytes()) ?? []
     }
 
     private func migrationTables() throws(SQLiteError) -> MigrationTables? {

@@ -23,11 +23,11 @@ package final class SystemStore: SQLiteStore, @unchecked Sendable {
     /// then are no longer kept. It is the decoded response to `GetChanges`.
     package func changes(since revision: UInt64) throws(CatalogueError) -> ProtoChanges {
         let query = ProtoSystemQuery.with { $0.getChanges.since = revision }
-        let bytes = try file.answer((try? query.serializedBytes()) ?? [])
-        guard let answer = try? ProtoSystemAnswer(serializedBytes: bytes) else {
+        let bytes = try file.runQuery((try? query.serializedBytes()) ?? [])
+        guard let response = try? ProtoSystemResponse(serializedBytes: bytes) else {
             throw .failed(path: file.path, detail: "the changes cannot be decoded")
         }
-        return answer.changes
+        return response.changes
     }
 
 }

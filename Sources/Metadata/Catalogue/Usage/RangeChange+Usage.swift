@@ -90,7 +90,7 @@ extension RangeReader {
     }
 
     func usage(_ query: ProtoGetBucketUsage) throws(SQLiteError) -> [UInt8] {
-        guard query.buckets.count <= CatalogueLimits.entriesPerAnswerMax else {
+        guard query.buckets.count <= CatalogueLimits.entriesPerResponseMax else {
             return Self.failure(.invalidCommand, "at most 1,000 buckets")
         }
         guard let table = try usageTable() else {

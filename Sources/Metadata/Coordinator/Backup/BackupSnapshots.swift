@@ -175,13 +175,13 @@ final class BackupSnapshots: Sendable {
 extension Consensus {
     func localPins(of range: RangeID) async throws -> [ProtoGarbagePin] {
         let query = ProtoRangeQuery.with { $0.listPins = ProtoListPins() }
-        let answer = try await localQuery(range, try query.serializedBytes())
-        return try ProtoRangeAnswer(serializedBytes: answer).pins.pins
+        let response = try await localQuery(range, try query.serializedBytes())
+        return try ProtoRangeResponse(serializedBytes: response).pins.pins
     }
 
     func localBackups() async throws -> [ProtoBackupRecord] {
         let query = ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }
-        let answer = try await localQuery(.system, try query.serializedBytes())
-        return try ProtoSystemAnswer(serializedBytes: answer).backups.backups
+        let response = try await localQuery(.system, try query.serializedBytes())
+        return try ProtoSystemResponse(serializedBytes: response).backups.backups
     }
 }

@@ -123,9 +123,9 @@ struct PinController {
 
     /// Reads the records from the system range's leader, confirmed by a second replica.
     private func confirmedRecords() async throws -> [ProtoBackupRecord] {
-        let answer = try await context.confirmedAnswer(to: .with { $0.listBackups = .init() })
-        guard case .backups(let list) = answer.kind else {
-            throw LeaderClientError.malformed("no list of backups: \(answer.detail)")
+        let response = try await context.confirmedResponse(to: .with { $0.listBackups = .init() })
+        guard case .backups(let list) = response.kind else {
+            throw LeaderClientError.malformed("no list of backups: \(response.detail)")
         }
         return list.backups
     }

@@ -261,13 +261,13 @@ struct CensusRun {
 
     static func queryWithRetries(
         _ kind: ProtoRangeQuery.OneOf_Kind, of range: RangeID, _ context: CoordinatorContext
-    ) async throws -> ProtoRangeAnswer {
+    ) async throws -> ProtoRangeResponse {
         for _ in 0..<CensusLimits.confirmationsMax where context.consensus.isLeader(range) {
-            if let answer = try await context.consensus.queryAsLeader(
+            if let response = try await context.consensus.queryAsLeader(
                 range, .with { $0.kind = kind }),
-                answer.failure == .none
+                response.failure == .none
             {
-                return answer
+                return response
             }
             try await context.clocks.sleep(for: CensusLimits.probePause)
         }

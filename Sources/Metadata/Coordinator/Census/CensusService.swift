@@ -62,7 +62,7 @@ final class CensusService: Sendable {
         do {
             let query = ProtoRangeQuery.with { $0.getCensus = ProtoGetCensus() }
             let bytes = try await context.consensus.localQuery(range, try query.serializedBytes())
-            let status = try ProtoRangeAnswer(serializedBytes: bytes).census
+            let status = try ProtoRangeResponse(serializedBytes: bytes).census
             statuses.withLock { $0[range] = status }
             return status
         } catch {

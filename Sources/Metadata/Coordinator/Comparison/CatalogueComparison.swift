@@ -33,7 +33,7 @@ struct CatalogueComparison: Sendable {
 
     func addRoutes(to routes: inout WireRoutes) {
         routes.on(.digest) { call in
-            call.respond { try await peers.answer(try $0.decode(), from: $0.peer.node) }
+            call.respond { try await peers.handle(try $0.decode(), from: $0.peer.node) }
         }
         routes.on(.scrub) { call in
             for range in context.consensus.ranges {

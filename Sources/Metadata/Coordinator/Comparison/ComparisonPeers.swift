@@ -32,7 +32,7 @@ struct ComparisonPeers: Sendable {
 
     private func call(_ node: NodeID, _ request: ProtoDigestRequest) async -> ProtoDigestReply? {
         do {
-            if node == context.me { return try await answer(request, from: node) }
+            if node == context.me { return try await handle(request, from: node) }
             return try await context.pool.call(
                 .digest, to: node, request, deadline: context.pool.now + Self.callTimeout)
         } catch {
@@ -43,7 +43,7 @@ struct ComparisonPeers: Sendable {
         }
     }
 
-    func answer(_ request: ProtoDigestRequest, from node: NodeID) async throws -> ProtoDigestReply {
+    func handle(_ request: ProtoDigestRequest, from node: NodeID) async throws -> ProtoDigestReply {
         let range = RangeID(rawValue: request.range)
         let consensus = context.consensus
         guard let known = records[range] else {
@@ -70,7 +70,7 @@ struct ComparisonPeers: Sendable {
                 throw WireFailure(.unavailable, "\(error)")
             }
         case .witness(let witness):
-            reply.answer = try await witnesses.answer(witness, of: range)
+            reply.response = try await witnesses.handle(witness, of: range)
             reply.isOnHold = !context.mirror.allowsDeletion
         case .checkWithinMs(let age):
             reply.isChecking = witnesses.checks.hasPassed(range, within: age, isUrgent: true) == nil

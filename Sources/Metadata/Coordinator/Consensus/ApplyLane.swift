@@ -314,8 +314,8 @@ final class ApplyLane: Sendable {
         state.withLock { $0.position = last.index.rawValue }
         precondition(results.count == items.count, "one result for each entry")
         inbox.post(.applied(range, .applied(last)))
-        let answers = Mutation.isOn(.swapResults) ? results.reversed() : results
-        for (item, result) in zip(items, answers) { item.done?(.done(result)) }
+        let responses = Mutation.isOn(.swapResults) ? results.reversed() : results
+        for (item, result) in zip(items, responses) { item.done?(.done(result)) }
         changeWaiters.advance(to: store.changeRevision)
         observer.applied(range, index: last.index.rawValue)
     }

@@ -196,12 +196,12 @@ final class GroupRunner {
         swap(&taken, &proposals)
         let capacity = RaftHostLimits.proposalsPendingMax - pending.count
         if taken.count > capacity {
-            for request in taken[max(capacity, 0)...] { effects.answer(request, .overloaded) }
+            for request in taken[max(capacity, 0)...] { effects.respond(request, .overloaded) }
             taken.removeLast(taken.count - max(capacity, 0))
         }
         guard !taken.isEmpty else { return }
         guard node.isLeader, !isHandingOver, suspendedAt == nil else {
-            for request in taken { effects.answer(request, .notLeader(leaderHint)) }
+            for request in taken { effects.respond(request, .notLeader(leaderHint)) }
             return
         }
         do {
@@ -213,7 +213,7 @@ final class GroupRunner {
                     done: request.done)
             }
         } catch {
-            for request in taken { effects.answer(request, outcome(of: error)) }
+            for request in taken { effects.respond(request, outcome(of: error)) }
         }
     }
 
@@ -261,7 +261,7 @@ final class GroupRunner {
         else { return }
         for (index, proposal) in pending where !isLeader || proposal.term != term {
             pending[index] = nil
-            effects.answers.append((proposal.done, .uncertain))
+            effects.responses.append((proposal.done, .uncertain))
         }
     }
 
@@ -270,27 +270,27 @@ final class GroupRunner {
         if pending.isEmpty, awaitingReadIndex.isEmpty, awaitingApply.isEmpty { return }
         for (index, proposal) in pending where proposal.deadline <= now {
             pending[index] = nil
-            effects.answers.append((proposal.done, .uncertain))
+            effects.responses.append((proposal.done, .uncertain))
         }
         for (token, requests) in awaitingReadIndex
         where requests.contains(where: { $0.deadline <= now }) {
             for request in requests where request.deadline <= now {
-                effects.answer(request, .uncertain)
+                effects.respond(request, .uncertain)
             }
             awaitingReadIndex[token] = requests.filter { $0.deadline > now }
         }
         for read in awaitingApply where read.request.deadline <= now {
-            effects.answer(read.request, .uncertain)
+            effects.respond(read.request, .uncertain)
         }
         awaitingApply.removeAll { $0.request.deadline <= now }
     }
 
     /// Completes every outstanding request when the host shuts down.
     func failAll(_ effects: inout HostEffects) {
-        for (_, proposal) in pending { effects.answers.append((proposal.done, .uncertain)) }
+        for (_, proposal) in pending { effects.responses.append((proposal.done, .uncertain)) }
         pending = [:]
         // These never entered the log, so the next leader can safely run them.
-        for request in proposals { effects.answer(request, .notLeader(leaderHint)) }
+        for request in proposals { effects.respond(request, .notLeader(leaderHint)) }
         proposals = []
         refuseReads(&effects)
         handle.fence.open(until: nil)
@@ -300,11 +300,11 @@ final class GroupRunner {
     // MARK: Reads
 
     private func refuseReads(_ effects: inout HostEffects) {
-        for request in queries { effects.answer(request, .notLeader(leaderHint)) }
+        for request in queries { effects.respond(request, .notLeader(leaderHint)) }
         for request in awaitingReadIndex.values.joined() {
-            effects.answer(request, .notLeader(leaderHint))
+            effects.respond(request, .notLeader(leaderHint))
         }
-        for read in awaitingApply { effects.answer(read.request, .notLeader(leaderHint)) }
+        for read in awaitingApply { effects.respond(read.request, .notLeader(leaderHint)) }
         queries = []
         awaitingReadIndex = [:]
         awaitingApply = []
@@ -317,13 +317,13 @@ final class GroupRunner {
         var taken: [HostRequest] = []
         swap(&taken, &queries)
         guard node.isLeader, !isHandingOver else {
-            for request in taken { effects.answer(request, .notLeader(leaderHint)) }
+            for request in taken { effects.respond(request, .notLeader(leaderHint)) }
             return
         }
         let waitingCount =
             awaitingApply.count + awaitingReadIndex.values.reduce(0) { $0 + $1.count }
         guard waitingCount + taken.count <= RaftHostLimits.readsPendingMax else {
-            for request in taken { effects.answer(request, .overloaded) }
+            for request in taken { effects.respond(request, .overloaded) }
             return
         }
         if let index = node.leaseReadIndex(now: now) {
@@ -336,7 +336,7 @@ final class GroupRunner {
             try node.readIndex(token: token, now: now)
             awaitingReadIndex[token] = taken
         } catch {
-            for request in taken { effects.answer(request, outcome(of: error)) }
+            for request in taken { effects.respond(request, outcome(of: error)) }
         }
     }
 
@@ -346,7 +346,7 @@ final class GroupRunner {
             if let index = state.index {
                 awaitingApply.append((index, request))
             } else {
-                effects.answer(request, .notLeader(leaderHint))
+                effects.respond(request, .notLeader(leaderHint))
             }
         }
     }

@@ -10,7 +10,7 @@ struct HostEffects {
     var snapshots: [SnapshotJob] = []
     var leaderships: [(range: RangeID, isLeader: Bool, term: UInt64)] = []
     /// Responses that are ready to deliver.
-    var answers: [(done: ConsensusCompletion, outcome: ConsensusOutcome)] = []
+    var responses: [(done: ConsensusCompletion, outcome: ConsensusOutcome)] = []
     /// Queries whose read index has been applied, ready for a reader thread.
     var reads: [(request: HostRequest, handle: GroupHandle)] = []
     /// Received snapshot files that the Raft core did not accept, to be deleted.
@@ -27,14 +27,14 @@ struct HostEffects {
         for event in events {
             switch event {
             case .propose(let request), .query(let request), .control(let request, _):
-                answer(request, .notLeader(nil))
+                respond(request, .notLeader(nil))
             default: break
             }
         }
     }
 
-    mutating func answer(_ request: HostRequest, _ outcome: ConsensusOutcome) {
-        answers.append((request.done, outcome))
+    mutating func respond(_ request: HostRequest, _ outcome: ConsensusOutcome) {
+        responses.append((request.done, outcome))
     }
 }
 

@@ -164,7 +164,7 @@ final class HostLoop {
         var effects = HostEffects()
         effects.refuse(inbox.close())
         for group in groups { group.failAll(&effects) }
-        for answer in effects.answers { answer.done(answer.outcome) }
+        for response in effects.responses { response.done(response.outcome) }
         snapshots.finish()
     }
 
@@ -180,7 +180,7 @@ final class HostLoop {
         for group in groups { group.applyBacklog() }
         if tickCount % maintenanceTicks < tickStride { maintain(now: now) }
         guard !isEnded else {
-            for answer in effects.answers { answer.done(answer.outcome) }
+            for response in effects.responses { response.done(response.outcome) }
             return
         }
         if fullDiskWait.isWaiting { waitForDiskSpace(now: now) }
@@ -293,7 +293,7 @@ final class HostLoop {
             guard isEnded else { continue }
             // The host has stopped. The rest of this batch still needs responses.
             effects.refuse(events[(number + 1)...])
-            for answer in effects.answers { answer.done(answer.outcome) }
+            for response in effects.responses { response.done(response.outcome) }
             return
         }
         turn(now: now, &effects)
@@ -303,16 +303,16 @@ final class HostLoop {
         switch event {
         case .propose(let request):
             guard let group = group(request.range) else {
-                return effects.answer(request, .noSuchRange)
+                return effects.respond(request, .noSuchRange)
             }
             guard request.deadline > eventLoop.now else {
-                return effects.answer(request, .overloaded)
+                return effects.respond(request, .overloaded)
             }
             group.proposals.append(request)
             group.isDirty = true
         case .query(let request):
             guard let group = group(request.range) else {
-                return effects.answer(request, .noSuchRange)
+                return effects.respond(request, .noSuchRange)
             }
             group.queries.append(request)
             group.isDirty = true
@@ -459,7 +459,7 @@ final class HostLoop {
                 read.request.bytes, from: read.handle, deadline: read.request.deadline,
                 done: read.request.done)
         }
-        for answer in effects.answers { answer.done(answer.outcome) }
+        for response in effects.responses { response.done(response.outcome) }
         for change in effects.leaderships {
             logger.info(
                 change.isLeader ? "leading a group" : "no longer leading a group",

@@ -94,10 +94,10 @@ extension RaftHost: Consensus {
                 continuation.resume(returning: $0)
             }
         }
-        guard case .done(let answer) = outcome else {
+        guard case .done(let response) = outcome else {
             throw RaftHostError.stopped("\(range) did not respond")
         }
-        return answer
+        return response
     }
 
     /// Position and membership of one group.

@@ -44,7 +44,7 @@ extension RaftHost: RunningConsensus {
             else { return done(nil) }
             counters.readUsedLease()
             readers.lookUp(query, from: handle, deadline: deadline, on: loop) { outcome in
-                if case .done(let answer) = outcome { done(answer) } else { done(nil) }
+                if case .done(let response) = outcome { done(response) } else { done(nil) }
             }
         }
     }
@@ -164,7 +164,7 @@ extension ProtoQueryReply {
     init(_ outcome: ConsensusOutcome) {
         self.init()
         (status, leader) = outcome.statusAndLeader
-        if case .done(let bytes) = outcome { answer = Data(bytes) }
+        if case .done(let bytes) = outcome { response = Data(bytes) }
     }
 }
 

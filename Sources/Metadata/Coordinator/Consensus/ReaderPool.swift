@@ -69,8 +69,8 @@ final class ReaderPool: Sendable {
             let own = rest.filter { batch[$0].group === group }
             rest.removeAll { batch[$0].group === group }
             do throws(CatalogueError) {
-                let answers = try group.store.answer(all: own.map { batch[$0].query })
-                for (index, answer) in zip(own, answers) { outcomes[index] = .done(answer) }
+                let responses = try group.store.runQuery(all: own.map { batch[$0].query })
+                for (index, response) in zip(own, responses) { outcomes[index] = .done(response) }
             } catch {
                 // One damaged page must not fail the look-ups that do not need it.
                 for index in own { outcomes[index] = read(batch[index].query, group, inbox) }
@@ -91,7 +91,7 @@ final class ReaderPool: Sendable {
         _ query: [UInt8], _ group: GroupHandle, _ inbox: HostInbox
     ) -> ConsensusOutcome {
         do throws(CatalogueError) {
-            return .done(try group.store.answer(query))
+            return .done(try group.store.runQuery(query))
         } catch {
             inbox.report(error, of: group.range)
             return error.isDamage && group.state.voters.count == 1 ? .damaged : .uncertain

@@ -43,8 +43,9 @@ extension RaftHost {
         }
         var usage = ReplicaUsage(fileBytes: try await onReaderThread { store.byteCount })
         guard range != .system else { return usage }
-        func fetch(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
-            try ProtoRangeAnswer(serializedBytes: await localQuery(range, query.serializedBytes()))
+        func fetch(_ query: ProtoRangeQuery) async throws -> ProtoRangeResponse {
+            try ProtoRangeResponse(
+                serializedBytes: await localQuery(range, query.serializedBytes()))
         }
         let rows = try await fetch(.with { $0.usage = .init() }).usage
         usage.rows = rows

@@ -109,8 +109,8 @@ package actor Formation {
         core.updateMayForm(clocks.wall)
         var isAccepted = false
         _ = try change { core in
-            let (answer, actions) = core.handleProposal(proposal)
-            isAccepted = answer
+            let (response, actions) = core.handleProposal(proposal)
+            isAccepted = response
             return actions
         }
         var reply = ProtoProposalReply()
@@ -128,8 +128,8 @@ package actor Formation {
         }
         var isTaken = false
         _ = try change { core in
-            let (answer, actions) = core.handleDecision(proposal)
-            isTaken = answer
+            let (response, actions) = core.handleDecision(proposal)
+            isTaken = response
             return actions
         }
         return .with { $0.isAccepted = isTaken }
@@ -155,16 +155,16 @@ package actor Formation {
             $0.isCoordinator = true
         }
         let pool = self.pool
-        let answers = await withTaskGroup(
+        let responses = await withTaskGroup(
             of: ProbeResult.self, returning: [ProbeResult].self
         ) { group in
             for address in addresses {
                 group.addTask {
                     do {
-                        let answer = try await pool.call(
+                        let response = try await pool.call(
                             .formationProbe, address: address, request,
                             deadline: pool.now + Self.callDeadline, as: ProtoProbeReply.self)
-                        return ProbeResult(address: address, reply: answer.reply)
+                        return ProbeResult(address: address, reply: response.reply)
                     } catch WireError.refused(let reason) {
                         return ProbeResult(address: address, refusal: reason)
                     } catch {
@@ -177,14 +177,14 @@ package actor Formation {
         refusals = [:]
         // This node joins the first formed peer that it sees. After a restore, skip peers with an
         // older incarnation, which belong to the superseded cluster.
-        let newest = answers.map { $0.reply?.proposal.incarnation ?? 0 }.max() ?? 0
-        for answer in answers {
-            if answer.reply?.phase == .formed, answer.reply?.proposal.incarnation != newest {
+        let newest = responses.map { $0.reply?.proposal.incarnation ?? 0 }.max() ?? 0
+        for response in responses {
+            if response.reply?.phase == .formed, response.reply?.proposal.incarnation != newest {
                 continue
             }
-            let address = answer.address
-            refusals[address] = answer.refusal
-            guard let reply = answer.reply, let peer = FormationPeer(reply) else {
+            let address = response.address
+            refusals[address] = response.refusal
+            guard let reply = response.reply, let peer = FormationPeer(reply) else {
                 if let node = nodes.removeValue(forKey: address) { core.forgetPeer(node) }
                 continue
             }
@@ -267,11 +267,11 @@ package actor Formation {
         _ proposal: FormationProposal, to member: FormationProposal.Member
     ) async -> Bool? {
         let request = ProtoProposalRequest.with { $0.proposal = proposal.message }
-        let answer = try? await pool.call(
+        let response = try? await pool.call(
             .formationPropose, address: member.address, request,
             deadline: pool.now + Self.callDeadline, as: ProtoProposalReply.self)
-        guard let answer, answer.peer.node == member.node else { return nil }
-        return answer.reply.isAccepted
+        guard let response, response.peer.node == member.node else { return nil }
+        return response.reply.isAccepted
     }
 
     /// Best effort: a member that misses the message learns the outcome from its next probe.

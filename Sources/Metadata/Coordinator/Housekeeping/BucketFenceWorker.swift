@@ -35,10 +35,10 @@ struct BucketFenceWorker: Sendable {
             let result: ProtoSystemResult = try await client.propose(
                 command, to: .system, deadline: consensus.now + GarbageWorker.callDeadline)
             guard result.failure == .none || result.failure == .noSuchBucket else { continue }
-            let answer = await SystemProposal.propose(range, consensus, clocks, logger) {
+            let response = await SystemProposal.propose(range, consensus, clocks, logger) {
                 $0.confirmFence.bucket = bucket
             }
-            if answer != nil { confirmed += 1 }
+            if response != nil { confirmed += 1 }
         }
         return confirmed
     }

@@ -79,10 +79,10 @@ struct GarbageWorker: Sendable {
     ) async throws -> UInt64 {
         if cursor.isSampleDue(at: clocks.monotonic, grace: graceMilliseconds) {
             let query = ProtoRangeQuery.with { $0.listGarbage.limit = 1 }
-            let answer = try ProtoRangeAnswer(
+            let response = try ProtoRangeResponse(
                 serializedBytes: try await consensus.localQuery(
                     range, try query.serializedBytes()))
-            cursor.recordSample(answer.garbage.newestRow, at: clocks.monotonic)
+            cursor.recordSample(response.garbage.newestRow, at: clocks.monotonic)
         }
         return cursor.lastAgedRow(at: clocks.monotonic, grace: graceMilliseconds)
     }
@@ -171,11 +171,12 @@ extension Consensus {
     /// Queries a range that this node leads.
     ///
     /// - Returns: `nil` if this node no longer leads the range, or the query did not complete.
-    func queryAsLeader(_ range: RangeID, _ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer?
+    func queryAsLeader(_ range: RangeID, _ query: ProtoRangeQuery) async throws
+        -> ProtoRangeResponse?
     {
         let outcome = await self.query(
             range, try query.serializedBytes(), deadline: now + GarbageWorker.callDeadline)
         guard case .done(let bytes) = outcome else { return nil }
-        return try ProtoRangeAnswer(serializedBytes: bytes)
+        return try ProtoRangeResponse(serializedBytes: bytes)
     }
 }

@@ -19,9 +19,9 @@ struct LeaderStateReader: Sendable {
     /// - Parameter state: A known state, to which the changes since its revision are applied.
     /// - Throws: If the leader does not respond.
     func state(since state: ClusterState) async throws -> ClusterState {
-        let answer = try await queryLeader(.with { $0.getChanges.since = state.revision })
+        let response = try await queryLeader(.with { $0.getChanges.since = state.revision })
         var newest = state
-        guard newest.apply(answer.changes) else {
+        guard newest.apply(response.changes) else {
             throw SystemMirrorError.unanswered(
                 "the system range contains a record that cannot be decoded")
         }
@@ -29,10 +29,12 @@ struct LeaderStateReader: Sendable {
     }
 
     /// Queries the system range's leader, which may be this node.
-    func queryLeader(_ query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
+    func queryLeader(_ query: ProtoSystemQuery) async throws -> ProtoSystemResponse {
         let outcome = await consensus.query(
             .system, try query.serializedBytes(), deadline: pool.now + Self.callDeadline)
-        if case .done(let bytes) = outcome { return try ProtoSystemAnswer(serializedBytes: bytes) }
+        if case .done(let bytes) = outcome {
+            return try ProtoSystemResponse(serializedBytes: bytes)
+        }
         let client = LeaderClient(pool: pool, clocks: clocks) { [mirror] in
             mirror.state.nodes(of: .coordinator).map(\.id)
         }

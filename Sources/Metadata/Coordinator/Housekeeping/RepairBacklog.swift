@@ -12,9 +12,9 @@ struct RepairCount: Equatable, Sendable {
     static func read(
         _ range: RangeID, _ consensus: any Consensus, now: WallTime
     ) async throws -> Self {
-        func queryLocally(_ query: ProtoRangeQuery) async throws -> ProtoRangeAnswer {
+        func queryLocally(_ query: ProtoRangeQuery) async throws -> ProtoRangeResponse {
             let bytes = try await consensus.localQuery(range, try query.serializedBytes())
-            return try ProtoRangeAnswer(serializedBytes: bytes)
+            return try ProtoRangeResponse(serializedBytes: bytes)
         }
         var count = Self()
         count.copies = try await queryLocally(.with { $0.usage = ProtoRangeUsage() }).usage

@@ -20,7 +20,7 @@ struct SweepService: Sendable {
 
     /// Responds only if a second catalogue replica confirms the unreferenced chunks. On request, it
     /// also reports whether the range has passed a recent integrity check.
-    func answer(
+    func handle(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws -> ProtoSweepReply {
         var reply = try await localResponse(request, deadline: deadline)
@@ -75,11 +75,11 @@ struct SweepService: Sendable {
     }
 
     static func decodeUnreferenced(_ bytes: [UInt8]) throws -> ProtoUnreferencedChunks {
-        let answer = try ProtoRangeAnswer(serializedBytes: bytes)
-        guard answer.failure == .none else {
-            throw WireFailure(.badRequest, answer.failure.summary(answer.detail))
+        let response = try ProtoRangeResponse(serializedBytes: bytes)
+        guard response.failure == .none else {
+            throw WireFailure(.badRequest, response.failure.summary(response.detail))
         }
-        return answer.unreferenced
+        return response.unreferenced
     }
 
     static func reply(_ found: ProtoUnreferencedChunks) -> ProtoSweepReply {

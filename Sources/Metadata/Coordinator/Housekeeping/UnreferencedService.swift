@@ -14,10 +14,10 @@ struct UnreferencedService: Sendable {
     init(_ context: CoordinatorContext) { self.context = context }
 
     func addRoutes(to routes: inout WireRoutes) {
-        routes.on(.unreferenced) { call in call.respond { try await answer($0) } }
+        routes.on(.unreferenced) { call in call.respond { try await handle($0) } }
     }
 
-    private func answer(_ call: ServerCall) async throws -> ProtoSweepReply {
+    private func handle(_ call: ServerCall) async throws -> ProtoSweepReply {
         let request: ProtoSweepRequest = try call.decode()
         let range = RangeID(rawValue: request.range)
         guard range != .system else { return .with { $0.status = .noSuchRange } }

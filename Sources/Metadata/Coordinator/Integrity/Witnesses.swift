@@ -18,8 +18,8 @@ protocol Witnessing: Sendable {
     /// - Throws: If nothing may be deleted at present.
     @discardableResult
     func confirm(
-        _ query: ProtoRangeQuery, of range: RangeID, agrees: (ProtoRangeAnswer) -> Bool
-    ) async throws -> ProtoRangeAnswer?
+        _ query: ProtoRangeQuery, of range: RangeID, agrees: (ProtoRangeResponse) -> Bool
+    ) async throws -> ProtoRangeResponse?
 }
 
 /// Why a deletion could not be confirmed.
@@ -43,20 +43,20 @@ struct Witnesses: Witnessing {
     private var consensus: any RunningConsensus { context.consensus }
 
     func confirm(
-        _ query: ProtoRangeQuery, of range: RangeID, agrees: (ProtoRangeAnswer) -> Bool
-    ) async throws -> ProtoRangeAnswer? {
+        _ query: ProtoRangeQuery, of range: RangeID, agrees: (ProtoRangeResponse) -> Bool
+    ) async throws -> ProtoRangeResponse? {
         try await confirm(query.serializedData(), of: range, heedsHold: true) {
-            agrees(try ProtoRangeAnswer(serializedBytes: $0))
-        }.map { try ProtoRangeAnswer(serializedBytes: $0) }
+            agrees(try ProtoRangeResponse(serializedBytes: $0))
+        }.map { try ProtoRangeResponse(serializedBytes: $0) }
     }
 
     func addRoutes(to routes: inout WireRoutes) {
-        routes.on(.confirmedQuery) { call in call.respond { try await answerQuery($0) } }
+        routes.on(.confirmedQuery) { call in call.respond { try await handleQuery($0) } }
         consensus.confirmRefusals { await isUnreferenced($1, in: $0) }
     }
 
     /// Runs the query as a witness, once this replica has applied as much as the leader's had.
-    func answer(_ request: ProtoWitnessRequest, of range: RangeID) async throws -> Data {
+    func handle(_ request: ProtoWitnessRequest, of range: RangeID) async throws -> Data {
         let deadline: NIODeadline = consensus.commitDeadline(Self.timeout)
         var backoff = Backoff(from: .milliseconds(1), to: .milliseconds(128))
         while let store = consensus.store(of: range), consensus.now < deadline {
@@ -69,7 +69,7 @@ struct Witnesses: Witnessing {
     }
 
     /// Serves another node's request for a query result that a witness has confirmed.
-    private func answerQuery(_ call: ServerCall) async throws -> ProtoQueryReply {
+    private func handleQuery(_ call: ServerCall) async throws -> ProtoQueryReply {
         let request: ProtoQueryRequest = try call.decode()
         try CatalogueAccess.check(request, from: call.peer.role)
         let range = RangeID(rawValue: request.range)
@@ -82,7 +82,7 @@ struct Witnesses: Witnessing {
         do {
             // Only gateways need the witness to check the hold. A coordinator has its own copy.
             _ = try await confirm(request.query, of: range, heedsHold: call.peer.role == .gateway) {
-                $0 == reply.answer
+                $0 == reply.response
             }
         } catch let error as Unconfirmed {
             throw WireFailure(.unavailable, "\(error)")
@@ -98,8 +98,8 @@ struct Witnesses: Witnessing {
                 $0.findUnreferenced.chunks = [chunk]
                 $0.findUnreferenced.ignoresFence = true
             }.serializedData()
-            func agrees(_ answer: Data) throws -> Bool {
-                try ProtoRangeAnswer(serializedBytes: answer).unreferenced.chunks == [chunk]
+            func agrees(_ response: Data) throws -> Bool {
+                try ProtoRangeResponse(serializedBytes: response).unreferenced.chunks == [chunk]
             }
             guard try agrees(Data(await consensus.localQuery(range, Array(query)))) else {
                 return false
@@ -134,7 +134,7 @@ struct Witnesses: Witnessing {
         for node in others {
             guard let reply = await requestConfirmation(node, request, &failure) else { continue }
             if heedsHold, reply.isOnHold { continue }
-            if try agrees(reply.answer) { return reply.answer }
+            if try agrees(reply.response) { return reply.response }
             failure = .disputed
             // If the local result is unchanged, no write explains the difference, so one of the two
             // replicas is damaged.

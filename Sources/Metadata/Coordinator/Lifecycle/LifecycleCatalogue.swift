@@ -32,21 +32,22 @@ struct LifecycleCatalogue: Sendable {
     /// The bucket's lifecycle configuration, read from the system range's leader and confirmed by a
     /// second replica.
     func rules() async throws -> (document: [UInt8], revision: UInt64) {
-        let answer = try await context.confirmedAnswer(
+        let response = try await context.confirmedResponse(
             to: .with { $0.getDocuments.bucket = bucket.id })
-        try Self.check(answer.failure, answer.detail)
-        guard let stored = answer.documents.documents.first(where: { $0.kind == .lifecycle }) else {
+        try Self.check(response.failure, response.detail)
+        guard let stored = response.documents.documents.first(where: { $0.kind == .lifecycle })
+        else {
             throw LifecycleError.superseded
         }
-        return (Array(stored.content), answer.documents.revision)
+        return (Array(stored.content), response.documents.revision)
     }
 
     func page(_ query: ProtoRangeQuery) async throws -> ProtoWalkPage {
-        guard let answer = try await context.consensus.queryAsLeader(range, query) else {
+        guard let response = try await context.consensus.queryAsLeader(range, query) else {
             throw LifecycleError.unanswered
         }
-        try Self.check(answer.failure, answer.detail)
-        return answer.page
+        try Self.check(response.failure, response.detail)
+        return response.page
     }
 
     /// - Parameter now: The command's timestamp, by which the range decides whether an object

@@ -139,15 +139,15 @@ struct LifecycleWorker {
         let page = try await target.page(query)
         let now = try await clock.now()
         let own = LifecyclePlan(page, by: rules, now: now)
-        func shared(with answer: ProtoRangeAnswer) -> LifecyclePlan {
-            own.intersection(LifecyclePlan(answer.page, by: rules, now: now))
+        func shared(with response: ProtoRangeResponse) -> LifecyclePlan {
+            own.intersection(LifecyclePlan(response.page, by: rules, now: now))
         }
         var plan = own
         if own.count > 0 {
-            let answer = try await witnesses.confirm(query, of: target.range) {
+            let response = try await witnesses.confirm(query, of: target.range) {
                 shared(with: $0).count > 0
             }
-            plan = answer.map(shared) ?? own
+            plan = response.map(shared) ?? own
         }
         let group = CoordinatorLimits.lifecycleAbortsInFlight
         for first in stride(from: 0, to: plan.uploads.count, by: group) {

@@ -18,11 +18,11 @@ struct CertificateIssuer: Sendable {
     let clocks: any Clocks
     let logger: Logger
 
-    func answer(_ request: ProtoCertificateRequest) async -> ProtoCertificateReply {
+    func handle(_ request: ProtoCertificateRequest) async -> ProtoCertificateReply {
         guard consensus.isLeader(.system) else { return await elsewhere() }
         do {
             let claim = try EnrolmentClaim(request)
-            guard let reply = try await answer(claim, request) else { return await elsewhere() }
+            guard let reply = try await handle(claim, request) else { return await elsewhere() }
             logger.notice(
                 "node certificate issued",
                 metadata: [
@@ -44,23 +44,25 @@ struct CertificateIssuer: Sendable {
     }
 
     /// - Returns: `nil` if this node is no longer the leader.
-    private func answer(
+    private func handle(
         _ claim: EnrolmentClaim, _ request: ProtoCertificateRequest
     ) async throws -> ProtoCertificateReply? {
         switch request.proof {
         case .token(let proof):
-            guard let answer = try await ask({ $0.getJoinToken.id = proof.id }) else { return nil }
-            try check(answer, proof, claim)
+            guard let response = try await ask({ $0.getJoinToken.id = proof.id }) else {
+                return nil
+            }
+            try check(response, proof, claim)
         case .certificate(let old): try certificates.checkRenewal(claim, previous: old)
         case nil: throw EnrolmentRefusal("the request has neither a token nor a certificate")
         }
         // The mirror may lag, so also read the changes since its revision.
         let known = mirror.state
-        guard let answer = try await ask({ $0.getChanges.since = known.revision }) else {
+        guard let response = try await ask({ $0.getChanges.since = known.revision }) else {
             return nil
         }
         var state = known
-        guard state.apply(answer.changes) else {
+        guard state.apply(response.changes) else {
             throw SystemMirrorError.unanswered(
                 "the system range contains a record that cannot be decoded")
         }
@@ -75,21 +77,22 @@ struct CertificateIssuer: Sendable {
     }
 
     /// - Returns: `nil` if this node is no longer the leader.
-    private func ask(_ fill: (inout ProtoSystemQuery) -> Void) async throws -> ProtoSystemAnswer? {
+    private func ask(_ fill: (inout ProtoSystemQuery) -> Void) async throws -> ProtoSystemResponse?
+    {
         let query = try ProtoSystemQuery.with(fill).serializedData()
         let outcome = await consensus.query(
             .system, Array(query), deadline: consensus.now + CoordinatorLimits.enrolmentQueryTime)
         guard case .done(let bytes) = outcome else { return nil }
-        return try ProtoSystemAnswer(serializedBytes: bytes)
+        return try ProtoSystemResponse(serializedBytes: bytes)
     }
 
     private func check(
-        _ answer: ProtoSystemAnswer, _ proof: ProtoTokenProof, _ claim: EnrolmentClaim
+        _ response: ProtoSystemResponse, _ proof: ProtoTokenProof, _ claim: EnrolmentClaim
     ) throws(EnrolmentRefusal) {
         let id = Hex.encode(proof.id)
         let hash = JoinToken.hash(ofSecret: Array(proof.secret))
-        let token = answer.joinToken
-        guard answer.failure == .none, isEqualInConstantTime(hash, Array(token.secretHash)) else {
+        let token = response.joinToken
+        guard response.failure == .none, isEqualInConstantTime(hash, Array(token.secretHash)) else {
             throw EnrolmentRefusal("this cluster has no join token \(id) with that secret")
         }
         if token.isRevoked { throw EnrolmentRefusal("the join token \(id) was revoked") }

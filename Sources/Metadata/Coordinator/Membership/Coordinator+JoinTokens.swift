@@ -27,10 +27,10 @@ extension Coordinator {
                 .system, Array(query),
                 deadline: consensus.now + CoordinatorLimits.enrolmentQueryTime)
         else { throw JoinTokenError(description: "the system range does not respond") }
-        let answer = try ProtoSystemAnswer(serializedBytes: bytes)
-        let record = answer.joinToken
+        let response = try ProtoSystemResponse(serializedBytes: bytes)
+        let record = response.joinToken
         let hash = JoinToken.hash(ofSecret: token.secret)
-        guard answer.failure == .none, !record.isRevoked, record.role.nodeRole == token.role,
+        guard response.failure == .none, !record.isRevoked, record.role.nodeRole == token.role,
             isEqualInConstantTime(hash, Array(record.secretHash))
         else { return nil }
         return WallTime(milliseconds: record.expiresMs)

@@ -26,7 +26,7 @@ actor DiskMarks {
         if marks[node]?.isLoaded != true {
             let query = ProtoSystemQuery.with { $0.getDiskMark.node = node.data }
             let bytes = try await context.consensus.localQuery(.system, query.serializedBytes())
-            let stored = try ProtoSystemAnswer(serializedBytes: bytes).diskMark
+            let stored = try ProtoSystemResponse(serializedBytes: bytes).diskMark
             marks[node] = Mark(
                 value: max(stored, marks[node]?.value ?? 0), isLoaded: true, stored: stored)
         }

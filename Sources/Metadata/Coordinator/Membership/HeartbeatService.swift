@@ -24,7 +24,7 @@ final class HeartbeatService: Sendable {
         encryptionKeys = EncryptionKeyController(context)
     }
 
-    func answer(
+    func handle(
         _ request: ProtoHeartbeatRequest, from peer: PeerIdentity
     ) async throws -> ProtoHeartbeatReply {
         guard context.consensus.isLeader(.system), request.node.id == peer.node.data else {

@@ -65,13 +65,13 @@ final class SystemMirror: Sendable {
         let since = rebuilds == rebuildCount.load(ordering: .relaxed) ? own.revision : 0
         let query = try ProtoSystemQuery.with { $0.getChanges.since = since }
             .serializedData()
-        let answer = try ProtoSystemAnswer(
+        let response = try ProtoSystemResponse(
             serializedBytes: try await consensus.localQuery(.system, Array(query)))
-        guard answer.failure == .none else {
-            throw SystemMirrorError.unanswered(answer.failure.summary(answer.detail))
+        guard response.failure == .none else {
+            throw SystemMirrorError.unanswered(response.failure.summary(response.detail))
         }
         let isTaken = shared.withLock { state in
-            if state.apply(answer.changes) { return true }
+            if state.apply(response.changes) { return true }
             state = ClusterState()
             return false
         }

@@ -45,7 +45,7 @@ final class WatchService: Sendable {
     /// processed.
     var reviewedCount: UInt64 { reviewed.load(ordering: .relaxed) }
 
-    func answer(_ call: ServerCall) async throws -> ProtoWatchReply {
+    func handle(_ call: ServerCall) async throws -> ProtoWatchReply {
         let request: ProtoWatchRequest = try call.decode()
         let generation = changed.generation
         guard consensus.isLeader(.system) else { return await notLeader() }
@@ -103,17 +103,17 @@ final class WatchService: Sendable {
         let outcome = await consensus.query(
             .system, try query.serializedBytes(), deadline: call.deadline)
         guard case .done(let bytes) = outcome else { return nil }
-        let answer = try ProtoSystemAnswer(serializedBytes: bytes)
-        guard answer.failure == .none else {
-            throw WireFailure(.internalError, answer.failure.summary(answer.detail))
+        let response = try ProtoSystemResponse(serializedBytes: bytes)
+        guard response.failure == .none else {
+            throw WireFailure(.internalError, response.failure.summary(response.detail))
         }
-        if let index, answer.changes.revision == revision, !answer.changes.isFull {
+        if let index, response.changes.revision == revision, !response.changes.isFull {
             // Expire the cache with each round of watches, so that a stalled or damaged replica is
             // still detected.
             let until = now + UInt64(ClusterViewLimits.watchWaitMilliseconds)
-            unchanged.withLock { $0 = (index, until, answer.changes) }
+            unchanged.withLock { $0 = (index, until, response.changes) }
         }
-        return answer.changes
+        return response.changes
     }
 
     /// - Returns: The caller's next mark; `nil` for a coordinator.

@@ -26,10 +26,10 @@ final class RepairStatusService: Sendable {
     }
 
     func addRoutes(to routes: inout WireRoutes) {
-        routes.on(.repairStatus) { [self] call in call.respond { _ in try await self.answer() } }
+        routes.on(.repairStatus) { [self] call in call.respond { _ in try await self.handle() } }
     }
 
-    private func answer() async throws -> ProtoRepairStatusReply {
+    private func handle() async throws -> ProtoRepairStatusReply {
         var reply = ProtoRepairStatusReply()
         guard let backlog = backlog.withLock({ $0 }) else { return reply }
         let consensus = context.consensus

@@ -51,7 +51,7 @@ struct ReplicationController: Sendable {
         do {
             let query = ProtoRangeQuery.with { $0.getCensus = ProtoGetCensus() }
             let bytes = try await context.consensus.localQuery(range, try query.serializedBytes())
-            return try ProtoRangeAnswer(serializedBytes: bytes).census
+            return try ProtoRangeResponse(serializedBytes: bytes).census
         } catch {
             context.logger.debug(
                 "cannot read the census of a range",

@@ -12,7 +12,7 @@ struct MarkCompareService: Sendable {
     let history: any LogHistory
     let mirror: SystemMirror
 
-    func answer(
+    func handle(
         _ request: ProtoCompareRequest, deadline: NIODeadline
     ) async throws -> ProtoCompareReply {
         let ranges = request.positions.map { RangeID(rawValue: $0.range) }
@@ -42,7 +42,7 @@ struct MarkCompareService: Sendable {
     /// Reads the replica itself, because the mirror is briefly empty after a start.
     private func timeline() async throws -> UInt64 {
         let query = ProtoSystemQuery.with { $0.getChanges.since = mirror.own.revision }
-        let answer = try await consensus.localQuery(.system, try query.serializedBytes())
-        return try ProtoSystemAnswer(serializedBytes: answer).changes.timeline
+        let response = try await consensus.localQuery(.system, try query.serializedBytes())
+        return try ProtoSystemResponse(serializedBytes: response).changes.timeline
     }
 }

@@ -199,7 +199,7 @@ actor RollbackDetector {
             for node in nodes.sorted() {
                 group.addTask { [me, local, pool] in
                     if node == me {
-                        return (node, try? await local.answer(request, deadline: deadline))
+                        return (node, try? await local.handle(request, deadline: deadline))
                     }
                     return (
                         node, try? await pool.call(.compare, to: node, request, deadline: deadline)

@@ -33,7 +33,7 @@ struct StagedCatalogue {
     func backups() throws -> [ProtoBackupRecord] {
         let query = ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }
         return try withStore(.system) {
-            try ProtoSystemAnswer(serializedBytes: $0.answer(query.serializedBytes())).backups
+            try ProtoSystemResponse(serializedBytes: $0.runQuery(query.serializedBytes())).backups
                 .backups
         }
     }

@@ -52,10 +52,10 @@ struct SupersessionCheck: Sendable {
         return await withTaskGroup(of: (any Error)?.self) { group in
             for address in addresses {
                 group.addTask {
-                    let answer = try? await pool.call(
+                    let response = try? await pool.call(
                         .formationProbe, address: address, ProtoProbeRequest(), deadline: deadline,
                         as: ProtoProbeReply.self)
-                    guard let (peer, reply) = answer.map({ ($0.peer, $0.reply) }),
+                    guard let (peer, reply) = response.map({ ($0.peer, $0.reply) }),
                         peer.role == .coordinator, reply.isInService,
                         reply.proposal.cluster == proposal.cluster.data
                     else { return nil }

@@ -26,12 +26,12 @@ package struct RemoteCatalogueClient: CatalogueClient {
 
     package func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         let range = try range(of: bucket)
         if case .getObject = query.kind, let local = client.localLookup(of: range),
-            let answer = await client.lookUp(query, of: range, by: local)
+            let response = await client.lookUp(query, of: range, by: local)
         {
-            return answer
+            return response
         }
         let isLongPoll =
             if case .listConsumers(let poll) = query.kind { poll.waitMs > 0 } else { false }
@@ -46,7 +46,7 @@ package struct RemoteCatalogueClient: CatalogueClient {
 
     package func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse {
         try await sendQuery(query, of: .system, deadline)
     }
 
@@ -74,10 +74,10 @@ package struct RemoteCatalogueClient: CatalogueClient {
         }
     }
 
-    private func sendQuery<Answer: Message>(
+    private func sendQuery<Response: Message>(
         _ query: some Message, of range: RangeID, _ deadline: MonotonicTime,
         isLongPoll: Bool = false
-    ) async throws(CatalogueClientError) -> Answer {
+    ) async throws(CatalogueClientError) -> Response {
         do throws(LeaderClientError) {
             return try await client.query(
                 query, of: range, deadline: nioDeadline(deadline), isLongPoll: isLongPoll)

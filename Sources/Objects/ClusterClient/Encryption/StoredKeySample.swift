@@ -53,7 +53,7 @@ struct StoredKeySample: Sendable {
 
     private func query(
         _ kind: ProtoRangeQuery.OneOf_Kind, _ bucket: UInt64
-    ) async throws -> ProtoRangeAnswer {
+    ) async throws -> ProtoRangeResponse {
         try await catalogue.query(
             .with { $0.kind = kind }, bucket: BucketID(rawValue: bucket),
             deadline: MonotonicTime(

@@ -12,9 +12,10 @@ extension ObjectService {
         lookup.key = address.key
         lookup.version = address.version
         lookup.withBody = true
-        let answer = try await query(.getObject(lookup), bucket: BucketID(rawValue: address.bucket))
+        let response = try await query(
+            .getObject(lookup), bucket: BucketID(rawValue: address.bucket))
         do {
-            return try FoundVersion(answer, to: lookup).body
+            return try FoundVersion(response, to: lookup).body
         } catch {
             guard error.isAbsence || error == .noSuchBucket else { throw error }
             return nil

@@ -171,12 +171,12 @@ struct FragmentSearch {
     /// The error for when no plan is left. It reports damage only if every node that could help has
     /// responded.
     func verdict(in snapshot: ClusterSnapshot) -> ObjectStoreError {
-        let answers = snapshot.place(of: chunk).nodes.compactMap { node in
+        let responses = snapshot.place(of: chunk).nodes.compactMap { node in
             failures[node].map { "; \(node): \($0)" }
         }
         let text =
             "chunk \(chunk): fewer than \(layout.profile.dataCount) of its "
-            + "\(layout.profile.width) fragments can be read\(answers.joined())"
+            + "\(layout.profile.width) fragments can be read\(responses.joined())"
         if snapshot.health.isEmpty { return .slowDown(.other(text)) }
         guard !isDeleted, let node = unresponsive(in: snapshot).first else { return .damaged(text) }
         return .slowDown("\(text); a storage node has not responded: \(node)")

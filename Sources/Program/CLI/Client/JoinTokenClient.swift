@@ -111,9 +111,9 @@ enum JoinTokenClient: Sendable {
     }
 
     /// Runs `body`, and turns its error into a message that ends the command.
-    private static func exitingOnError<Answer>(
-        _ body: () async throws -> Answer
-    ) async throws -> Answer {
+    private static func exitingOnError<Response>(
+        _ body: () async throws -> Response
+    ) async throws -> Response {
         do {
             return try await body()
         } catch let error as S3Error {

@@ -162,15 +162,15 @@ struct FsckRun {
     }
 
     /// Once the check has begun, it outlasts a short outage: every request may be repeated.
-    private mutating func request<Answer: Decodable>(
-        _ route: AdminRoute<NoBody, Answer>
-    ) async throws -> Answer {
+    private mutating func request<Response: Decodable>(
+        _ route: AdminRoute<NoBody, Response>
+    ) async throws -> Response {
         let end = ContinuousClock.now + Self.retryTimeout
         while true {
             do {
-                let answer = try await client.call(route)
+                let response = try await client.call(route)
                 hasResponded = true
-                return answer
+                return response
             } catch {
                 guard hasResponded, ContinuousClock.now < end else { throw error }
                 try await Task.sleep(for: .seconds(1))

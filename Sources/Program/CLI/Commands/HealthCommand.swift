@@ -55,16 +55,16 @@ struct HealthCommand: AsyncParsableCommand {
         while true {
             // A node that has passed is not checked again, so nodes may come up one after another.
             let pending = nodes.indices.filter { results[$0]?.isHealthy != true }
-            for answer in await check(nodes, pending, within: limit) {
-                results[answer.index] = answer
+            for response in await check(nodes, pending, within: limit) {
+                results[response.index] = response
             }
             if results.allSatisfy({ $0?.isHealthy == true }) || ContinuousClock.now >= deadline {
                 break
             }
             try await Task.sleep(for: Self.pause)
         }
-        for (node, answer) in zip(nodes, results) {
-            Terminal.print("\(node.name) \(node.address): \(answer?.text ?? "not checked")")
+        for (node, response) in zip(nodes, results) {
+            Terminal.print("\(node.name) \(node.address): \(response?.text ?? "not checked")")
         }
         guard !nodes.isEmpty, results.allSatisfy({ $0?.isHealthy == true }) else {
             throw ExitCode(1)
@@ -120,8 +120,8 @@ struct HealthCommand: AsyncParsableCommand {
             }
         }
         switch await PlainGet.getOnThread(node.address, path, within: limit) {
-        case .success(let answer):
-            return (answer.status == 200, "\(answer.status) \(answer.text.printable)")
+        case .success(let response):
+            return (response.status == 200, "\(response.status) \(response.text.printable)")
         case .failure(let failure): return (false, "unreachable (\(failure))")
         }
     }

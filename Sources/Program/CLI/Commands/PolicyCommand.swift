@@ -70,20 +70,22 @@ struct PolicyCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            var question = PolicyExplainRequest(action: action, resource: resource)
-            question.user = user
-            (question.iamUser, question.role, question.sessionName) = (iamUser, role, sessionName)
-            question.accessKey = key
-            question.sessionPolicy = try sessionPolicy.map(KeyRestriction.read)
-            question.conditions = try conditions()
-            let answer = try await options.client().call(adminAPI.policy.explain.sending(question))
-            if options.json { return try Terminal.printJSON(answer) }
-            let caller = answer.principal ?? answer.user ?? "an anonymous client"
-            let lines = ["\(answer.action) on \(answer.resource) as \(caller)", answer.reason]
-            for line in lines + answer.notes { Terminal.print(line.printable) }
-            guard !answer.statements.isEmpty else { return }
+            var query = PolicyExplainRequest(action: action, resource: resource)
+            query.user = user
+            (query.iamUser, query.role, query.sessionName) = (iamUser, role, sessionName)
+            query.accessKey = key
+            query.sessionPolicy = try sessionPolicy.map(KeyRestriction.read)
+            query.conditions = try conditions()
+            let response = try await options.client().call(adminAPI.policy.explain.sending(query))
+            if options.json { return try Terminal.printJSON(response) }
+            let caller = response.principal ?? response.user ?? "an anonymous client"
+            let lines = [
+                "\(response.action) on \(response.resource) as \(caller)", response.reason,
+            ]
+            for line in lines + response.notes { Terminal.print(line.printable) }
+            guard !response.statements.isEmpty else { return }
             var table = TextTable(["POLICY", "STATEMENT", "EFFECT", "RESULT"])
-            for row in answer.statements {
+            for row in response.statements {
                 table.append([row.policy, row.statement, row.effect, row.mismatch ?? "applies"])
             }
             Terminal.print("")

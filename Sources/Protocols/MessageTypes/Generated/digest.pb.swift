@@ -418,7 +418,7 @@ package nonisolated struct ProtoDigestReply: Sendable {
   package var hadReadError: Bool = false
 
   /// Since release 0.4.0.
-  package var answer: Data = Data()
+  package var response: Data = Data()
 
   /// by this coordinator's copy of the system range
   package var isOnHold: Bool = false
@@ -1049,7 +1049,7 @@ nonisolated extension ProtoWitnessRequest: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DigestReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}status\0\u{3}is_rebuilding\0\u{3}is_damaged\0\u{3}is_suspended\0\u{3}had_read_error\0\u{1}answer\0\u{3}is_on_hold\0\u{3}is_checking\0\u{3}check_progress\0\u{3}has_checksums\0\u{3}wants_comparison\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}status\0\u{3}is_rebuilding\0\u{3}is_damaged\0\u{3}is_suspended\0\u{3}had_read_error\0\u{1}response\0\u{3}is_on_hold\0\u{3}is_checking\0\u{3}check_progress\0\u{3}has_checksums\0\u{3}wants_comparison\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1063,7 +1063,7 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
       case 4: try { try decoder.decodeSingularBoolField(value: &self.isDamaged) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.isSuspended) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.hadReadError) }()
-      case 7: try { try decoder.decodeSingularBytesField(value: &self.answer) }()
+      case 7: try { try decoder.decodeSingularBytesField(value: &self.response) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.isOnHold) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.isChecking) }()
       case 10: try { try decoder.decodeSingularUInt64Field(value: &self.checkProgress) }()
@@ -1097,8 +1097,8 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
     if self.hadReadError != false {
       try visitor.visitSingularBoolField(value: self.hadReadError, fieldNumber: 6)
     }
-    if !self.answer.isEmpty {
-      try visitor.visitSingularBytesField(value: self.answer, fieldNumber: 7)
+    if !self.response.isEmpty {
+      try visitor.visitSingularBytesField(value: self.response, fieldNumber: 7)
     }
     if self.isOnHold != false {
       try visitor.visitSingularBoolField(value: self.isOnHold, fieldNumber: 8)
@@ -1125,7 +1125,7 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs.isDamaged != rhs.isDamaged {return false}
     if lhs.isSuspended != rhs.isSuspended {return false}
     if lhs.hadReadError != rhs.hadReadError {return false}
-    if lhs.answer != rhs.answer {return false}
+    if lhs.response != rhs.response {return false}
     if lhs.isOnHold != rhs.isOnHold {return false}
     if lhs.isChecking != rhs.isChecking {return false}
     if lhs.checkProgress != rhs.checkProgress {return false}

@@ -2570,7 +2570,7 @@ package nonisolated struct ProtoRangeQuery: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
+package nonisolated struct ProtoRangeResponse: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -7244,14 +7244,14 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".RangeAnswer"
+nonisolated extension ProtoRangeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RangeResponse"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unreferenced\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0\u{1}consumers\0\u{1}changes\0\u{3}consumer_document\0\u{3}replication_item\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
     var _detail: String = String()
-    var _kind: ProtoRangeAnswer.OneOf_Kind?
+    var _kind: ProtoRangeResponse.OneOf_Kind?
     var _versioning: ProtoVersioning = .never
     var _isLockEnabled: Bool = false
     var _migration: UInt64 = 0
@@ -7803,7 +7803,7 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeAnswer, rhs: ProtoRangeAnswer) -> Bool {
+  package static func ==(lhs: ProtoRangeResponse, rhs: ProtoRangeResponse) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0

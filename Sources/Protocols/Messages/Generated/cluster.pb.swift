@@ -211,7 +211,7 @@ package nonisolated struct ProtoQueryReply: Sendable {
   package var leader: Data = Data()
 
   /// a serialized RangeAnswer or SystemAnswer
-  package var answer: Data = Data()
+  package var response: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1218,7 +1218,7 @@ nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".QueryReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}answer\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}response\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1228,7 +1228,7 @@ nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularEnumField(value: &self.status) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.leader) }()
-      case 3: try { try decoder.decodeSingularBytesField(value: &self.answer) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.response) }()
       default: break
       }
     }
@@ -1241,8 +1241,8 @@ nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.leader.isEmpty {
       try visitor.visitSingularBytesField(value: self.leader, fieldNumber: 2)
     }
-    if !self.answer.isEmpty {
-      try visitor.visitSingularBytesField(value: self.answer, fieldNumber: 3)
+    if !self.response.isEmpty {
+      try visitor.visitSingularBytesField(value: self.response, fieldNumber: 3)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1250,7 +1250,7 @@ nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
   package static func ==(lhs: ProtoQueryReply, rhs: ProtoQueryReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
-    if lhs.answer != rhs.answer {return false}
+    if lhs.response != rhs.response {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -3119,7 +3119,7 @@ package nonisolated struct ProtoSystemQuery: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemAnswer: Sendable {
+package nonisolated struct ProtoSystemResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -3128,7 +3128,7 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
 
   package var detail: String = String()
 
-  package var kind: ProtoSystemAnswer.OneOf_Kind? = nil
+  package var kind: ProtoSystemResponse.OneOf_Kind? = nil
 
   package var bucket: ProtoBucket {
     get {
@@ -8373,8 +8373,8 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
+nonisolated extension ProtoSystemResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SystemResponse"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0\u{1}migration\0\u{3}migration_buckets\0\u{3}migration_settings\0\u{3}migration_failures\0\u{1}targets\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
@@ -8691,7 +8691,7 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSystemAnswer, rhs: ProtoSystemAnswer) -> Bool {
+  package static func ==(lhs: ProtoSystemResponse, rhs: ProtoSystemResponse) -> Bool {
     if lhs.failure != rhs.failure {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.kind != rhs.kind {return false}

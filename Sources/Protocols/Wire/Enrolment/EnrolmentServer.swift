@@ -50,7 +50,7 @@ package final class EnrolmentServer: Sendable {
         ])
     }
 
-    fileprivate func answer(_ request: ProtoCertificateRequest) async -> ProtoCertificateReply {
+    fileprivate func handle(_ request: ProtoCertificateRequest) async -> ProtoCertificateReply {
         guard let handler = state.withLock({ $0.handler }) else {
             return .with { $0.refusal = "the coordinator is not part of a cluster yet" }
         }
@@ -95,7 +95,7 @@ private final class EnrolmentServerHandler: ChannelInboundHandler {
         let channel = context.channel
         Task {
             let reply = EnrolmentChannel.write(
-                await server.answer(request), to: channel.allocator)
+                await server.handle(request), to: channel.allocator)
             try? await channel.writeAndFlush(reply)
             try? await channel.close()
         }

@@ -125,7 +125,7 @@ package struct Provisioner: Sendable {
     }
 
     static func s3Error(_ error: any Error) -> S3Error {
-        if let error = error as? ObjectStoreError { return S3Error(answering: error) }
+        if let error = error as? ObjectStoreError { return S3Error(storeError: error) }
         return error as? S3Error ?? S3Error(.internalError, "\(error)")
     }
 }

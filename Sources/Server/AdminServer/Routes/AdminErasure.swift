@@ -61,9 +61,10 @@ struct AdminErasure: AdminHandlers {
         try await context.require(FeatureVersion.interoperability, for: "Erasure coding")
         var command = ProtoSetErasureCoding()
         if let name = change.bucket {
-            let answer = try await context.system.response(to: .getBucket(.with { $0.name = name }))
-            try Self.check(answer.failure, answer.detail)
-            command.bucket = answer.bucket.id
+            let response = try await context.system.response(
+                to: .getBucket(.with { $0.name = name }))
+            try Self.check(response.failure, response.detail)
+            command.bucket = response.bucket.id
         }
         let topology = try await context.surveyWithLeader().state.topology
         let profile = setting.flatMap(topology.resolve)

@@ -141,18 +141,18 @@ struct AdminFsck: AdminHandlers {
 
     private func query(
         _ kind: ProtoRangeQuery.OneOf_Kind, of range: RangeID
-    ) async throws -> ProtoRangeAnswer {
-        let answer: ProtoRangeAnswer
+    ) async throws -> ProtoRangeResponse {
+        let response: ProtoRangeResponse
         do {
-            answer = try await context.follower.client().query(
+            response = try await context.follower.client().query(
                 ProtoRangeQuery.with { $0.kind = kind }, of: range, deadline: deadline)
         } catch {
             throw S3Error(.serviceUnavailable, "No response from \(range): \(error).")
         }
-        guard answer.failure == .none else {
-            throw S3Error(.internalError, answer.failure.summary(answer.detail))
+        guard response.failure == .none else {
+            throw S3Error(.internalError, response.failure.summary(response.detail))
         }
-        return answer
+        return response
     }
 
     private func record(

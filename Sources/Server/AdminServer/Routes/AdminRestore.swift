@@ -122,11 +122,11 @@ struct AdminRestore: AdminHandlers {
         "The bucket is not being restored: another process may have finished or cancelled that.")
 
     private func bucket(of request: ProtoRestoreRequest) async throws -> ProtoBucket? {
-        let answer = try await context.system.response(
+        let response = try await context.system.response(
             to: .getBucket(.with { $0.name = request.bucketName }))
-        if answer.failure == .noSuchBucket { return nil }
-        try AdminCatalogue.check(answer.failure, answer.detail)
-        return answer.bucket.id == request.command.bucket ? answer.bucket : nil
+        if response.failure == .noSuchBucket { return nil }
+        try AdminCatalogue.check(response.failure, response.detail)
+        return response.bucket.id == request.command.bucket ? response.bucket : nil
     }
 
     private func step(_ request: ProtoRestoreRequest) async throws -> ProtoRestoreState {

@@ -18,10 +18,10 @@ struct RepairSurvey {
     private var copies: [(node: ClusterState.Node, status: ProtoCopyStatus)] = []
     private var unknown: [String] = []
 
-    init(_ state: ClusterState, _ answers: [NodeID: NodeResponse]) {
+    init(_ state: ClusterState, _ responses: [NodeID: NodeResponse]) {
         self.state = state
         for node in state.nodes.values.sorted(by: { ($0.name, $0.id) < ($1.name, $1.id) }) {
-            switch answers[node.id] {
+            switch responses[node.id] {
             case .reply(let reply):
                 if reply.hasMoves { moves = reply.moves }
                 for queue in reply.queues { queues[queue.range] = queue }

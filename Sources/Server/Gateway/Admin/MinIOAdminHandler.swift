@@ -46,7 +46,7 @@ struct MinIOAdminHandler: RequestHandler {
             if error.status == 403 { audit?.failed(with: S3Error(.accessDenied, error.message)) }
             return try .minIO(error, in: exchange)
         } catch let error as ObjectStoreError {
-            failure = S3Error(answering: error)
+            failure = S3Error(storeError: error)
         } catch let error as S3Error {
             failure = error
         }

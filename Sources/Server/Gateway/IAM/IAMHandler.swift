@@ -75,7 +75,7 @@ final class IAMHandler: RequestHandler {
         let response = request.action.response(result, requestID: exchange.id)
         if request.action.isRead, !mayRevoke {
             do { try context.reserveResponseMemory(response.count, for: exchange) } catch {
-                throw S3Error(answering: error)
+                throw S3Error(storeError: error)
             }
         }
         return response

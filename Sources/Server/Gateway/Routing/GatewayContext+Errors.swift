@@ -34,7 +34,7 @@ extension GatewayContext {
                 metadata: ["request.id": "\(exchange.id)", "reason": "\(logEntry.text)"])
         }
         recordRefusal(error, of: exchange)
-        var reply: Reply = .error(S3Error(answering: error), to: exchange)
+        var reply: Reply = .error(S3Error(storeError: error), to: exchange)
         if case .notModified(let info) = error {
             // The query was parsed before the operation ran.
             let query: S3Query? = try? S3Query(exchange.head.query)

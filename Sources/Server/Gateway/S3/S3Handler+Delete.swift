@@ -136,7 +136,7 @@ extension S3Handler {
         let results = try await request.objects.delete(
             accepted, in: bucket, owner: request.markerOwner)
         for (index, result) in zip(positions, results) {
-            outcomes[index] = result.mapError(S3Error.init(answering:))
+            outcomes[index] = result.mapError(S3Error.init(storeError:))
             switch outcomes[index] {
             case .success: audit?.deleted(at: index, error: nil)
             case .failure(let error): audit?.deleted(at: index, error: error)
@@ -157,7 +157,7 @@ extension DeleteEntry {
         _ entry: DeleteDocument.Entry, in bucket: BucketInfo, bypassesGovernance: Bool = false
     ) throws(S3Error) {
         let key: ObjectKey
-        do { key = try ObjectKey(entry.key) } catch { throw S3Error(answering: error) }
+        do { key = try ObjectKey(entry.key) } catch { throw S3Error(storeError: error) }
         let version = entry.version.flatMap { VersionID(text: $0, in: bucket) }
         guard version != nil || entry.version == nil else { throw S3Error(.noSuchVersion) }
         var conditions = WriteConditions(ifMatch: entry.ifMatch)

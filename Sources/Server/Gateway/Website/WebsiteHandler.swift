@@ -86,7 +86,7 @@ struct WebsiteHandler {
             ObjectFields.addNotModified(info, query: nil, to: &reply.fields)
             location = info.websiteRedirect
         } catch let error as ObjectStoreError
-            where [412, 416].contains(S3Error(answering: error).status)
+            where [412, 416].contains(S3Error(storeError: error).status)
         {
             location = try await read(key, isHead: true).fields[.websiteRedirect]
             reply = try errorPage(error)
@@ -165,7 +165,7 @@ struct WebsiteHandler {
     private static func s3Error(_ error: any Error, key: [UInt8]? = nil) throws -> S3Error {
         if let error = error as? S3Error { return error }
         guard let error = error as? ObjectStoreError else { throw error }
-        guard error == .noSuchKey, let key else { return S3Error(answering: error) }
+        guard error == .noSuchKey, let key else { return S3Error(storeError: error) }
         return S3Error(.noSuchKey, details: [("Key", String(decoding: key, as: UTF8.self))])
     }
 

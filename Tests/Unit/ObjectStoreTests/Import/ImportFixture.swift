@@ -211,10 +211,10 @@ private final class ImportRange: CatalogueClient {
 
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoRangeAnswer {
+    ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         do {
             return try store.withLock {
-                try ProtoRangeAnswer(serializedBytes: $0.answer(query.serializedBytes()))
+                try ProtoRangeResponse(serializedBytes: $0.runQuery(query.serializedBytes()))
             }
         } catch { throw .unavailable("\(error)") }
     }
@@ -227,7 +227,7 @@ private final class ImportRange: CatalogueClient {
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
-    ) async throws(CatalogueClientError) -> ProtoSystemAnswer {
+    ) async throws(CatalogueClientError) -> ProtoSystemResponse {
         try await system.query(system: query, deadline: deadline)
     }
 }

@@ -94,8 +94,8 @@ final class PowerCutModel {
     private func checkpoint() throws {
         guard mode.journal == "WAL" else { return }
         let kind = Bool.random(using: &random) ? "PASSIVE" : "TRUNCATE"
-        let answer = try file.rows("PRAGMA wal_checkpoint(\(kind))")
-        if answer[0][0] == "0", answer[0][1] == answer[0][2] { floor = states.count - 1 }
+        let response = try file.rows("PRAGMA wal_checkpoint(\(kind))")
+        if response[0][0] == "0", response[0][1] == response[0][2] { floor = states.count - 1 }
     }
 
     private func commit() throws {

@@ -170,15 +170,15 @@ struct VersionCopy: Sendable {
         var query = ProtoGetObject()
         (query.bucket, query.key) = (context.bucket.id.rawValue, key.data)
         (query.version, query.withTags) = (version.data, true)
-        let answer = try await objects.query(.getObject(query), bucket: context.bucket.id)
-        guard answer.migration == context.target.migration else {
+        let response = try await objects.query(.getObject(query), bucket: context.bucket.id)
+        guard response.migration == context.target.migration else {
             throw ObjectStoreError.invalidBucketState("the bucket is not part of this migration")
         }
-        let origin = answer.hasMarker ? answer.marker.origin : answer.object.head.origin
+        let origin = response.hasMarker ? response.marker.origin : response.object.head.origin
         guard origin.revision == step.stored?.origin.revision ?? 0 else {
             throw ImportFault.overtaken
         }
-        return answer.object
+        return response.object
     }
 
     func command(_ object: SourceObject? = nil) -> ProtoImportVersion {

@@ -164,7 +164,9 @@ extension ImportService {
             if let info = visible.info { try entry.conditions.check(info) }
             if entry.version != nil {
                 // The source may have set or released a lock since the version was copied.
-                if isLocked(visible.answer.object.head, against: entry) { throw .objectLocked("") }
+                if isLocked(visible.response.object.head, against: entry) {
+                    throw .objectLocked("")
+                }
                 if isLocked(visible.stored.object.head, against: entry) {
                     return .versionAndMetadata
                 }
@@ -172,7 +174,7 @@ extension ImportService {
             return isConditional ? .version : .nothing
         }
         if isConditional { plan.target.expected = visible.expected }
-        plan.isMarker = entry.version != nil && visible.answer.hasMarker
+        plan.isMarker = entry.version != nil && visible.response.hasMarker
         return plan
     }
 

@@ -6,10 +6,11 @@ extension ImportState: ReadThrough {
     func lookUp(
         _ query: ProtoGetObject, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> (
-        answer: ProtoRangeAnswer, remote: (any RemoteObject)?, headETag: String?
+        answer: ProtoRangeResponse, remote: (any RemoteObject)?, headETag: String?
     ) {
-        let visible = try await ImportService(service).visibleVersion(query, in: bucket, allowsStale: true)
-        return (visible.answer, visible.remote, visible.headETag)
+        let visible = try await ImportService(service).visibleVersion(
+            query, in: bucket, allowsStale: true)
+        return (visible.response, visible.remote, visible.headETag)
     }
 
     func listObjects(
@@ -33,15 +34,15 @@ extension ImportState: ReadThrough {
     func importForChange(
         _ address: ObjectAddress, withTags: Bool, needsLock: Bool, in bucket: BucketInfo,
         of service: ObjectService,
-        check: (ProtoRangeAnswer, ProtoGetObject) throws(ObjectStoreError) -> Void
+        check: (ProtoRangeResponse, ProtoGetObject) throws(ObjectStoreError) -> Void
     ) async throws(ObjectStoreError) {
         try await ImportService(service).importVisible(
             address.key, version: address.version, withTags: withTags, in: bucket
         ) { visible, query throws(ObjectStoreError) in
-            guard visible.info != nil, !needsLock || visible.answer.isLockEnabled else {
+            guard visible.info != nil, !needsLock || visible.response.isLockEnabled else {
                 return .nothing
             }
-            try check(visible.answer, query)
+            try check(visible.response, query)
             return .versionAndMetadata
         }
     }
@@ -50,7 +51,8 @@ extension ImportState: ReadThrough {
         _ key: ObjectKey, if conditions: WriteConditions, in bucket: BucketInfo,
         of service: ObjectService
     ) async throws(ObjectStoreError) -> ProtoExpectedVersion {
-        try await ImportService(service).importVisible(key, in: bucket) { visible, _ throws(ObjectStoreError) in
+        try await ImportService(service).importVisible(key, in: bucket) {
+            visible, _ throws(ObjectStoreError) in
             if let info = visible.info {
                 try conditions.check(info)
             } else if conditions.ifMatch != nil {

@@ -29,7 +29,7 @@ extension ImportService {
 extension MigratingBucket {
     /// - Returns: `nil` if the key has changed meanwhile.
     fileprivate func lookUp(
-        _ query: ProtoGetObject, stored: ProtoRangeAnswer, need: SourceCircuit.Need
+        _ query: ProtoGetObject, stored: ProtoRangeResponse, need: SourceCircuit.Need
     ) async throws(ObjectStoreError) -> VisibleVersion? {
         let namesOne = query.hasVersion || stored.versioning == .never
         if namesOne, stored.foundID == nil,
@@ -43,7 +43,7 @@ extension MigratingBucket {
             ImportService(service).importState.reads.withLock { $0.counts.unconfirmedReads += 1 }
             return VisibleVersion(stored: stored)
         }
-        let id = visible.answer.foundID
+        let id = visible.response.foundID
         if id != nil, visible.isStored {
             return stored.isEdited ? VisibleVersion(stored: stored) : visible
         }
@@ -64,7 +64,7 @@ extension MigratingBucket {
     ///
     /// - Returns: `nil` if the call is optional and the source is down.
     private func querySource(
-        _ query: ProtoGetObject, stored: ProtoRangeAnswer, need: SourceCircuit.Need
+        _ query: ProtoGetObject, stored: ProtoRangeResponse, need: SourceCircuit.Need
     ) async throws(ObjectStoreError) -> VisibleVersion? {
         let key = ObjectKey(stored: query.key)
         let version = query.hasVersion ? try VersionID(stored: query.version) : nil
@@ -101,7 +101,7 @@ extension MigratingBucket {
 
     /// The current version of a key with overrides, which takes the key's history.
     private func newestVisible(
-        _ query: ProtoGetObject, stored: ProtoRangeAnswer
+        _ query: ProtoGetObject, stored: ProtoRangeResponse
     ) async throws(ObjectStoreError) -> VisibleVersion? {
         var visible = VisibleVersion(stored: stored)
         guard let newest = try await history(of: query.key).versions.first else {
@@ -122,8 +122,8 @@ extension MigratingBucket {
         named.version = newest.version
         visible = try await ImportService(service).visibleVersion(
             named, in: bucket, allowsStale: false)
-        guard visible.answer.failure == .none else { return nil }
-        visible.answer.object.noncurrentMs = 0
+        guard visible.response.failure == .none else { return nil }
+        visible.response.object.noncurrentMs = 0
         // The same version may have been imported or replaced since.
         if stored.foundID != newest.version { visible.stored = stored }
         return visible

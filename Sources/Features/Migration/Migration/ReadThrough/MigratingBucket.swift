@@ -38,8 +38,8 @@ struct MigratingBucket: Sendable {
         var query = ProtoListChangedKeys()
         (query.bucket, query.limit) = (bucket.id.rawValue, UInt32(span.limit))
         (query.prefix, query.delimiter, query.after) = (span.prefix, span.delimiter, span.after)
-        let answer = try await runQuery(.listChangedKeys(query))
-        return (answer.changedKeys, answer.versioning != .never)
+        let response = try await runQuery(.listChangedKeys(query))
+        return (response.changedKeys, response.versioning != .never)
     }
 
     func overridden(
@@ -63,10 +63,10 @@ struct MigratingBucket: Sendable {
 
     private func runQuery(
         _ kind: ProtoRangeQuery.OneOf_Kind
-    ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
-        let answer = try await service.checkedQuery(kind, bucket: bucket.id)
-        guard answer.migration == migration else { throw .migrationEnded }
-        return answer
+    ) async throws(ObjectStoreError) -> ProtoRangeResponse {
+        let response = try await service.checkedQuery(kind, bucket: bucket.id)
+        guard response.migration == migration else { throw .migrationEnded }
+        return response
     }
 
     // MARK: The source

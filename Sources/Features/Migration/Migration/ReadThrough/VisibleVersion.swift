@@ -6,24 +6,25 @@ import ObjectStore
 /// What clients see of one version, or of a key's current version, during a migration.
 struct VisibleVersion: Sendable {
     /// The response to GetObject that the range would give if everything were copied.
-    var answer: ProtoRangeAnswer
+    var response: ProtoRangeResponse
     /// The response that it gives.
-    var stored: ProtoRangeAnswer
+    var stored: ProtoRangeResponse
     /// Set if the bytes are only at the source.
     var remote: RemoteVersion?
     /// As in ``SourceObject``.
     var headETag: String?
 
-    init(stored: ProtoRangeAnswer) { (answer, self.stored) = (stored, stored) }
+    init(stored: ProtoRangeResponse) { (response, self.stored) = (stored, stored) }
 
     /// `nil` for a delete marker too.
-    var info: ObjectInfo? { answer.failure == .none ? ObjectInfo(answer.object.head) : nil }
+    var info: ObjectInfo? { response.failure == .none ? ObjectInfo(response.object.head) : nil }
 
     /// Whether a command would find the same version in the range, metadata aside.
     var isStored: Bool {
-        if answer.failure == .none { return remote == nil && answer.foundID == stored.foundID }
+        if response.failure == .none { return remote == nil && response.foundID == stored.foundID }
         // Some stores report a delete marker as a missing key.
-        return stored.failure != .none && (!answer.hasMarker || answer.foundID == stored.foundID)
+        return stored.failure != .none
+            && (!response.hasMarker || response.foundID == stored.foundID)
     }
 
     /// Lets a command apply only to this version, or this delete marker. Below a delete marker
@@ -39,9 +40,9 @@ struct VisibleVersion: Sendable {
     }
 
     mutating func showAbsence(isNamed: Bool, marker: ProtoDeleteMarker? = nil) {
-        answer.kind = nil
-        answer.failure = !isNamed ? .noSuchKey : marker == nil ? .noSuchVersion : .isDeleteMarker
-        if let marker { answer.marker = marker } else { answer.clearMarker() }
+        response.kind = nil
+        response.failure = !isNamed ? .noSuchKey : marker == nil ? .noSuchVersion : .isDeleteMarker
+        if let marker { response.marker = marker } else { response.clearMarker() }
     }
 
     /// Shows the source's version: its metadata, and the stored bytes if they are the same.
@@ -68,13 +69,13 @@ struct VisibleVersion: Sendable {
             if Set(tags) != Set(found.tags.tags) { found.tags.tags = tags }
             found.head.tagCount = UInt32(tags.count)
         }
-        (answer.failure, answer.object) = (.none, found)
-        answer.clearMarker()
+        (response.failure, response.object) = (.none, found)
+        response.clearMarker()
     }
 }
 
 /// Of a response to GetObject.
-extension ProtoRangeAnswer {
+extension ProtoRangeResponse {
     /// Of the version or delete marker; `nil` if there is neither.
     var foundID: Data? {
         hasMarker ? marker.version : failure == .none ? object.head.version : nil

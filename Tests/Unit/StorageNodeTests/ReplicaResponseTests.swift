@@ -12,7 +12,7 @@ import Wire
 @testable import StorageNode
 
 /// How a storage node handles the responses of a partition's replica nodes.
-@Suite(.timeLimit(.minutes(2))) struct HolderAnswersTests {
+@Suite(.timeLimit(.minutes(2))) struct ReplicaResponseTests {
     private let cluster = ClusterID(high: 0, low: 9)
     private let me = NodeID(high: 0, low: 1)
     private let replicaNode = NodeID(high: 0, low: 2)

@@ -7,7 +7,7 @@ import Testing
 @testable import Catalogue
 
 /// Legal content keeps answers small, and the work for them linear.
-struct AnswerSizeTests {
+struct ResponseSizeTests {
     private let scratch: ScratchDirectory
     private let store: RangeStore
     private var make = CommandMaker(seed: 3)
@@ -24,12 +24,12 @@ struct AnswerSizeTests {
         ]
         command.createUpload.upload.head.checksum.algorithm = .sha1
         #expect(try store.apply(command).failure == .none)
-        let answer = try store.ask { (query: inout ProtoRangeQuery) in
+        let response = try store.ask { (query: inout ProtoRangeQuery) in
             query.listUploads.bucket = 1
             query.listUploads.limit = 1000
         }
-        #expect(answer.uploads.uploads.map(\.head.checksum.algorithm) == [.sha1])
-        #expect(try answer.serializedData().count < 200)
+        #expect(response.uploads.uploads.map(\.head.checksum.algorithm) == [.sha1])
+        #expect(try response.serializedData().count < 200)
     }
 
     @Test mutating func `a response with bodies is limited by its size`() throws {
