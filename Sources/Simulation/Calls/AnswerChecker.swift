@@ -35,7 +35,7 @@ final class AnswerChecker {
     /// Call this when the request arrives.
     ///
     /// - Returns: `nil` if the response guarantees nothing that can be checked.
-    func check(for call: SeenCall) -> Check? {
+    func check(for call: ObservedCall) -> Check? {
         switch call.method {
         case .propose: check(call, by: proposal)
         case .query: check(call, by: query)
@@ -49,7 +49,7 @@ final class AnswerChecker {
     }
 
     private func check<Request: Message, Reply: Message>(
-        _ call: SeenCall, by expect: (Request, SimulatedNode) -> ((Reply) -> Void)?
+        _ call: ObservedCall, by expect: (Request, SimulatedNode) -> ((Reply) -> Void)?
     ) -> Check? {
         guard let node = nodes.first(where: { $0.name == call.callee }),
             let request: Request = decode(call.request, of: call),
@@ -61,7 +61,7 @@ final class AnswerChecker {
         }
     }
 
-    private func decode<Value: Message>(_ bytes: ByteBuffer, of call: SeenCall) -> Value? {
+    private func decode<Value: Message>(_ bytes: ByteBuffer, of call: ObservedCall) -> Value? {
         if let value: Value = bytes.decoded() { return value }
         watch.failed("\(call.method) from \(call.caller) to \(call.callee) has no \(Value.self)")
         return nil

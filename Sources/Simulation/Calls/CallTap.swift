@@ -2,7 +2,7 @@ import NIOCore
 import Wire
 
 /// A request or one-way message between two nodes, as observed on the network.
-struct SeenCall {
+struct ObservedCall {
     enum Moment {
         /// The request arrives; the node has yet to read it.
         case asked
@@ -24,7 +24,7 @@ struct CallListeners {
     let checker: AnswerChecker
     let drill: PowerDrill
     /// `nil` where the scenario has none.
-    let ambushes: Ambushes?
+    let rpcFaults: RPCFaultTrigger?
 }
 
 /// Decodes the calls on one connection and passes them to the ``CallListeners``.
@@ -37,10 +37,10 @@ final class CallTap {
     private let callee: String
     private let listeners: CallListeners
     private let raftListener: ((ByteBuffer) -> Void)?
-    private var departures = FrameReader()
+    private var sentRequests = FrameReader()
     private var requests = FrameReader()
     private var responses = FrameReader()
-    private var calls: [UInt32: (call: SeenCall, check: AnswerChecker.Check?)] = [:]
+    private var calls: [UInt32: (call: ObservedCall, check: AnswerChecker.Check?)] = [:]
 
     init(from caller: String, to callee: String, _ listeners: CallListeners) {
         (self.caller, self.callee, self.listeners) = (caller, callee, listeners)
@@ -48,9 +48,9 @@ final class CallTap {
     }
 
     /// Bytes that leave the caller.
-    func setOut(_ bytes: ByteBuffer) {
+    func callerSent(_ bytes: ByteBuffer) {
         guard let raftListener else { return }
-        departures.read(bytes) { frame in
+        sentRequests.read(bytes) { frame in
             guard frame.kind == .message, let call = call(in: frame, Self.messageRestBytes),
                 call.method == .raft
             else { return }
@@ -59,21 +59,21 @@ final class CallTap {
     }
 
     /// Bytes that reach the callee.
-    func arrive(_ bytes: ByteBuffer) {
+    func calleeReceived(_ bytes: ByteBuffer) {
         requests.read(bytes) { frame in
             switch frame.kind {
             case .request:
                 guard let call = call(in: frame, Self.requestRestBytes) else { return }
                 calls[frame.stream] = (call, listeners.checker.check(for: call))
-                listeners.ambushes?.saw(call, .asked)
+                listeners.rpcFaults?.observe(call, .asked)
             case .message:
-                guard let ambushes = listeners.ambushes,
+                guard let rpcFaults = listeners.rpcFaults,
                     let call = call(in: frame, Self.messageRestBytes)
                 else { return }
-                ambushes.saw(call, .asked)
+                rpcFaults.observe(call, .asked)
             case .data:
                 guard let call = calls[frame.stream]?.call else { return }
-                listeners.ambushes?.saw(call, .streamed)
+                listeners.rpcFaults?.observe(call, .streamed)
             case .cancel: calls[frame.stream] = nil
             case .reply, .failure: break
             }
@@ -81,21 +81,21 @@ final class CallTap {
     }
 
     /// Bytes that leave the callee.
-    func leave(_ bytes: ByteBuffer) {
+    func calleeSent(_ bytes: ByteBuffer) {
         responses.read(bytes) { frame in
             guard let (call, check) = calls[frame.stream] else { return }
             if frame.isEnd { calls[frame.stream] = nil }
             if frame.kind == .reply { check?(frame.payload) }
-            listeners.ambushes?.saw(call, frame.kind == .data ? .streamed : .answered)
+            listeners.rpcFaults?.observe(call, frame.kind == .data ? .streamed : .answered)
         }
     }
 
-    private func call(in frame: FrameReader.Frame, _ restBytes: Int) -> SeenCall? {
+    private func call(in frame: FrameReader.Frame, _ restBytes: Int) -> ObservedCall? {
         var payload = frame.payload
         guard let method = payload.readInteger(endianness: .little, as: UInt16.self),
             payload.readSlice(length: restBytes) != nil
         else { return nil }
-        return SeenCall(
+        return ObservedCall(
             caller: caller, callee: callee, method: Method(rawValue: method), request: payload)
     }
 }

@@ -9,7 +9,7 @@ package struct InjectedFault: Sendable, CustomStringConvertible {
         case fullLog, failingLog, killStorage, killCoordinator, isolate, cutLink, cutPair
         case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, clockAhead
         case isolateCoordinator, longMute, loseSegment, stuckLog, muteStorage, stopCoordinator
-        case loseDrained, freeze, ambush, outage, depose, rotOther, surge, wrongClock, slowSyncs
+        case loseDrained, freeze, rpcFault, outage, depose, rotOther, surge, wrongClock, slowSyncs
         case corrupt
     }
 
@@ -89,7 +89,7 @@ package struct InjectedFault: Sendable, CustomStringConvertible {
         /// all that it can.
         case outage([String], full: String?)
         /// A fault that is triggered by an RPC.
-        case ambush(Ambush)
+        case rpcFault(RPCFault)
     }
 
     /// Its index in the plan.
@@ -149,7 +149,7 @@ package struct InjectedFault: Sendable, CustomStringConvertible {
         case .depart(let node, let lasts): "\(node) is to go within \(lasts) ms"
         case .outage(let nodes, let full):
             "outage of \(nodes.joined(separator: " "))" + (full.map { ", \($0) is full" } ?? "")
-        case .ambush(let ambush): "an ambush waits for a call: \(ambush.blow)"
+        case .rpcFault(let rpcFault): "an ambush waits for a call: \(rpcFault.effect)"
         }
     }
 }

@@ -41,11 +41,11 @@ package struct Scenario: Sendable {
     var erasure: ErasureScript?
     /// The only node that `wrongClock` faults hit: two wrong clocks may end a retention early.
     var wrongClock = "gateway-1"
-    var ambushes = Ambush.Settings()
+    var rpcFaults = RPCFault.Settings()
     /// Changes the scenario at random for each seed.
     var variation: (@Sendable (inout Scenario, inout SeededRandom) -> Void)?
 
-    var hasAmbushes: Bool { faults.contains { $0.sort == .ambush } }
+    var hasRPCFaults: Bool { faults.contains { $0.sort == .rpcFault } }
 
     /// Whether connections may be reset and servers may refuse calls at random, which callers must
     /// tolerate. Each happens in half of the runs.

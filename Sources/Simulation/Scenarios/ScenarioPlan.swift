@@ -118,8 +118,9 @@ struct ScenarioPlan {
             return .stop(anyNode([.coordinator], using: &random), down: drawDuration(&random))
         case .lose, .loseDrained, .rot, .rotOther, .loseSegment, .wipe, .wipeCoordinator, .corrupt:
             return loss(of: sort, drawDuration, using: &random)
-        case .ambush:
-            return .ambush(Ambush(scenario.ambushes, lasts: drawDuration(&random), using: &random))
+        case .rpcFault:
+            return .rpcFault(
+                RPCFault(scenario.rpcFaults, lasts: drawDuration(&random), using: &random))
         case .outage: return outage(using: &random)
         case .surge: return .surge(SurgeRefresh(using: &random))
         case .relieve: return relief(using: &random)

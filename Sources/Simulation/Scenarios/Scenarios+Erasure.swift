@@ -7,13 +7,13 @@ extension Scenario {
             "erasure-moves", "fragments move under faults, and nodes return with their old slots",
             .oldSlots,
             [
-                (.drain, 4), (.depart, 1), (.killStorage, 3), (.powerCut, 1), (.ambush, 4),
+                (.drain, 4), (.depart, 1), (.killStorage, 3), (.powerCut, 1), (.rpcFault, 4),
                 (.mute, 1), (.heal, 3),
             ]
         ) {
             $0.downtimes = 2_000...50_000
             $0.storageDownMax = 2
-            $0.ambushes.methods = [
+            $0.rpcFaults.methods = [
                 .partitionPull, .chunkPull, .chunkProbe, .chunkRead, .chunkWrite,
             ]
         },
@@ -98,13 +98,13 @@ extension Scenario {
     ) -> Scenario {
         let faults: [(sort: InjectedFault.Category, weight: Int)] = [
             (.kill, 3), (.powerCut, 2), (.crashAll, 1), (.depose, 2), (.mute, 1), (.drain, 1),
-            (.slowNode, 2), (.ambush, 4),
+            (.slowNode, 2), (.rpcFault, 4),
         ]
         return erasure(name, purpose, .conversion, faults) {
             $0.downtimes = 500...6_000
             $0.clients.keys = 3
-            $0.ambushes = .init(
-                blows: [.reset, .kill, .powerCut], methods: [.propose, .chunkWrite])
+            $0.rpcFaults = .init(
+                effects: [.reset, .kill, .powerCut], methods: [.propose, .chunkWrite])
             $0.settings.storageCount = 6
             $0.variation = nil
             change(&$0)

@@ -21,7 +21,7 @@ extension Scenario {
         .kill, .killStorage, .killCoordinator, .stopCoordinator, .powerCut, .crashAll, .freeze,
         .cut, .cutLink, .cutPair, .zone, .isolate, .isolateCoordinator, .depose, .mute,
         .muteStorage, .slowNode, .slowCoordinator, .clockJump, .slowDisk, .fullDisk, .failingDisk,
-        .stuckDisk, .fullLog, .failingLog, .drain, .depart, .ambush,
+        .stuckDisk, .fullLog, .failingLog, .drain, .depart, .rpcFault,
     ]
 
     private mutating func drawSwarm(copies: [Int], using random: inout SeededRandom) {

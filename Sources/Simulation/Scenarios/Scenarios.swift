@@ -3,7 +3,7 @@ import StorageNode
 extension Scenario {
     /// The scenarios among which a seed chooses if none is named.
     package static let all =
-        ofClusters + ofCoordinators + ofMoves + ofAmbushes + ofSwarms + ofRecovery + ofVersions
+        ofClusters + ofCoordinators + ofMoves + ofRPCFaults + ofSwarms + ofRecovery + ofVersions
         + ofErasure + [migration, reclaim, delivery]
 
     /// The general scenarios: client workloads, and faults of any node, disk or clock.

@@ -127,7 +127,7 @@ package final class ClusterWorld: @unchecked Sendable {
         guard scenario.recovery == nil else { return }
         network.callListeners = CallListeners(
             checker: AnswerChecker(time, nodes, watch), drill: PowerDrill(time, nodes),
-            ambushes: scenario.hasAmbushes ? Ambushes(time, scenario.ambushes) : nil)
+            rpcFaults: scenario.hasRPCFaults ? RPCFaultTrigger(time, scenario.rpcFaults) : nil)
     }
 
     private func add(_ role: NodeRole, _ count: Int) {

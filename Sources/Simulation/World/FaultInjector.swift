@@ -41,7 +41,7 @@ final class FaultInjector: @unchecked Sendable {
         self.scenario = scenario
         self.inspect = inspect
         administrator = WorldOperator(time, nodes, watch) { inspect(false) }
-        network.faults.splitsPieces = scenario.hasAmbushes
+        network.faults.splitsPieces = scenario.hasRPCFaults
         if let late = scenario.lateOneIn, Bool.random(using: &time.random) {
             network.faults.lateOneIn = .random(in: late, using: &time.random)
         }
@@ -81,7 +81,7 @@ final class FaultInjector: @unchecked Sendable {
     /// Ends the fault phase: heals all links and disks, restarts nodes and cancels drains.
     func healAll() {
         isOver = true
-        network.callListeners?.ambushes?.end()
+        network.callListeners?.rpcFaults?.end()
         network.faults = SimulatedNetwork.Faults()
         network.heal()
         time.slowDisks = [:]
@@ -192,15 +192,15 @@ final class FaultInjector: @unchecked Sendable {
         case .refreshNext(let lasts, let down): refreshNext(fault, lasts: lasts, down: down)
         case .surge(let surge): refresh(fault, surge)
         case .outage(let names, let full): outage(fault, of: names, full: full)
-        case .ambush(let ambush): lay(ambush, fault)
+        case .rpcFault(let rpcFault): arm(rpcFault, fault)
         default: injectNetworkFault(fault)
         }
     }
 
-    private func lay(_ ambush: Ambush, _ fault: InjectedFault) {
-        network.callListeners?.ambushes?.lay(ambush) { kind, sighting in
+    private func arm(_ rpcFault: RPCFault, _ fault: InjectedFault) {
+        network.callListeners?.rpcFaults?.arm(rpcFault) { kind, trigger in
             guard !self.isOver, self.failure == nil else { return }
-            self.note(sighting)
+            self.note(trigger)
             self.inject(InjectedFault(number: fault.number, at: fault.at, kind: kind))
         }
     }

@@ -85,7 +85,7 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
     private var isCut: Bool { network.isCut(from: link.from, to: link.to) }
 
     func carry(_ bytes: ByteBuffer) {
-        if isOfCalls { tap?.setOut(bytes) } else { tap?.leave(bytes) }
+        if isOfCalls { tap?.callerSent(bytes) } else { tap?.calleeSent(bytes) }
         var rest = bytes
         if let place = network.split(ofBytes: rest.readableBytes),
             let first = rest.readSlice(length: place)
@@ -123,7 +123,7 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
     }
 
     private func land(_ bytes: ByteBuffer) {
-        if isOfCalls, receiver.isActive { tap?.arrive(bytes) }
+        if isOfCalls, receiver.isActive { tap?.calleeReceived(bytes) }
         receiver.arrive(bytes)
         let count = bytes.readableBytes
         sender.loop.turn { self.sender.landed(count) }

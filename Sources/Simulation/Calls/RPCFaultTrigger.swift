@@ -6,42 +6,42 @@ import Wire
 ///
 /// A snapshot, a vote or the commit of a move takes milliseconds in a run of minutes, so faults
 /// that are scheduled by time hardly ever hit one.
-package struct Ambush: Sendable {
-    enum Blow: CaseIterable {
+package struct RPCFault: Sendable {
+    enum Effect: CaseIterable {
         case reset, cutLink, cutOff, kill, stop, powerCut, freeze, slowDisk, fullDisk, failingDisk
     }
 
     /// A scenario's parameters for these faults.
     struct Settings {
         /// Resets are over at once, so a run tolerates more of them.
-        var blows = Blow.allCases + [.reset, .reset, .reset]
+        var effects = Effect.allCases + [.reset, .reset, .reset]
         /// The methods that trigger a fault; `nil`: any.
         var methods: Set<Method>?
         /// Whether to hit only a callee that has just responded, and has yet to act on the request.
-        var followAnswers = false
+        var onlyAfterResponse = false
     }
 
-    let blow: Blow
+    let effect: Effect
     /// The duration in milliseconds, for the kinds that have one.
     let lasts: UInt64
     /// Kinds of calls that the run has seen more often than this do not trigger it.
-    let sightingsMax: Int
+    let occurrencesMax: Int
     /// Nanoseconds after the trigger: zero, or up to one or a few round trips or syncs.
     let delay: UInt64
     let isForCaller: Bool
 
     init(_ settings: Settings, lasts: UInt64, using random: inout SeededRandom) {
         self.lasts = lasts
-        blow = settings.blows.randomElement(using: &random) ?? .reset
-        sightingsMax = [4, 30, 300, 3_000].randomElement(using: &random) ?? 0
+        effect = settings.effects.randomElement(using: &random) ?? .reset
+        occurrencesMax = [4, 30, 300, 3_000].randomElement(using: &random) ?? 0
         let delayMax: UInt64 = [0, 500_000, 500_000, 5_000_000].randomElement(using: &random) ?? 0
         delay = .random(in: 0...delayMax, using: &random)
-        isForCaller = !settings.followAnswers && .random(using: &random)
+        isForCaller = !settings.onlyAfterResponse && .random(using: &random)
     }
 
-    func fault(in call: SeenCall) -> InjectedFault.Kind {
+    func fault(in call: ObservedCall) -> InjectedFault.Kind {
         let node = isForCaller ? call.caller : call.callee
-        return switch blow {
+        return switch effect {
         case .reset: .reset(call.caller, call.callee)
         case .cutLink: .cutLink(call.caller, call.callee)
         case .cutOff: .cutOffAlone(node)
@@ -60,52 +60,54 @@ package struct Ambush: Sendable {
 ///
 /// The n-th call of a kind triggers one with a probability of 1 in n + 1. Rare kinds therefore get
 /// about as many faults as common ones, and a new method or command is covered automatically.
-final class Ambushes {
+final class RPCFaultTrigger {
     /// Injects a fault. The string describes the call that triggered it.
-    typealias Strike = @Sendable (InjectedFault.Kind, String) -> Void
+    typealias Inject = @Sendable (InjectedFault.Kind, String) -> Void
 
-    private struct Sighting: Hashable {
+    private struct CallKind: Hashable {
         var method: Method
         var subject: String
-        var moment: SeenCall.Moment
+        var moment: ObservedCall.Moment
     }
 
     private let time: SimulatedTime
-    private let settings: Ambush.Settings
-    private var counts: [Sighting: Int] = [:]
+    private let settings: RPCFault.Settings
+    private var counts: [CallKind: Int] = [:]
     /// Bounded by the size of the fault plan.
-    private var waiting: [(ambush: Ambush, strike: Strike)] = []
+    private var waiting: [(ambush: RPCFault, strike: Inject)] = []
     private var isOver = false
 
-    init(_ time: SimulatedTime, _ settings: Ambush.Settings) {
+    init(_ time: SimulatedTime, _ settings: RPCFault.Settings) {
         self.time = time
         self.settings = settings
     }
 
-    func lay(_ ambush: Ambush, _ strike: @escaping Strike) { waiting.append((ambush, strike)) }
+    func arm(_ rpcFault: RPCFault, _ inject: @escaping Inject) {
+        waiting.append((rpcFault, inject))
+    }
 
     func end() { (isOver, waiting) = (true, []) }
 
-    func saw(_ call: SeenCall, _ moment: SeenCall.Moment) {
+    func observe(_ call: ObservedCall, _ moment: ObservedCall.Moment) {
         // A node's calls to itself do not cross the network.
         guard !isOver, call.caller != call.callee, settings.methods?.contains(call.method) != false,
-            moment == .answered || !settings.followAnswers
+            moment == .answered || !settings.onlyAfterResponse
         else { return }
-        let sighting = Sighting(method: call.method, subject: call.subject, moment: moment)
-        let count = counts[sighting, default: 0] + 1
-        counts[sighting] = count
-        guard let place = waiting.firstIndex(where: { count <= $0.ambush.sightingsMax }),
+        let callKind = CallKind(method: call.method, subject: call.subject, moment: moment)
+        let count = counts[callKind, default: 0] + 1
+        counts[callKind] = count
+        guard let place = waiting.firstIndex(where: { count <= $0.ambush.occurrencesMax }),
             Int.random(in: 0...count, using: &time.random) == 0
         else { return }
-        let (ambush, strike) = waiting.remove(at: place)
-        let kind = ambush.fault(in: call)
+        let (rpcFault, inject) = waiting.remove(at: place)
+        let kind = rpcFault.fault(in: call)
         let text =
-            "\(call.method)\(sighting.subject) from \(call.caller) to \(call.callee) is \(moment)"
-        time.after(ambush.delay) { strike(kind, text) }
+            "\(call.method)\(callKind.subject) from \(call.caller) to \(call.callee) is \(moment)"
+        time.after(rpcFault.delay) { inject(kind, text) }
     }
 }
 
-extension SeenCall {
+extension ObservedCall {
     /// The kind of command or message, for methods that carry many: " (fenceBucket)".
     fileprivate var subject: String {
         switch method {
