@@ -4,7 +4,7 @@
 # These use sockets or wait for real time.
 SOCKETS='^(GatewayTests|WireTests|CoordinatorTests|ObjectStoreTests|CloudTests|StorageNodeTests)\.'
 SOCKETS+='|^S3ClientTests\.|^DiscoveryTests\.DNS(Transport|Resolver)Tests'
-SOCKETS+='|^NodeTests\.(BenchRunner|NotifySocket|Departure|LaunchWatch|OwnWatchdog)Tests'
+SOCKETS+='|^NodeTests\.(BenchRunner|NotifySocket|Departure|LaunchWatch|FallbackWatchdog)Tests'
 # These share process-wide state, such as SQLite's random numbers.
 SIMULATIONS='^SimulationTests\.'
 # A failure of these stops the process.

@@ -3,7 +3,7 @@ import Foundation
 
 /// The duties of process 1, for when this binary is a container's first process.
 package enum FirstProcess {
-    static var isThis: Bool { getpid() == 1 }
+    static var isCurrentProcess: Bool { getpid() == 1 }
 
     /// Must be called before anything else. Does nothing unless this is process 1.
     ///
@@ -13,7 +13,7 @@ package enum FirstProcess {
     /// - Process 1 adopts the orphans of other processes in the container (`docker exec`). With
     ///   SIGCHLD ignored, the kernel reaps them. This binary starts no child processes of its own.
     package static func prepare() {
-        guard isThis else { return }
+        guard isCurrentProcess else { return }
         for number in [SIGTERM, SIGINT, SIGHUP, SIGQUIT] {
             signal(number) { _exit(128 + $0) }
         }
@@ -25,7 +25,7 @@ package enum FirstProcess {
     /// - Throws: ``MissingVolume`` where this is process 1 and the directory, or the nearest one
     ///   above it that exists, is on the root file system.
     package static func checkVolume(_ path: String) throws(MissingVolume) {
-        if isThis, !Container.isOnVolume(path) { throw MissingVolume(path: path) }
+        if isCurrentProcess, !Container.isOnVolume(path) { throw MissingVolume(path: path) }
     }
 }
 

@@ -74,7 +74,7 @@ private func at(_ seconds: Double) -> MonotonicTime {
     @Test func `an undelivered notification is sent again`() {
         var report = ServiceReport(watchdog: .seconds(30))
         let first = report.message(ready, now: at(0))
-        report.forget()
+        report.reset()
         #expect(report.message(ready, now: at(1)) == first)
     }
 

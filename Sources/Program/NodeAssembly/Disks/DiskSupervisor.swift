@@ -68,7 +68,7 @@ actor DiskSupervisor: Service {
         let cause: any Error = (error as? ExplainedError)?.cause ?? error
         return DiskMachine.Failure(
             text: "\(error)", isRemoved: (cause as? HeartbeatRefused)?.isFinal == true,
-            needsOperator: !(cause is DiskProblem) && ExitReason(cause).kind == .setUp)
+            needsOperator: !(cause is DiskProblem) && ExitReason(cause).kind == .configuration)
     }
 
     private func step(_ seen: DiskMachine.Observation) async {

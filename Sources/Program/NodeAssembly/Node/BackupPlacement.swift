@@ -24,7 +24,9 @@ package struct BackupPlacement: Sendable {
 
     package func warning(on fileSystem: FileSystem) -> String? {
         let isRoot: Bool = fileSystem.mountPoint == "/"
-        if isRoot, Container.isImage || FirstProcess.isThis || fileSystem.type == "overlay" {
+        if isRoot,
+            Container.isImage || FirstProcess.isCurrentProcess || fileSystem.type == "overlay"
+        {
             return "the backup target \(location) is in the container's own layer, and is lost "
                 + "when the container is recreated: mount a volume there"
         }

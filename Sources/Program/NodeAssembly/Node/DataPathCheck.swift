@@ -35,7 +35,7 @@ package enum DataPathCheck {
         let failure = access(existing, W_OK | X_OK) == 0 ? 0 : errno
         if Container.isImage, Container.isOnVolume(path) {
             if failure == EACCES { throw Refusal.owner(path: existing) }
-        } else if Container.isImage, isFromMinIO || !FirstProcess.isThis {
+        } else if Container.isImage, isFromMinIO || !FirstProcess.isCurrentProcess {
             // Many MinIO services, as for tests, have no volume on purpose.
             guard failure == 0 else { throw MissingVolume(path: path) }
             logger.warning(

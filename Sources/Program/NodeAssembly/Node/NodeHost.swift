@@ -26,7 +26,7 @@ package struct NodeHost: Sendable {
     var serviceManager: ServiceManager?
     /// The watchdog for when the service manager has none; `nil` also if other nodes share the
     /// process.
-    var watchdog: OwnWatchdog?
+    var watchdog: FallbackWatchdog?
 
     /// - Parameter directory: Keeps the results of discovery across restarts.
     /// - Throws: `CertificateFileError`, `CloudError.badEndpoint`.

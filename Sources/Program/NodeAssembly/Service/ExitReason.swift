@@ -13,16 +13,16 @@ import Wire
 package struct ExitReason: Error, Equatable, CustomStringConvertible {
     enum Kind: Sendable, Equatable {
         /// An operator must first change the settings, the disk or the data. Exit code 78.
-        case setUp
+        case configuration
         /// The cause may be transient. Exit code 75.
-        case passing
+        case transient
         /// The node failed while running, and a restart may help. Exit code 1.
         case failure
 
         var code: Int32 {
             switch self {
-            case .setUp: EX_CONFIG
-            case .passing: EX_TEMPFAIL
+            case .configuration: EX_CONFIG
+            case .transient: EX_TEMPFAIL
             case .failure: EXIT_FAILURE
             }
         }
@@ -39,42 +39,45 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
             (kind, description) = (ExitReason(error.cause).kind, "\(error)")
         // Transient: a killed process that hangs on its disk keeps the lock until the disk
         // responds.
-        case DataDirectoryError.locked: (kind, description) = (.passing, "\(error)")
-        case let error as DataDirectoryError: (kind, description) = (.setUp, "\(error)")
+        case DataDirectoryError.locked: (kind, description) = (.transient, "\(error)")
+        case let error as DataDirectoryError: (kind, description) = (.configuration, "\(error)")
         case let error as PortListenerError:
-            (kind, description) = (error.isTransient ? .passing : .setUp, "\(error)")
-        case let error as AllInOneDirectory.Refusal: (kind, description) = (.setUp, "\(error)")
+            (kind, description) = (error.isTransient ? .transient : .configuration, "\(error)")
+        case let error as AllInOneDirectory.Refusal:
+            (kind, description) = (.configuration, "\(error)")
         case is DataPathCheck.Refusal, is ConsolePort.Failure, is DiskProblem,
             is UnsupportedLibrary:
-            (kind, description) = (.setUp, "\(error)")
+            (kind, description) = (.configuration, "\(error)")
         case let error as TakeoverRefusal:
-            (kind, description) = (error.isInUse ? .passing : .setUp, "\(error)")
+            (kind, description) = (error.isInUse ? .transient : .configuration, "\(error)")
         case let error as NoDiskLeft:
-            (kind, description) = (error.needsOperator ? .setUp : .passing, "\(error)")
-        case let error as MissingVolume: (kind, description) = (.setUp, "\(error)")
-        case let error as InsufficientDiskSpace: (kind, description) = (.setUp, "\(error)")
-        case let error as CertificateFileError: (kind, description) = (.setUp, "\(error)")
-        case let error as AuditSetupError: (kind, description) = (.setUp, "\(error)")
-        case TrustError.badSecret(let what): (kind, description) = (.setUp, what)
-        case FormationError.unreadable(let what): (kind, description) = (.setUp, what)
+            (kind, description) = (error.needsOperator ? .configuration : .transient, "\(error)")
+        case let error as MissingVolume: (kind, description) = (.configuration, "\(error)")
+        case let error as InsufficientDiskSpace: (kind, description) = (.configuration, "\(error)")
+        case let error as CertificateFileError: (kind, description) = (.configuration, "\(error)")
+        case let error as AuditSetupError: (kind, description) = (.configuration, "\(error)")
+        case TrustError.badSecret(let what): (kind, description) = (.configuration, what)
+        case FormationError.unreadable(let what): (kind, description) = (.configuration, what)
         case FormationError.notSaved(let what): (kind, description) = (.failure, what)
         case let error as HeartbeatRefused:
-            (kind, description) = (error.isFinal ? .setUp : .passing, "\(error)")
-        case let error as DuplicateNode: (kind, description) = (.setUp, "\(error)")
-        case let error as CoordinatorSuperseded: (kind, description) = (.setUp, "\(error)")
+            (kind, description) = (error.isFinal ? .configuration : .transient, "\(error)")
+        case let error as DuplicateNode: (kind, description) = (.configuration, "\(error)")
+        case let error as CoordinatorSuperseded: (kind, description) = (.configuration, "\(error)")
         case let error as RaftHostError: (kind, description) = Self.reason(error)
         case ChunkStoreError.full:
             (kind, description) = (
-                .setUp, "no space to open the chunks in DATA_PATH: free up space, and keep the disk"
+                .configuration,
+                "no space to open the chunks in DATA_PATH: free up space, and keep the disk"
             )
         case ChunkStoreError.unusable(let what):
             (kind, description) = (
-                .setUp, "the chunks in DATA_PATH can't be used: \(what): \(Self.replaceStorageNode)"
+                .configuration,
+                "the chunks in DATA_PATH can't be used: \(what): \(Self.replaceStorageNode)"
             )
-        case let error as UnknownZone: (kind, description) = (.passing, "\(error)")
-        case let error as MissingNetwork: (kind, description) = (.passing, "\(error)")
+        case let error as UnknownZone: (kind, description) = (.transient, "\(error)")
+        case let error as MissingNetwork: (kind, description) = (.transient, "\(error)")
         case let error as CloudError:
-            (kind, description) = (error.isTransient ? .passing : .setUp, "\(error)")
+            (kind, description) = (error.isTransient ? .transient : .configuration, "\(error)")
         case is CancellationError:
             (kind, description) = (
                 .failure, "the node was stopped before its in-flight requests and writes completed"
@@ -94,11 +97,11 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
 
     private static func reason(_ error: RaftHostError) -> (Kind, String) {
         switch error {
-        case .catalogue(_, .unsupportedFeatureVersion), .aheadOfLeader: (.setUp, "\(error)")
+        case .catalogue(_, .unsupportedFeatureVersion), .aheadOfLeader: (.configuration, "\(error)")
         case .logLost, .damaged, .logRolledBack, .log(.corrupt), .log(.unsupportedVersion),
             .catalogue(_, .damaged), .catalogue(_, .gap), .catalogue(_, .foreign),
             .catalogue(_, .unknownSchema):
-            (.setUp, "\(error): \(replaceCoordinator)")
+            (.configuration, "\(error): \(replaceCoordinator)")
         case .log, .catalogue, .directory, .stopped: (.failure, "the node failed: \(error)")
         }
     }

@@ -40,7 +40,7 @@ struct ServiceManager: Sendable {
                     try socket.send(message)
                     lastProblem = nil
                 } catch {
-                    report.forget()
+                    report.reset()
                     if error != lastProblem {
                         logger.warning(
                             "cannot notify the service manager", metadata: ["error": "\(error)"])

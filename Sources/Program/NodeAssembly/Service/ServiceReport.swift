@@ -25,8 +25,8 @@ struct ServiceReport: Sendable {
     static let statusBytesMax = 500
 
     private let watchdog: Duration?
-    private var hasSaidReady = false
-    private var hasSaidStopping = false
+    private var hasSentReady = false
+    private var hasSentStopping = false
     private var status: String?
     private var pingedAt: MonotonicTime?
     private var extendedAt: MonotonicTime?
@@ -44,12 +44,12 @@ struct ServiceReport: Sendable {
     mutating func message(_ facts: Facts, now: MonotonicTime) -> String? {
         var lines: [String] = []
         if facts.isStopping {
-            if !hasSaidStopping { lines.append("STOPPING=1") }
-            hasSaidStopping = true
-        } else if facts.problem == nil, !hasSaidReady {
+            if !hasSentStopping { lines.append("STOPPING=1") }
+            hasSentStopping = true
+        } else if facts.problem == nil, !hasSentReady {
             if facts.isOpen {
                 lines.append("READY=1")
-                hasSaidReady = true
+                hasSentReady = true
             } else if isDue(extendedAt, Self.startExtensionPause, now) {
                 lines.append("EXTEND_TIMEOUT_USEC=\(Self.microseconds(Self.startExtension))")
                 extendedAt = now
@@ -67,9 +67,9 @@ struct ServiceReport: Sendable {
     }
 
     /// Call after a message was not delivered, so that everything is sent again.
-    mutating func forget() {
-        hasSaidReady = false
-        hasSaidStopping = false
+    mutating func reset() {
+        hasSentReady = false
+        hasSentStopping = false
         status = nil
         pingedAt = nil
         extendedAt = nil

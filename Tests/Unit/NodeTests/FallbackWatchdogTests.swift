@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeAssembly
 
-@Suite(.timeLimit(.minutes(1))) struct OwnWatchdogTests {
+@Suite(.timeLimit(.minutes(1))) struct FallbackWatchdogTests {
     /// Ten seconds pass with each look.
     private final class QuickClocks: Clocks {
         private let looks = Atomic<UInt64>(0)
@@ -19,7 +19,7 @@ import Testing
         let reason = Mutex<String?>(nil)
         // What each look finds.
         let found = Mutex(["slow", "slow", nil, "dead", "dead", "dead", "dead", "too late"])
-        let watchdog = OwnWatchdog(clocks: QuickClocks()) { text in
+        let watchdog = FallbackWatchdog(clocks: QuickClocks()) { text in
             reason.withLock { $0 = text }
         }
         await watchdog.run { found.withLock { $0.removeFirst() } }

@@ -7,9 +7,9 @@ import Telemetry
 /// been unhealthy for 30 s. A container engine restarts only processes that have exited. Without
 /// this, a node with a hung disk would keep sending heartbeats, and the cluster would never rebuild
 /// its copies.
-struct OwnWatchdog: Sendable {
+struct FallbackWatchdog: Sendable {
     /// Equal to `WatchdogSec` in the systemd units.
-    static let patienceMilliseconds: UInt64 = 30_000
+    static let timeoutMilliseconds: UInt64 = 30_000
     static let pause = Duration.seconds(1)
 
     let clocks: any Clocks
@@ -18,18 +18,18 @@ struct OwnWatchdog: Sendable {
 
     /// Checks the node's health until cancelled, or until it has called ``end``.
     func run(_ health: NodeChecks.Check) async {
-        var sickSince: MonotonicTime?
+        var unhealthySince: MonotonicTime?
         while !Task.isCancelled {
             let problem = await health()
             let now = clocks.monotonic
             if let problem {
-                let since = sickSince ?? now
-                if now.milliseconds >= since.milliseconds + Self.patienceMilliseconds {
+                let since = unhealthySince ?? now
+                if now.milliseconds >= since.milliseconds + Self.timeoutMilliseconds {
                     return end(problem)
                 }
-                sickSince = since
+                unhealthySince = since
             } else {
-                sickSince = nil
+                unhealthySince = nil
             }
             try? await SystemClocks().tick(every: Self.pause)
         }
