@@ -5,42 +5,44 @@ import ObjectStore
 /// Deletes and recreates the bucket. Deletion must succeed exactly if the bucket has no object,
 /// whatever uploads are in progress. A concurrent write must be either stored or refused.
 extension SoleClient {
-    func leave(_ gateway: ObjectService) async {
+    func exerciseBucketDeletion(_ gateway: ObjectService) async {
         if !bucket.objects.isEmpty {
-            guard await isRefused(gateway) else { return }
+            guard await isDeletionRefused(gateway) else { return }
             await expectUploads(gateway)
         }
-        guard bucket.doubtful.isEmpty else {
+        guard bucket.uncertainKeys.isEmpty else {
             // With keys of unknown state, the bucket may be impossible to empty.
-            if draw(0...3) == 0 { takeNext() }
+            if draw(0...3) == 0 { switchBucket() }
             return
         }
         guard draw(0...1) == 0, await empty(gateway), let other = anyGateway else { return }
         if draw(0...1) == 0 {
             await removeWhilePutting(gateway, other)
         } else {
-            await remake(gateway, other)
+            await recreate(gateway, other)
         }
     }
 
     /// Deletes the bucket and recreates it at once. No gateway may confuse the two.
-    private func remake(_ gateway: ObjectService, _ other: ObjectService) async {
+    private func recreate(_ gateway: ObjectService, _ other: ObjectService) async {
         let name = bucket.name
-        let latecomer = settings.isThorough ? beginUploadSoon(other) : nil
+        let racingUpload = settings.isThorough ? beginUploadSoon(other) : nil
         do {
             try await gateway.deleteBucket(name)
-            await latecomer?.value
+            await racingUpload?.value
         } catch {
-            note(error, "deleting an empty bucket")
-            return takeNext()
+            recordError(error, "deleting an empty bucket")
+            return switchBucket()
         }
-        takeNext(named: name)
-        if draw(0...1) == 0, !isMakingDoubtful {
+        switchBucket(named: name)
+        if draw(0...1) == 0, !isCreationUncertain {
             let error = await Self.outcome { try await other.deleteBucket(name) }
-            if error == nil { complain("\(name) was deleted twice") }
-            if let error, error != .noSuchBucket { note(error, "deleting a bucket that is gone") }
+            if error == nil { reportProblem("\(name) was deleted twice") }
+            if let error, error != .noSuchBucket {
+                recordError(error, "deleting a bucket that is gone")
+            }
         }
-        if !isMakingDoubtful { await expectNone(of: name, other) }
+        if !isCreationUncertain { await expectNone(of: name, other) }
         await makeBucket(gateway)
     }
 
@@ -54,22 +56,26 @@ extension SoleClient {
                 let address = ObjectAddress(bucket: name, key: try ObjectKey("late"))
                 _ = try await gateway.createUpload(CreateUploadRequest(address, owner: Self.owner))
             }
-            if let error, error != .noSuchBucket { note(error, "uploading while \(name) goes") }
+            if let error, error != .noSuchBucket {
+                recordError(error, "uploading while \(name) goes")
+            }
         }
     }
 
     /// Checks that `gateway` neither finds nor lists the deleted bucket.
     private func expectNone(of name: String, _ gateway: ObjectService) async {
         let error = await Self.outcome { _ = try await gateway.bucket(name) }
-        if error == nil { complain("\(name) is deleted, and still there") }
-        if let error, error != .noSuchBucket { note(error, "asking for a bucket that is gone") }
+        if error == nil { reportProblem("\(name) is deleted, and still there") }
+        if let error, error != .noSuchBucket {
+            recordError(error, "asking for a bucket that is gone")
+        }
         do {
             let buckets = try await gateway.listBuckets(prefix: name).buckets
             if buckets.contains(where: { $0.name == name }) {
-                complain("\(name) is deleted, and still listed")
+                reportProblem("\(name) is deleted, and still listed")
             }
         } catch {
-            note(error, "listing buckets")
+            recordError(error, "listing buckets")
         }
     }
 
@@ -85,10 +91,10 @@ extension SoleClient {
                 }
                 // The bucket's deletion may have just completed.
                 guard let error, error != .noSuchBucket else { continue }
-                failedLast("\(bucket.name) is listed and takes nothing: \(error)")
+                recordFinalFailure("\(bucket.name) is listed and takes nothing: \(error)")
             }
         } catch {
-            failedLast("no buckets are listed: \(error)")
+            recordFinalFailure("no buckets are listed: \(error)")
         }
     }
 
@@ -102,32 +108,34 @@ extension SoleClient {
                 let page = try await gateway.listBuckets(after: after, limit: limit)
                 let found = page.buckets.map(\.name)
                 guard found.count <= limit, ([after] + found).isAscending else {
-                    return complain("buckets after '\(after)', \(limit) a page, are \(found)")
+                    return reportProblem("buckets after '\(after)', \(limit) a page, are \(found)")
                 }
                 names += found
                 after = page.nextAfter ?? ""
             } while !after.isEmpty
         } catch {
-            return note(error, "listing buckets")
+            return recordError(error, "listing buckets")
         }
-        if !names.contains(bucket.name) { complain("it is missing among the buckets \(names)") }
+        if !names.contains(bucket.name) {
+            reportProblem("it is missing among the buckets \(names)")
+        }
     }
 
     /// Tries to delete the bucket while it has objects, which must be refused.
     ///
     /// - Returns: Whether the bucket certainly still exists.
-    func isRefused(_ gateway: ObjectService) async -> Bool {
+    func isDeletionRefused(_ gateway: ObjectService) async -> Bool {
         do {
             try await gateway.deleteBucket(bucket.name)
-            complain("a bucket with \(bucket.objects.count) objects was deleted")
-            takeNext()
+            reportProblem("a bucket with \(bucket.objects.count) objects was deleted")
+            switchBucket()
             return false
         } catch ObjectStoreError.bucketNotEmpty {
             return true
         } catch {
             // It may still be deleted once it is empty.
-            note(error, "deleting a bucket that is not empty")
-            takeNext()
+            recordError(error, "deleting a bucket that is not empty")
+            switchBucket()
             return false
         }
     }
@@ -141,7 +149,7 @@ extension SoleClient {
         }
         // Half of the time, leave the uploads for the bucket's deletion to abort.
         if draw(0...1) == 0 { await abortAll(gateway) }
-        return bucket.objects.isEmpty && bucket.doubtful.isEmpty
+        return bucket.objects.isEmpty && bucket.uncertainKeys.isEmpty
     }
 
     private func abortAll(_ gateway: ObjectService) async {
@@ -150,8 +158,8 @@ extension SoleClient {
             do {
                 try await gateway.abortUpload(UploadAddress(try address(key), upload: upload))
             } catch {
-                note(error, "aborting the upload of \(key)")
-                bucket.hasDoubtfulUploads = true
+                recordError(error, "aborting the upload of \(key)")
+                bucket.hasUncertainUploads = true
             }
         }
     }
@@ -170,8 +178,8 @@ extension SoleClient {
                 body: BufferSource(ByteBuffer(bytes: content.bytes)))
             return CompleteUploadRequest(upload, parts: [.init(number: 1, etag: part.etag)])
         } catch {
-            note(error, "uploading \(key)")
-            bucket.hasDoubtfulUploads = true
+            recordError(error, "uploading \(key)")
+            bucket.hasUncertainUploads = true
             return nil
         }
     }
@@ -197,23 +205,23 @@ extension SoleClient {
                 body: BufferSource(ByteBuffer(bytes: content.bytes)))
         }
         switch (await removal, await write) {
-        case (nil, nil): complain("\(key) was put into a bucket, which was deleted as empty")
+        case (nil, nil): reportProblem("\(key) was put into a bucket, which was deleted as empty")
         case (.bucketNotEmpty, nil):
             // The object may have been committed after the uploads were aborted.
             if !bucket.uploads.isEmpty {
                 bucket.uploads = [:]
-                bucket.hasDoubtfulUploads = true
+                bucket.hasUncertainUploads = true
             }
             return bucket.objects[key] = content
         // The write may have succeeded anyway.
         case (.bucketNotEmpty, .uncertain): break
         case (nil, let write?) where refusals.contains(write) && draw(0...1) == 0:
-            return takeNext(named: name)
+            return switchBucket(named: name)
         case (let removal, let write):
-            if let removal { note(removal, "deleting an empty bucket") }
-            if let write, !refusals.contains(write) { note(write, "putting \(key)") }
+            if let removal { recordError(removal, "deleting an empty bucket") }
+            if let write, !refusals.contains(write) { recordError(write, "putting \(key)") }
         }
-        takeNext()
+        switchBucket()
     }
 
     /// - Returns: `nil` on success.

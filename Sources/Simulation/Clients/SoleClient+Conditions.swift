@@ -34,12 +34,12 @@ extension SoleClient {
             }
             let (response, bytes) = try await handle(to: request, gateway)
             if response != expected {
-                complain("\(key): \(response) instead of \(expected) by \(request.conditions)")
+                reportProblem("\(key): \(response) instead of \(expected) by \(request.conditions)")
             } else if case .bytes(let range) = response, bytes != Array(content.bytes[range]) {
-                complain("\(key): other bytes than \(range), by \(request.conditions)")
+                reportProblem("\(key): other bytes than \(range), by \(request.conditions)")
             }
         } catch {
-            note(error, "reading \(key) on conditions")
+            recordError(error, "reading \(key) on conditions")
         }
     }
 

@@ -18,7 +18,7 @@ extension SoleClient {
         var last: ListedObject?
         do {
             // Each page has an entry or is the last.
-            for _ in 0...bucket.objects.count + bucket.doubtful.count + 1 {
+            for _ in 0...bucket.objects.count + bucket.uncertainKeys.count + 1 {
                 let page = try await gateway.list(request)
                 for object in page.objects { take(object, into: &keys) }
                 last = page.objects.last ?? last
@@ -26,7 +26,7 @@ extension SoleClient {
                 guard page.isTruncated else {
                     let expected = bucket.list(
                         prefix: prefix, delimiter: delimiter, after: marker)
-                    judge(keys, prefixes, expected, of: "'\(prefix)' by '\(delimiter)'")
+                    verify(keys, prefixes, expected, of: "'\(prefix)' by '\(delimiter)'")
                     if let last { try await compare(last, gateway) }
                     return
                 }
@@ -34,9 +34,10 @@ extension SoleClient {
                     usesTokens
                     ? .continuing(token: page.continuationToken ?? "") : .after(page.nextMarker)
             }
-            complain("a list of '\(prefix)' by '\(delimiter)', \(request.limit) a page, has no end")
+            reportProblem(
+                "a list of '\(prefix)' by '\(delimiter)', \(request.limit) a page, has no end")
         } catch {
-            note(error, "listing")
+            recordError(error, "listing")
         }
     }
 
@@ -45,7 +46,7 @@ extension SoleClient {
         guard bucket.objects["\(listed.key)"] != nil else { return }
         let info = try await gateway.head(HeadRequest(try address("\(listed.key)"))).info
         if info.modified != listed.modified || info.etag != listed.etag {
-            complain("a list says \(listed) of what says \(info) of itself")
+            reportProblem("a list says \(listed) of what says \(info) of itself")
         }
     }
 
@@ -53,21 +54,21 @@ extension SoleClient {
         let key = "\(object.key)"
         keys.append(key)
         if let content = bucket.objects[key], content.size != object.size {
-            complain("a list says that \(key) has \(object.size) bytes, not \(content.size)")
+            reportProblem("a list says that \(key) has \(object.size) bytes, not \(content.size)")
         }
     }
 
-    private func judge(
+    private func verify(
         _ keys: [String], _ prefixes: [String], _ expected: SoleBucket.Expectation, of list: String
     ) {
-        func judge(_ what: String, _ seen: [String], _ wanted: [String], _ maybe: Set<String>) {
+        func verify(_ what: String, _ seen: [String], _ wanted: [String], _ maybe: Set<String>) {
             let known = Set(wanted)
             let certain = seen.filter { known.contains($0) || !maybe.contains($0) }
             if certain != wanted {
-                complain("a list of \(list) has the \(what) \(seen), and not \(wanted)")
+                reportProblem("a list of \(list) has the \(what) \(seen), and not \(wanted)")
             }
         }
-        judge("keys", keys, expected.keys, expected.maybeKeys)
-        judge("prefixes", prefixes, expected.prefixes, expected.maybePrefixes)
+        verify("keys", keys, expected.keys, expected.maybeKeys)
+        verify("prefixes", prefixes, expected.prefixes, expected.maybePrefixes)
     }
 }

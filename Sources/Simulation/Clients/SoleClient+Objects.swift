@@ -22,12 +22,12 @@ extension SoleClient {
                 ByteBuffer(bytes: bytes), clocks: clocks,
                 pauseMilliseconds: size == settings.slowSize ? settings.slowPauseMilliseconds : 0)
             content.etag = try await gateway.put(request, body: source).etag
-            if expectsRefusal { return complain("\(key) was made though it was there") }
+            if expectsRefusal { return reportProblem("\(key) was made though it was there") }
             bucket.objects[key] = content
         } catch ObjectStoreError.preconditionFailed where expectsRefusal {
         } catch {
-            note(error, "putting \(key)")
-            doubt(key)
+            recordError(error, "putting \(key)")
+            markUncertain(key)
         }
     }
 
@@ -36,7 +36,7 @@ extension SoleClient {
     }
 
     /// Sends a body with a wrong digest, checksum or length. It must be refused and change nothing.
-    func putInVain(_ key: String, _ gateway: ObjectService) async {
+    func putInvalidBody(_ key: String, _ gateway: ObjectService) async {
         guard let size = one(of: settings.soleSizes), size > 0 else { return }
         var bytes = newPiece(size).bytes
         do {
@@ -49,18 +49,18 @@ extension SoleClient {
             default: bytes.removeLast()
             }
             _ = try await gateway.put(request, body: BufferSource(ByteBuffer(bytes: bytes)))
-            complain("\(key) was stored, though the body is not what it was said to be")
+            reportProblem("\(key) was stored, though the body is not what it was said to be")
         } catch ObjectStoreError.badDigest {
         } catch ObjectStoreError.incompleteBody {
         } catch {
-            note(error, "putting a broken body to \(key)")
+            recordError(error, "putting a broken body to \(key)")
         }
     }
 
     /// Marks the key's content as unknown.
-    func doubt(_ key: String) {
+    func markUncertain(_ key: String) {
         bucket.objects[key] = nil
-        bucket.doubtful.insert(key)
+        bucket.uncertainKeys.insert(key)
     }
 
     func copy(_ gateway: ObjectService) async {
@@ -73,14 +73,14 @@ extension SoleClient {
             content.parts = [:]
             bucket.objects[key] = content
         } catch {
-            note(error, "copying \(source)")
-            return doubt(key)
+            recordError(error, "copying \(source)")
+            return markUncertain(key)
         }
         await read(key, anyGateway ?? gateway)
     }
 
     /// Replaces an object's metadata by copying it onto itself.
-    func touch(_ key: String, _ gateway: ObjectService) async {
+    func replaceMetadata(_ key: String, _ gateway: ObjectService) async {
         let note = "note-\(stepCount)"
         let expectsRefusal = draw(0...3) == 0
         do {
@@ -88,7 +88,7 @@ extension SoleClient {
             if expectsRefusal { request.conditions.ifMatch = "another" }
             request.replacement = ObjectAttributes(note: note)
             let etag = try await gateway.copy(request).etag
-            if expectsRefusal { complain("\(key) was changed though it is another version") }
+            if expectsRefusal { reportProblem("\(key) was changed though it is another version") }
             bucket.objects[key]?.etag = etag
             bucket.objects[key]?.note = note
             // A multipart object is rewritten without its parts.
@@ -99,8 +99,8 @@ extension SoleClient {
             }
         } catch ObjectStoreError.preconditionFailed where expectsRefusal {
         } catch {
-            self.note(error, "changing the metadata of \(key)")
-            doubt(key)
+            self.recordError(error, "changing the metadata of \(key)")
+            markUncertain(key)
         }
     }
 
@@ -111,20 +111,20 @@ extension SoleClient {
                 try address(key), conditions: WriteConditions(ifMatch: etag))
             bucket.objects[key] = nil
         } catch {
-            note(error, "deleting \(key)")
-            doubt(key)
+            recordError(error, "deleting \(key)")
+            markUncertain(key)
         }
     }
 
     /// Deletes with an `If-Match` that does not hold, which must be refused.
-    func deleteInVain(_ key: String, _ gateway: ObjectService) async {
+    func deleteWithWrongETag(_ key: String, _ gateway: ObjectService) async {
         do {
             try await gateway.delete(
                 try address(key), conditions: WriteConditions(ifMatch: "another"))
-            complain("\(key) was deleted though it is another version")
+            reportProblem("\(key) was deleted though it is another version")
         } catch ObjectStoreError.preconditionFailed {
         } catch {
-            note(error, "deleting another version of \(key)")
+            recordError(error, "deleting another version of \(key)")
         }
     }
 
@@ -136,8 +136,8 @@ extension SoleClient {
                 bucket: bucket.name, keys: try keys.map { try ObjectKey($0) })
             bucket.objects = [:]
         } catch {
-            note(error, "deleting \(keys.count) objects")
-            for key in keys { doubt(key) }
+            recordError(error, "deleting \(keys.count) objects")
+            for key in keys { markUncertain(key) }
         }
     }
 
@@ -152,30 +152,30 @@ extension SoleClient {
             request.partNumber = part
             let found = try await gateway.get(request)
             var bytes: [UInt8] = []
-            let isGivenUp = !isLast && draw(0...7) == 0
+            let isAbandoned = !isLast && draw(0...7) == 0
             for try await piece in found.body {
                 // Abandon the download, as a client that disconnects does.
-                if isGivenUp { return }
+                if isAbandoned { return }
                 bytes.append(contentsOf: piece.readableBytesView)
             }
             let wanted = range?.wanted ?? part.flatMap { content.parts[$0] } ?? 0..<content.size
             if found.info.size != content.size {
-                complain("\(key) has \(found.info.size) bytes instead of \(content.size)")
+                reportProblem("\(key) has \(found.info.size) bytes instead of \(content.size)")
             } else if found.range != wanted || !bytes.isSame(as: Array(content.bytes[wanted])) {
-                complain("\(key): other bytes than were written, asked for \(wanted)")
+                reportProblem("\(key): other bytes than were written, asked for \(wanted)")
             } else if let etag = content.etag, found.info.etag != etag {
-                complain("\(key) has the ETag \(found.info.etag), and not \(etag)")
+                reportProblem("\(key) has the ETag \(found.info.etag), and not \(etag)")
             } else {
-                judge(found.info, content, key)
+                verify(found.info, content, key)
             }
         } catch {
-            note(error, "reading \(key)")
-            if isLast { failedLast("\(key) can't be read: \(error)") }
+            recordError(error, "reading \(key)")
+            if isLast { recordFinalFailure("\(key) can't be read: \(error)") }
         }
     }
 
     /// Checks a HEAD of the object, or of one of its parts.
-    func ask(_ key: String, _ gateway: ObjectService) async {
+    func head(_ key: String, _ gateway: ObjectService) async {
         guard let content = bucket.objects[key] else { return }
         do {
             var request = HeadRequest(try address(key))
@@ -183,25 +183,26 @@ extension SoleClient {
             let found = try await gateway.head(request)
             let range = request.partNumber.flatMap { content.parts[$0] } ?? 0..<content.size
             if found.info.size != content.size || found.range != range {
-                complain("\(key) says it has \(found.range) of \(found.info.size), not \(range)")
+                reportProblem(
+                    "\(key) says it has \(found.range) of \(found.info.size), not \(range)")
             }
-            judge(found.info, content, key)
+            verify(found.info, content, key)
         } catch {
-            note(error, "asking for \(key)")
+            recordError(error, "asking for \(key)")
         }
     }
 
-    private func judge(_ info: ObjectInfo, _ content: SoleContent, _ key: String) {
+    private func verify(_ info: ObjectInfo, _ content: SoleContent, _ key: String) {
         if info.userMetadata.first?.value != content.note {
-            complain("\(key) has other metadata than it was given last")
+            reportProblem("\(key) has other metadata than it was given last")
         }
         if let checksum = content.checksum, info.checksum != checksum {
-            complain("\(key) has another checksum than its bytes")
+            reportProblem("\(key) has another checksum than its bytes")
         }
     }
 
     /// Checks that a slow download succeeds although its object is replaced or deleted meanwhile.
-    func readWhileItGoes(_ key: String, _ gateway: ObjectService) async {
+    func readDuringReplacement(_ key: String, _ gateway: ObjectService) async {
         guard let content = bucket.objects[key], content.size > 0 else { return }
         do {
             let found = try await gateway.get(GetRequest(try address(key)))
@@ -220,30 +221,30 @@ extension SoleClient {
                 throw error
             }
             if !bytes.isSame(as: content.bytes) {
-                complain("\(key): other bytes while it was replaced")
+                reportProblem("\(key): other bytes while it was replaced")
             }
         } catch {
-            note(error, "reading \(key) while it went")
+            recordError(error, "reading \(key) while it went")
         }
     }
 
     private func anyRange(of content: SoleContent) -> (asked: ByteRange, wanted: Range<Int>)? {
         let size = content.size
         guard size > 0, draw(0...2) > 0 else { return nil }
-        let first = anyBorder(of: content, atMost: size - 1)
+        let first = anyBoundary(of: content, atMost: size - 1)
         switch draw(0...3) {
         case 0: return (.from(first), first..<size)
         case 1:
             let count = draw(1...size + 10)
             return (.suffix(count), max(0, size - count)..<size)
         default:
-            let last = max(first, anyBorder(of: content, atMost: size + 1))
+            let last = max(first, anyBoundary(of: content, atMost: size + 1))
             return (.closed(first, last), first..<min(last + 1, size))
         }
     }
 
     /// A random offset, or one next to the end of a block, a part or the object.
-    func anyBorder(of content: SoleContent, atMost end: Int) -> Int {
+    func anyBoundary(of content: SoleContent, atMost end: Int) -> Int {
         let block = draw(0...content.size / Limits.blockBytes) * Limits.blockBytes
         let part = content.pieces.prefix(draw(1...max(content.pieces.count, 1)))
             .reduce(0) { $0 + $1.size }

@@ -31,18 +31,18 @@ extension SoleClient {
             bucket.uploads[created.upload] = key
             let upload = UploadAddress(address, upload: created.upload)
             let parts = try await send(to: upload, gateway)
-            try await judge(parts, of: upload, gateway)
+            try await verify(parts, of: upload, gateway)
             switch draw(0...7) {
             case 0:
                 try await gateway.abortUpload(upload)
                 bucket.uploads[upload.upload] = nil
                 await sendTooLate(to: upload, number: parts.numbers.first, gateway)
             // Leave the upload open until the bucket is deleted.
-            case 1...2: try await judgeUploads(gateway)
+            case 1...2: try await verifyUploads(gateway)
             default: await complete(upload, key, parts, gateway)
             }
         } catch {
-            note(error, "uploading \(key)")
+            recordError(error, "uploading \(key)")
             await abandon(begun, key, gateway)
         }
     }
@@ -50,15 +50,15 @@ extension SoleClient {
     /// Checks that a refused deletion of the bucket has left its uploads intact.
     func expectUploads(_ gateway: ObjectService) async {
         do {
-            try await judgeUploads(gateway)
+            try await verifyUploads(gateway)
         } catch {
-            note(error, "listing uploads")
+            recordError(error, "listing uploads")
         }
     }
 
     /// Checks that a paged listing shows exactly the uploads in progress.
-    private func judgeUploads(_ gateway: ObjectService) async throws {
-        guard !bucket.hasDoubtfulUploads else { return }
+    private func verifyUploads(_ gateway: ObjectService) async throws {
+        guard !bucket.hasUncertainUploads else { return }
         var request = ListUploadsRequest(bucket: bucket.name)
         request.limit = one(of: [1, 2, 1_000]) ?? 1_000
         var seen: [UploadID: String] = [:]
@@ -70,7 +70,7 @@ extension SoleClient {
             if !page.isTruncated { break }
         }
         if seen != bucket.uploads {
-            complain(
+            reportProblem(
                 "uploads of \(seen.values.sorted()) are listed, \(request.limit) a page, and not of "
                     + "\(bucket.uploads.values.sorted())")
         }
@@ -80,12 +80,12 @@ extension SoleClient {
     private func abandon(_ upload: UploadID?, _ key: String, _ gateway: ObjectService) async {
         do {
             guard let upload, bucket.uploads.removeValue(forKey: upload) != nil else {
-                bucket.hasDoubtfulUploads = true
+                bucket.hasUncertainUploads = true
                 return
             }
             try await gateway.abortUpload(UploadAddress(try address(key), upload: upload))
         } catch {
-            bucket.hasDoubtfulUploads = true
+            bucket.hasUncertainUploads = true
         }
     }
 
@@ -124,8 +124,8 @@ extension SoleClient {
             return nil
         }
         var request = CopyPartRequest(upload, number: number, source: try address(key))
-        let first = anyBorder(of: source, atMost: source.size - 1)
-        let last = max(first, anyBorder(of: source, atMost: source.size - 1))
+        let first = anyBoundary(of: source, atMost: source.size - 1)
+        let last = max(first, anyBoundary(of: source, atMost: source.size - 1))
         let isWhole = draw(0...3) == 0
         if !isWhole { request.sourceRange = first...last }
         let part = try await gateway.copyPart(request)
@@ -135,14 +135,14 @@ extension SoleClient {
     /// Checks that a refused completion has left the parts intact.
     private func expect(_ parts: Parts, of upload: UploadAddress, _ gateway: ObjectService) async {
         do {
-            try await judge(parts, of: upload, gateway)
+            try await verify(parts, of: upload, gateway)
         } catch {
-            note(error, "listing the parts of \(upload.object.key)")
+            recordError(error, "listing the parts of \(upload.object.key)")
         }
     }
 
     /// Checks a paged listing of the parts.
-    private func judge(
+    private func verify(
         _ parts: Parts, of upload: UploadAddress, _ gateway: ObjectService
     ) async throws {
         var request = ListPartsRequest(upload)
@@ -155,7 +155,7 @@ extension SoleClient {
             if !page.isTruncated { break }
         }
         if seen != parts.sent.mapValues(\.etag) {
-            complain("the parts \(seen.keys.sorted()) are listed, and not \(parts.numbers)")
+            reportProblem("the parts \(seen.keys.sorted()) are listed, and not \(parts.numbers)")
         }
     }
 
@@ -193,10 +193,10 @@ extension SoleClient {
             _ = try await gateway.putPart(
                 PutPartRequest(upload, number: number ?? 1, length: bytes.count),
                 body: BufferSource(ByteBuffer(bytes: bytes)))
-            complain("\(upload.object.key) took a part after its upload had ended")
+            reportProblem("\(upload.object.key) took a part after its upload had ended")
         } catch ObjectStoreError.noSuchUpload {
         } catch {
-            note(error, "sending a part too late")
+            recordError(error, "sending a part too late")
         }
     }
 
@@ -214,19 +214,19 @@ extension SoleClient {
             upload, parts: used.map { .init(number: $0, etag: parts.sent[$0]?.etag ?? "") })
         let expectsRefusal = bucket.objects[key] != nil && draw(0...1) == 0
         request.conditions.ifNoneMatchAny = expectsRefusal
-        let rival = draw(0...3) == 0 ? await replace(one(of: used), of: upload, gateway) : nil
+        let racingPart = draw(0...3) == 0 ? await replace(one(of: used), of: upload, gateway) : nil
         do {
             let info = try await gateway.completeUpload(request)
-            if let rival, await rival.value {
-                complain("\(key) was completed with a part that had been replaced")
+            if let racingPart, await racingPart.value {
+                reportProblem("\(key) was completed with a part that had been replaced")
             }
             // Retry, as a client that lost the response does.
             if !expectsRefusal, draw(0...3) == 0, let other = anyGateway,
                 try await other.completeUpload(request).etag != info.etag
             {
-                complain("\(key), completed twice, has two ETags")
+                reportProblem("\(key), completed twice, has two ETags")
             }
-            if expectsRefusal { complain("\(key) was completed though it was there") }
+            if expectsRefusal { reportProblem("\(key) was completed though it was there") }
             bucket.uploads[upload.upload] = nil
             var content = SoleContent(
                 pieces: used.flatMap { parts.sent[$0]?.pieces ?? [] }, etag: info.etag,
@@ -243,16 +243,16 @@ extension SoleClient {
             // Read only objects with several parts, to cover the boundaries between them.
             for _ in 0..<(used.count > 1 ? 2 : 0) { await read(key, anyGateway ?? gateway) }
         } catch ObjectStoreError.preconditionFailed where expectsRefusal {
-            if settings.isThorough, rival == nil { await expect(parts, of: upload, gateway) }
+            if settings.isThorough, racingPart == nil { await expect(parts, of: upload, gateway) }
             await abandon(upload.upload, key, gateway)
-        } catch ObjectStoreError.invalidPart where rival != nil {
+        } catch ObjectStoreError.invalidPart where racingPart != nil {
             await abandon(upload.upload, key, gateway)
         } catch {
-            note(error, "completing \(key)")
+            recordError(error, "completing \(key)")
             if draw(0...1) == 0 { try? await gateway.abortUpload(upload) }
             bucket.uploads[upload.upload] = nil
-            bucket.hasDoubtfulUploads = true
-            doubt(key)
+            bucket.hasUncertainUploads = true
+            markUncertain(key)
         }
     }
 }

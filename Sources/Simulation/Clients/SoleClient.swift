@@ -18,16 +18,16 @@ final class SoleClient: @unchecked Sendable {
     /// Responses that no order of events could explain.
     private(set) var problems: [String] = []
     /// A request that failed after all faults were healed.
-    private(set) var lastFailure: String?
+    private(set) var finalFailure: String?
     var bucket = SoleBucket(name: "sole-0")
-    private var isMade = false
+    private var isCreated = false
     /// Whether the bucket's creation has an unknown outcome, and so may still take effect much
     /// later.
-    private(set) var isMakingDoubtful = false
+    private(set) var isCreationUncertain = false
     private var nextNumber = 0
     private var isStopped = false
     /// Set during the final reads, when every request must succeed.
-    private var isLastReading = false
+    private var isFinalRead = false
     private(set) var isRunning = false
     private(set) var stepCount = 0
 
@@ -72,7 +72,7 @@ final class SoleClient: @unchecked Sendable {
     func newKey() -> String {
         nextNumber += 1
         if draw(0...7) == 0, let folder = one(of: Self.folders), bucket.objects[folder] == nil,
-            !bucket.doubtful.contains(folder)
+            !bucket.uncertainKeys.contains(folder)
         {
             return folder
         }
@@ -90,17 +90,17 @@ final class SoleClient: @unchecked Sendable {
 
     // MARK: Verdicts
 
-    func complain(_ text: String) { problems.append("alone in \(bucket.name): \(text)") }
+    func reportProblem(_ text: String) { problems.append("alone in \(bucket.name): \(text)") }
 
     /// Records an error as a problem, unless the injected faults explain it.
-    func note(_ error: any Error, _ what: String) {
+    func recordError(_ error: any Error, _ what: String) {
         switch error {
         // The gateway learned of the new bucket only after it had consumed the body.
         case ObjectStoreError.slowDown(.bucketRecreated): break
-        case _ where isLastReading: failedLast("\(what): \(error)")
+        case _ where isFinalRead: recordFinalFailure("\(what): \(error)")
         case ObjectStoreError.slowDown where !settings.requiresSuccess: break
         case ObjectStoreError.uncertain where !settings.requiresSuccess: break
-        default: complain("\(what): \(error)")
+        default: reportProblem("\(what): \(error)")
         }
     }
 
@@ -108,9 +108,9 @@ final class SoleClient: @unchecked Sendable {
 
     private func step(_ gateway: ObjectService) async {
         stepCount += 1
-        guard isMade else { return await makeBucket(gateway) }
+        guard isCreated else { return await makeBucket(gateway) }
         if draw(0...99) < settings.uploadPercent { return await upload(gateway) }
-        if draw(0...99) < settings.bucketPercent { return await leave(gateway) }
+        if draw(0...99) < settings.bucketPercent { return await exerciseBucketDeletion(gateway) }
         switch draw(0...99) {
         case 0..<31: await put(newKey(), gateway)
         case 31..<37: if let key = anyKey() { await put(key, gateway) }
@@ -119,12 +119,12 @@ final class SoleClient: @unchecked Sendable {
         case 63..<78: await list(gateway)
         case 78: await listBuckets(gateway)
         case 79..<83: await copy(gateway)
-        case 83: if let key = anyKey() { await touch(key, gateway) }
+        case 83: if let key = anyKey() { await replaceMetadata(key, gateway) }
         case 84..<88: if let key = anyKey() { await delete(key, gateway) }
-        case 88: if let key = anyKey() { await deleteInVain(key, gateway) }
-        case 89: if let key = anyKey() { await ask(key, gateway) }
-        case 90..<93: await putInVain(anyKey() ?? newKey(), gateway)
-        case 93..<96: if let key = anyKey() { await readWhileItGoes(key, gateway) }
+        case 88: if let key = anyKey() { await deleteWithWrongETag(key, gateway) }
+        case 89: if let key = anyKey() { await head(key, gateway) }
+        case 90..<93: await putInvalidBody(anyKey() ?? newKey(), gateway)
+        case 93..<96: if let key = anyKey() { await readDuringReplacement(key, gateway) }
         default: await put(newKey(), gateway)
         }
     }
@@ -132,20 +132,20 @@ final class SoleClient: @unchecked Sendable {
     func makeBucket(_ gateway: ObjectService) async {
         do {
             _ = try await gateway.createBucket(bucket.name, owner: Self.owner)
-            isMade = true
+            isCreated = true
             // No gateway may confuse it with a deleted bucket of the same name.
             for gateway in gateways() {
                 switch bucket.objects.isEmpty ? 0 : draw(0...2) {
                 case 0: await put(newKey(), gateway)
                 case 1: await list(gateway)
-                default: guard await isRefused(gateway) else { return }
+                default: guard await isDeletionRefused(gateway) else { return }
                 }
             }
         } catch ObjectStoreError.bucketAlreadyOwnedByYou {
-            isMade = true
+            isCreated = true
         } catch {
-            isMakingDoubtful = true
-            note(error, "making the bucket")
+            isCreationUncertain = true
+            recordError(error, "making the bucket")
         }
     }
 
@@ -153,18 +153,18 @@ final class SoleClient: @unchecked Sendable {
     ///
     /// - Parameter name: The name of a certainly deleted bucket to reuse, which gateways may still
     ///   have cached.
-    func takeNext(named name: String? = nil) {
+    func switchBucket(named name: String? = nil) {
         nextNumber += 1
         bucket = SoleBucket(name: name ?? "sole-\(nextNumber)")
-        isMade = false
-        if name == nil { isMakingDoubtful = false }
+        isCreated = false
+        if name == nil { isCreationUncertain = false }
     }
 
     /// Reads every object that certainly exists. Call it after the faults are healed.
     func readAll() async {
-        guard isMade else { return }
-        isLastReading = true
-        defer { isLastReading = false }
+        guard isCreated else { return }
+        isFinalRead = true
+        defer { isFinalRead = false }
         for gateway in gateways() {
             for key in bucket.objects.keys.sorted() { await read(key, gateway, isLast: true) }
             await list(gateway)
@@ -172,5 +172,5 @@ final class SoleClient: @unchecked Sendable {
         if let gateway = anyGateway { await writeToAll(gateway) }
     }
 
-    func failedLast(_ text: String) { lastFailure = "alone in \(bucket.name): \(text)" }
+    func recordFinalFailure(_ text: String) { finalFailure = "alone in \(bucket.name): \(text)" }
 }

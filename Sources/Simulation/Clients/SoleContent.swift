@@ -57,11 +57,11 @@ struct SoleBucket {
     /// The objects that certainly exist.
     var objects: [String: SoleContent] = [:]
     /// Keys whose last request has an unknown outcome. They are not used again.
-    var doubtful: Set<String> = []
+    var uncertainKeys: Set<String> = []
     /// Uploads that were begun and neither completed nor aborted, and their keys.
     var uploads: [UploadID: String] = [:]
     /// Whether the bucket may have an upload that the client does not know of.
-    var hasDoubtfulUploads = false
+    var hasUncertainUploads = false
 
     /// The entries that a listing must show, and those that it may.
     struct Expectation {
@@ -95,7 +95,7 @@ struct SoleBucket {
             }
         }
         for key in objects.keys { sort(key, isCertain: true) }
-        for key in doubtful { sort(key, isCertain: false) }
+        for key in uncertainKeys { sort(key, isCertain: false) }
         expected.keys.sort()
         expected.prefixes = prefixes.sorted()
         return expected

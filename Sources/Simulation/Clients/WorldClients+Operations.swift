@@ -62,7 +62,7 @@ extension WorldClients {
             let write = Task { [request] in
                 try await gateway.put(request, body: BufferSource(ByteBuffer(bytes: body)))
             }
-            hangUpAtTimes(write)
+            maybeDisconnect(write)
             _ = try await write.value
             history.end(ticket, .ok, at: now())
             return true
@@ -74,8 +74,8 @@ extension WorldClients {
 
     /// Sometimes cancels the write at a random point, as a gateway does when its client
     /// disconnects.
-    private func hangUpAtTimes<Value>(_ write: Task<Value, any Error>) {
-        guard !settings.requiresSuccess, !isLastWriting,
+    private func maybeDisconnect<Value>(_ write: Task<Value, any Error>) {
+        guard !settings.requiresSuccess, !isFinalWrite,
             Int.random(in: 0..<16, using: &time.random) == 0
         else { return }
         time.after(time.moment(upTo: SimulatedTime.milliseconds(20))) { write.cancel() }
@@ -148,7 +148,7 @@ extension WorldClients {
     /// change the bytes nor undo a concurrent write, so it is not recorded in the history.
     ///
     /// - Parameter namesValue: Whether the metadata names the value that it is meant for.
-    func touch(
+    func replaceMetadata(
         _ key: String, namesValue: Bool = false, by client: String, _ gateway: ObjectService
     ) async {
         guard let (name, etag) = await read(key, by: client, gateway), !etag.contains("-") else {
@@ -198,8 +198,8 @@ extension WorldClients {
             problems.append("\(key): damaged: \(text)")
             history.end(ticket, .failed, at: now())
         } catch {
-            if isLastReading { lastFailure = "\(key) can't be read: \(error)" }
-            if demandsReads {
+            if isFinalRead { finalFailure = "\(key) can't be read: \(error)" }
+            if requiresReads {
                 problems.append("\(key) can't be read, though copies enough are there: \(error)")
             }
             history.end(ticket, .failed, at: now())
@@ -244,11 +244,11 @@ extension WorldClients {
                 seen["\(object.key)"] = written[object.etag] ?? "unknown \(object.etag)"
             }
             let next = page.isTruncated ? String(decoding: page.nextMarker, as: UTF8.self) : nil
-            let told = ClientOperation.Page(after: after, upto: next, seen: seen)
-            history.end(ticket, seeing: .list(told), at: now())
+            let result = ClientOperation.Page(after: after, upto: next, seen: seen)
+            history.end(ticket, seeing: .list(result), at: now())
             return next
         } catch {
-            if isLastReading { lastFailure = "no list can be had: \(error)" }
+            if isFinalRead { finalFailure = "no list can be had: \(error)" }
             history.end(ticket, .failed, at: now())
             return nil
         }

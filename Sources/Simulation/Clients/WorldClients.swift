@@ -19,14 +19,14 @@ final class WorldClients: @unchecked Sendable {
     let keys: [String]
     let settings: Scenario.ClientSettings
     /// Whether every read must succeed from the start.
-    let demandsReads: Bool
+    let requiresReads: Bool
     /// Set during the final reads, which must all succeed.
-    var isLastReading = false
-    var isLastWriting = false
+    var isFinalRead = false
+    var isFinalWrite = false
     /// A read that failed after all faults were healed.
-    var lastFailure: String?
+    var finalFailure: String?
     /// A logical clock that orders the history's events.
-    var moment: UInt64 = 0
+    var logicalTime: UInt64 = 0
     /// The name of each written value, by its ETag.
     var written: [String: String] = [:]
     var nextValue = 0
@@ -34,12 +34,12 @@ final class WorldClients: @unchecked Sendable {
     private(set) var runningCount = 0
 
     init(
-        _ time: SimulatedTime, _ settings: Scenario.ClientSettings, demandsReads: Bool = false,
+        _ time: SimulatedTime, _ settings: Scenario.ClientSettings, requiresReads: Bool = false,
         gateways: @escaping @Sendable () -> [ObjectService]
     ) {
         self.time = time
         self.settings = settings
-        self.demandsReads = demandsReads
+        self.requiresReads = requiresReads
         self.gateways = gateways
         keys = (0..<settings.keys).map { "key-\($0)" }
         clocks = SimulatedClocks(time)
@@ -90,7 +90,7 @@ final class WorldClients: @unchecked Sendable {
     /// Performs one random operation.
     private func operation(_ client: String, _ gateway: ObjectService) async {
         let key = keys.randomElement(using: &time.random) ?? "key"
-        if settings.racesConditionalWrites { return await duel(for: key, by: client, gateway) }
+        if settings.racesConditionalWrites { return await race(for: key, by: client, gateway) }
         switch Int.random(in: 0..<100, using: &time.random) {
         case 0..<35: await put(key, by: client, gateway)
         case 35..<42: await compareAndSet(key, by: client, gateway)
@@ -98,7 +98,7 @@ final class WorldClients: @unchecked Sendable {
         case 45..<50: await put(key, if: .absent, by: client, gateway)
         case 50..<60: await delete(key, by: client, gateway)
         case 60..<70: await list(by: client, gateway)
-        case 70..<74: await touch(key, by: client, gateway)
+        case 70..<74: await replaceMetadata(key, by: client, gateway)
         default: _ = await read(key, by: client, gateway)
         }
     }
@@ -107,8 +107,8 @@ final class WorldClients: @unchecked Sendable {
     ///
     /// - Returns: Whether each write succeeded within some attempts.
     func writeAll() async -> Bool {
-        isLastWriting = true
-        defer { isLastWriting = false }
+        isFinalWrite = true
+        defer { isFinalWrite = false }
         for (number, key) in keys.prefix(Self.lastWrites).enumerated() {
             // Most are large, since inline objects may be accepted while chunks are not.
             let size = number % 4 == 3 ? nil : settings.sizes.max()
@@ -130,8 +130,8 @@ final class WorldClients: @unchecked Sendable {
 
     /// Reads and lists all keys through every gateway. Call it after the faults are healed.
     func readAll() async {
-        isLastReading = true
-        defer { isLastReading = false }
+        isFinalRead = true
+        defer { isFinalRead = false }
         for gateway in gateways() {
             for key in keys { _ = await read(key, by: "last", gateway) }
             await list(by: "last", gateway)
@@ -139,7 +139,7 @@ final class WorldClients: @unchecked Sendable {
     }
 
     func now() -> UInt64 {
-        moment += 1
-        return moment
+        logicalTime += 1
+        return logicalTime
     }
 }

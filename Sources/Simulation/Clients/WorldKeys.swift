@@ -11,14 +11,14 @@ final class WorldKeys: @unchecked Sendable {
     private static let pauseMilliseconds = 6_000
     private static let slotCount = 4
 
-    private enum Standing: String {
+    private enum Status: String {
         case enabled, disabled, deleted
     }
 
     private let time: SimulatedTime
     private let clocks: SimulatedClocks
     private let door: OperatorDoor
-    private var known: [String: Standing] = [:]
+    private var known: [String: Status] = [:]
     /// The number of keys that each slot has had.
     private var generations = [Int](repeating: 0, count: slotCount)
     private var isStopped = false
@@ -71,11 +71,11 @@ final class WorldKeys: @unchecked Sendable {
     }
 
     private func record(
-        _ key: String, _ standing: Standing, _ fill: (inout ProtoSystemCommand) -> Void
+        _ key: String, _ status: Status, _ fill: (inout ProtoSystemCommand) -> Void
     ) async -> Bool {
         known[key] = nil
         guard await door.propose(fill) == ProtoCatalogueFailure.none else { return false }
-        known[key] = standing
+        known[key] = status
         return true
     }
 
@@ -83,10 +83,10 @@ final class WorldKeys: @unchecked Sendable {
     /// none.
     var difference: String? {
         for state in door.states {
-            for (key, standing) in known.sorted(by: { $0.key < $1.key }) {
-                let seen = state.accessKeys[key].map { $0.isEnabled ? Standing.enabled : .disabled }
-                if seen ?? .deleted != standing {
-                    return "the access key \(key) is \(standing), and a gateway takes it for "
+            for (key, status) in known.sorted(by: { $0.key < $1.key }) {
+                let seen = state.accessKeys[key].map { $0.isEnabled ? Status.enabled : .disabled }
+                if seen ?? .deleted != status {
+                    return "the access key \(key) is \(status), and a gateway takes it for "
                         + "\(seen ?? .deleted)"
                 }
             }

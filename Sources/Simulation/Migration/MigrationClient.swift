@@ -33,7 +33,7 @@ final class MigrationClient: @unchecked Sendable {
         } catch {
             switch error as? ObjectStoreError {
             case .slowDown, .uncertain: break
-            default: complain("\(error)", key)
+            default: reportProblem("\(error)", key)
             }
         }
     }
@@ -133,7 +133,7 @@ final class MigrationClient: @unchecked Sendable {
                 .bytes
                 == bytes
         }
-        if !isExpected { complain(bytes == nil ? "not found" : "read other bytes", key) }
+        if !isExpected { reportProblem(bytes == nil ? "not found" : "read other bytes", key) }
     }
 
     private func list(
@@ -149,7 +149,7 @@ final class MigrationClient: @unchecked Sendable {
             }
         }
         if !isExpected {
-            complain("listed \(listed.map { "\($0.version):\($0.object.etag)" })", key)
+            reportProblem("listed \(listed.map { "\($0.version):\($0.object.etag)" })", key)
         }
         return listed
     }
@@ -181,7 +181,7 @@ final class MigrationClient: @unchecked Sendable {
         ObjectAddress(bucket: bucket, key: try ObjectKey(source.keys[key].name), version: version)
     }
 
-    private func complain(_ text: String, _ key: Int) {
+    private func reportProblem(_ text: String, _ key: Int) {
         let model = source.keys[key]
         workload.watch.failed(
             "\(bucket.name)/\(model.name): \(text); expected \(model.possibilities)")

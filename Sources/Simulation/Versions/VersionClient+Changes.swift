@@ -66,7 +66,7 @@ extension VersionClient {
                 new, of: $0, bypassesGovernance: bypasses, authorize: nil)
         }
         if isDone, !extends, version.isRetained(at: now, bypassing: bypasses) {
-            complain("the retention of \(version) was weakened", about: key)
+            reportProblem("the retention of \(version) was weakened", about: key)
         }
     }
 
@@ -85,7 +85,7 @@ extension VersionClient {
             let changed = info.version ?? .null
             let candidates = isNamed ? [version] : keys[key].possiblyCurrent
             if !candidates.contains(where: { $0.id == changed }) {
-                complain("\(changed) was changed instead of \(candidates)", about: key)
+                reportProblem("\(changed) was changed instead of \(candidates)", about: key)
             }
             keys[key].change(changed) {
                 effect(&$0)

@@ -16,10 +16,10 @@ extension VersionClient {
             let candidates = version.map { [$0] } ?? keys[key].possiblyCurrent
             let id = found.info.version ?? .null
             guard let expected = candidates.first(where: { $0.id == id }) else {
-                return complain("read \(id) instead of \(candidates)", about: key)
+                return reportProblem("read \(id) instead of \(candidates)", about: key)
             }
             if !expected.isInDoubt, !expected.matches(found.info, bytes) {
-                complain("\(expected) reads back as \(found.info)", about: key)
+                reportProblem("\(expected) reads back as \(found.info)", about: key)
             }
             count("reads")
         } catch {
@@ -56,7 +56,7 @@ extension VersionClient {
                 request.keyMarker = page.nextKeyMarker
                 request.versionMarker = page.nextVersionMarker
             }
-            complain("the listing does not end", about: key)
+            reportProblem("the listing does not end", about: key)
         } catch {
             isUncertain(error, "listing versions", about: key)
         }
@@ -66,7 +66,7 @@ extension VersionClient {
         // A late delete can make the first version of a later page the latest.
         let latest = listed.indices.filter { listed[$0].isLatest }
         if !listed.isEmpty, latest != [0], !keys[key].isRetired {
-            complain("the entries \(latest) of the listing are marked as latest", about: key)
+            reportProblem("the entries \(latest) of the listing are marked as latest", about: key)
         }
         let versions = listed.map {
             KeyVersions.Version(
@@ -78,7 +78,7 @@ extension VersionClient {
             count("lifecycle actions", try keys[key].reconcile(with: versions))
             count("listings")
         } catch {
-            complain("\(error)", about: key)
+            reportProblem("\(error)", about: key)
         }
     }
 }

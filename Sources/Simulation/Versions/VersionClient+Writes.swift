@@ -76,7 +76,7 @@ extension VersionClient {
         guard kind == .retained else { return nil }
         let earliest = began + 86_400_000 - KeyVersions.tolerance
         if info.retention?.mode != .governance || info.retention?.untilMs ?? 0 < earliest {
-            complain("the default retention is missing or too short", about: key)
+            reportProblem("the default retention is missing or too short", about: key)
         }
         return info.retention
     }
@@ -87,7 +87,7 @@ extension VersionClient {
         do {
             let result = try await gateway.delete(try address(key))
             guard result.isDeleteMarker == (result.version != nil) else {
-                return complain("a delete reports \(result)", about: key)
+                return reportProblem("a delete reports \(result)", about: key)
             }
             let marker = KeyVersions.Version(id: result.version ?? .null)
             add(marker, reportedAs: result.version, to: key, requestedAt: began)
@@ -104,10 +104,10 @@ extension VersionClient {
     ) {
         let state: BucketVersioning = id.map { $0.isNull ? .suspended : .enabled } ?? .unversioned
         if !versioning.contains(state) {
-            complain("\(version) was added as if versioning were \(state)", about: key)
+            reportProblem("\(version) was added as if versioning were \(state)", about: key)
         }
         if !version.id.isNull, !usedIDs.insert(version.id).inserted {
-            complain("the id of \(version) was used before", about: key)
+            reportProblem("the id of \(version) was used before", about: key)
         }
         advance(key)
         keys[key].add(version, requestedAt: began)
@@ -128,32 +128,32 @@ extension VersionClient {
             let results = try await gateway.delete(entries, in: bucket)
             advance(key)
             for (target, result) in zip(targets, results) {
-                judge(result, deleting: target, of: key, bypasses: bypasses, requestedAt: began)
+                verify(result, deleting: target, of: key, bypasses: bypasses, requestedAt: began)
             }
         } catch {
             fail(error, "deleting versions", key, targets.map(\.id), requestedAt: began)
         }
     }
 
-    private func judge(
+    private func verify(
         _ result: Result<DeleteResult, ObjectStoreError>, deleting target: KeyVersions.Version,
         of key: Int, bypasses: Bool, requestedAt began: Int64
     ) {
         switch result {
         case .success(let result):
             if target.isLocked(at: now, bypassing: bypasses) {
-                complain("\(target) was deleted although it is locked", about: key)
+                reportProblem("\(target) was deleted although it is locked", about: key)
             }
             let mayBeGone = keys[key].live.contains { $0.id == target.id && $0.mayBeGone }
             if result.version != target.id || result.isDeleteMarker != target.isMarker && !mayBeGone
             {
-                complain("deleting \(target) reports \(result)", about: key)
+                reportProblem("deleting \(target) reports \(result)", about: key)
             }
             keys[key].remove(target.id)
             count("version deletes")
         case .failure(.objectLocked):
             if !target.hasLegalHold, !mayBeRetained(target, bypasses: bypasses, at: began) {
-                complain("\(target) is not locked, and cannot be deleted", about: key)
+                reportProblem("\(target) is not locked, and cannot be deleted", about: key)
             }
             count("lock refusals")
         case .failure(let error):

@@ -105,7 +105,7 @@ final class VersionClient: @unchecked Sendable {
             overdue = await firstOverdue(among: first..<keys.count, gateway)
             if overdue == nil { return }
         }
-        complain("lifecycle does not remove \(overdue ?? "anything")")
+        reportProblem("lifecycle does not remove \(overdue ?? "anything")")
     }
 
     private func firstOverdue(among range: Range<Int>, _ gateway: ObjectService) async -> String? {
@@ -127,7 +127,9 @@ final class VersionClient: @unchecked Sendable {
 
     func readAll() async {
         for key in keys.indices {
-            guard let gateway = workload.anyGateway else { return complain("no gateway is up") }
+            guard let gateway = workload.anyGateway else {
+                return reportProblem("no gateway is up")
+            }
             await list(key, gateway)
             for version in keys[key].live { await read(version, of: key, gateway) }
             if !keys[key].isRetired { await read(nil, of: key, gateway) }
@@ -170,7 +172,7 @@ final class VersionClient: @unchecked Sendable {
 
     func count(_ event: String, _ number: Int = 1) { workload.counts[event, default: 0] += number }
 
-    func complain(_ text: String, about key: Int? = nil) {
+    func reportProblem(_ text: String, about key: Int? = nil) {
         let place = bucket + (key.map { "/" + keys[$0].name } ?? "")
         workload.watch.failed("\(place) at \(now): \(text)")
     }
@@ -181,9 +183,9 @@ final class VersionClient: @unchecked Sendable {
     @discardableResult
     func isUncertain(_ error: any Error, _ what: String, about key: Int? = nil) -> Bool {
         switch error as? ObjectStoreError {
-        case .slowDown where !workload.demandsAnswers: return false
-        case .uncertain where !workload.demandsAnswers: count("unknown outcomes")
-        default: complain("\(what): \(error)", about: key)
+        case .slowDown where !workload.requiresSuccess: return false
+        case .uncertain where !workload.requiresSuccess: count("unknown outcomes")
+        default: reportProblem("\(what): \(error)", about: key)
         }
         return true
     }

@@ -40,7 +40,7 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     private(set) var isStopped = false
     var runningCount = 0
     /// All faults are healed, so every request must succeed.
-    var demandsAnswers = false
+    var requiresSuccess = false
     /// By kind of event, for the report.
     var counts: [String: Int] = [:]
 
@@ -101,7 +101,7 @@ final class VersionWorkload: Workload, @unchecked Sendable {
 
     /// Every version that must exist is listed and reads back.
     func readAll() async {
-        demandsAnswers = true
+        requiresSuccess = true
         for client in clients { await client.readAll() }
     }
 

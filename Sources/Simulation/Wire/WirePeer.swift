@@ -8,7 +8,7 @@ import Wire
 /// `@unchecked Sendable`: confined to the simulation's thread.
 final class WirePeer: @unchecked Sendable {
     /// A process.
-    struct Life {
+    struct Instance {
         let number: UInt64
         let pool: WirePool
         let server: WireServer
@@ -18,22 +18,22 @@ final class WirePeer: @unchecked Sendable {
     /// Identifies the process that sent a one-way message, for checking their order.
     private struct Sender: Hashable {
         var node: NodeID
-        var life: UInt64
+        var instance: UInt64
     }
 
     let identity: PeerIdentity
     let name: String
-    private(set) var life: Life?
+    private(set) var instance: Instance?
     private let network: SimulatedNetwork
     private let time: SimulatedTime
     private let ledger: WireLedger
     private let settings: WireSettings
-    private var lifeCount: UInt64 = 0
+    private var startCount: UInt64 = 0
     /// The number of one-way messages that this process has sent to each peer.
-    private var sentNotes: [NodeID: UInt64] = [:]
-    private var heardNotes: [Sender: Set<UInt64>] = [:]
+    private var sentMessages: [NodeID: UInt64] = [:]
+    private var receivedMessages: [Sender: Set<UInt64>] = [:]
     private static let cluster = ClusterID(high: 1, low: 1)
-    private static let noteBytesMax = 2_000
+    private static let messageBytesMax = 2_000
     /// How long a graceful shutdown waits for calls in flight.
     private static let drainTime = TimeAmount.seconds(5)
 
@@ -50,8 +50,8 @@ final class WirePeer: @unchecked Sendable {
     private static func address(_ node: NodeID) -> String { "\(name(node)):9000" }
 
     func start() {
-        lifeCount += 1
-        sentNotes = [:]
+        startCount += 1
+        sentMessages = [:]
         let clocks = SimulatedClocks(time)
         let loop = SimulatedLoop(time, clocks: clocks)
         let certificates = NodeCertificates(joining: identity, clocks: clocks)
@@ -70,8 +70,8 @@ final class WirePeer: @unchecked Sendable {
         let server = WireServer(
             certificates: certificates, routes: routes(clocks), logger: logger, settings: settings,
             cluster: { Self.cluster })
-        life = Life(
-            number: lifeCount, pool: WirePool(configuration), server: server, clocks: clocks)
+        instance = Instance(
+            number: startCount, pool: WirePool(configuration), server: server, clocks: clocks)
         network.listen(
             Self.address(identity.node),
             SimulatedNetwork.Listener(name: name, identity: identity, loop: loop, server: server))
@@ -81,63 +81,64 @@ final class WirePeer: @unchecked Sendable {
         var routes = WireRoutes()
         for method in [Method.query, .raftSnapshot, .partitionPull] {
             routes.on(method) { [ledger] call in
-                guard let errand = ledger.errand(of: call.message) else {
+                guard let simulatedCall = ledger.call(of: call.message) else {
                     return ledger.failed(
                         "a call that nobody made, of \(call.message.readableBytes) bytes")
                 }
-                errand.serve(call, clocks)
+                simulatedCall.serve(call, clocks)
             }
         }
-        routes.onMessage(.raft) { [weak self] in self?.hear($1, from: $0) }
+        routes.onMessage(.raft) { [weak self] in self?.receive($1, from: $0) }
         return routes
     }
 
     /// Kills the process. After a power cut, its peers get no connection reset.
     func crash(losesPower: Bool) {
-        guard let life else { return }
-        self.life = nil
+        guard let instance else { return }
+        self.instance = nil
         network.disconnect(Self.address(identity.node), name, resets: !losesPower)
         // Nothing that the dead process still sends reaches a peer.
-        Task { await life.pool.shutdown() }
+        Task { await instance.pool.shutdown() }
     }
 
     /// Shuts down gracefully, so that calls in flight may finish.
     func stop() async {
-        guard let life else { return }
-        self.life = nil
-        await life.server.shutdown(deadline: life.pool.now + Self.drainTime)
-        await life.pool.shutdown()
+        guard let instance else { return }
+        self.instance = nil
+        await instance.server.shutdown(deadline: instance.pool.now + Self.drainTime)
+        await instance.pool.shutdown()
         network.disconnect(Self.address(identity.node), name, resets: true)
     }
 
     // MARK: One-way messages
 
-    func sendNote(to peer: NodeID) {
-        guard let life else { return }
-        let number = sentNotes[peer, default: 0]
-        sentNotes[peer] = number + 1
-        var note = ByteBuffer(integer: life.number)
-        note.writeInteger(number)
-        let size = Int.random(in: 0...Self.noteBytesMax, using: &time.random)
-        note.writeImmutableBuffer(WireContent.bytes(of: number, 0..<size))
-        life.pool.send(.raft, to: peer, note)
+    func sendMessage(to peer: NodeID) {
+        guard let instance else { return }
+        let number = sentMessages[peer, default: 0]
+        sentMessages[peer] = number + 1
+        var message = ByteBuffer(integer: instance.number)
+        message.writeInteger(number)
+        let size = Int.random(in: 0...Self.messageBytesMax, using: &time.random)
+        message.writeImmutableBuffer(WireContent.bytes(of: number, 0..<size))
+        instance.pool.send(.raft, to: peer, message)
     }
 
-    private func hear(_ note: ByteBuffer, from peer: PeerIdentity) {
-        var content = note
-        guard let (life, number) = content.readMultipleIntegers(as: (UInt64, UInt64).self),
+    private func receive(_ message: ByteBuffer, from peer: PeerIdentity) {
+        var content = message
+        guard let (instance, number) = content.readMultipleIntegers(as: (UInt64, UInt64).self),
             WireContent.matches(content, of: number, from: 0)
         else { return ledger.failed("\(name) hears a message that nobody sent") }
-        ledger.counts.notes += 1
-        let sender = Sender(node: peer.node, life: life)
-        let heard = heardNotes[sender, default: []]
-        if heard.contains(number) {
+        ledger.counts.messages += 1
+        let sender = Sender(node: peer.node, instance: instance)
+        let received = receivedMessages[sender, default: []]
+        if received.contains(number) {
             ledger.failed("\(name) hears message \(number) of \(peer.node.low) twice")
         }
-        if ledger.isCalm, heard.count != number {
+        if ledger.isCalm, received.count != number {
             ledger.failed(
-                "\(name) hears message \(number) of \(peer.node.low) after \(heard.count) others")
+                "\(name) hears message \(number) of \(peer.node.low) after \(received.count) others"
+            )
         }
-        heardNotes[sender, default: []].insert(number)
+        receivedMessages[sender, default: []].insert(number)
     }
 }

@@ -99,7 +99,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
     private var isIdle: Bool {
         ledger.servedCount == 0
             && peers.allSatisfy { peer in
-                guard let life = peer.life else { return true }
+                guard let life = peer.instance else { return true }
                 return life.pool.unconsumedBytes == 0 && life.server.unconsumedBytes == 0
                     && life.pool.queuedMessageBytes == 0
             }
@@ -114,13 +114,13 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
 
     private func start(_ peer: WirePeer) {
         peer.start()
-        guard !isOver, let life = peer.life else { return }
+        guard !isOver, let life = peer.instance else { return }
         for _ in 0..<Self.callersPerPeer {
             runningCount += 1
             Task {
-                while !isOver, peer.life?.number == life.number {
+                while !isOver, peer.instance?.number == life.number {
                     let other = other(than: peer)
-                    if Bool.random(using: &time.random) { peer.sendNote(to: other) }
+                    if Bool.random(using: &time.random) { peer.sendMessage(to: other) }
                     await ledger.add(drawPlan()).run(to: other, life.pool, life.clocks)
                     await life.clocks.pause(upTo: 300)
                 }
@@ -134,8 +134,8 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         return others.randomElement(using: &time.random)?.identity.node ?? peer.identity.node
     }
 
-    private func drawPlan() -> WireErrand.Plan {
-        var plan = WireErrand.Plan()
+    private func drawPlan() -> SimulatedCall.Plan {
+        var plan = SimulatedCall.Plan()
         plan.isUnary = Int.random(in: 0..<3, using: &time.random) == 0
         if !plan.isUnary {
             (plan.upBytes, plan.downBytes) = (drawSize(), drawSize())
@@ -145,7 +145,8 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         plan.pieceBytes = .random(in: max(1, bytes / 100)...(32 << 10), using: &time.random)
         plan.ending =
             Int.random(in: 0..<3, using: &time.random) > 0
-            ? .whole : WireErrand.Plan.Ending.allCases.randomElement(using: &time.random) ?? .whole
+            ? .whole
+            : SimulatedCall.Plan.Ending.allCases.randomElement(using: &time.random) ?? .whole
         plan.callerHasCallbacks = .random(using: &time.random)
         plan.serverHasCallbacks = .random(using: &time.random)
         plan.pauseMax = [0, 0, 5, 100].randomElement(using: &time.random) ?? 0
@@ -167,20 +168,20 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
     /// Checks that no flow-control credit has leaked: each connection passes more than its window,
     /// in both directions.
     private func checkWindows(_ peer: WirePeer) {
-        guard let life = peer.life else { return }
+        guard let life = peer.instance else { return }
         for other in peers where other !== peer {
             for hasCallbacks in [true, false] {
-                var plan = WireErrand.Plan()
+                var plan = SimulatedCall.Plan()
                 plan.upBytes = 2 * settings.connectionWindowBytes
                 plan.downBytes = plan.upBytes
                 plan.pieceBytes = 16 << 10
                 plan.patience = Timeout.idle / 2
                 (plan.callerHasCallbacks, plan.serverHasCallbacks) = (hasCallbacks, hasCallbacks)
                 runningCount += 1
-                let errand = ledger.add(plan)
-                errand.mustSucceed = true
+                let call = ledger.add(plan)
+                call.mustSucceed = true
                 Task {
-                    await errand.run(to: other.identity.node, life.pool, life.clocks)
+                    await call.run(to: other.identity.node, life.pool, life.clocks)
                     runningCount -= 1
                 }
             }
@@ -196,12 +197,12 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         let pause = time.moment(upTo: SimulatedTime.milliseconds(3_000))
         switch Int.random(in: 0..<6, using: &time.random) {
         case 0:
-            guard peer.life != nil else { return }
+            guard peer.instance != nil else { return }
             ledger.counts.restarts += 1
             peer.crash(losesPower: .random(using: &time.random))
             time.after(pause) { self.restart(peer) }
         case 1:
-            guard peer.life != nil else { return }
+            guard peer.instance != nil else { return }
             ledger.counts.restarts += 1
             Task {
                 await peer.stop()
@@ -221,7 +222,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         }
     }
 
-    private func restart(_ peer: WirePeer) { if peer.life == nil { start(peer) } }
+    private func restart(_ peer: WirePeer) { if peer.instance == nil { start(peer) } }
 
     private func heal() {
         network.faults = SimulatedNetwork.Faults()

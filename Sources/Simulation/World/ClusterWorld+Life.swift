@@ -65,7 +65,7 @@ extension ClusterWorld {
         if isTroubled { try suffer(plan, trouble, milliseconds) }
         let ready = try becomeReady(atMost: late + Patience.ready)
         let clients = WorldClients(
-            time, scenario.clients, demandsReads: scenario.requiresReads
+            time, scenario.clients, requiresReads: scenario.requiresReads
         ) { [self] in
             nodes.compactMap { $0.process?.objects }
         }
@@ -226,11 +226,11 @@ extension ClusterWorld {
     private func readSoon(_ clients: WorldClients) throws {
         let isLone = scenario.settings.replicationFactor == 1
         for _ in 0..<(isLone ? Self.readingRounds : 1) {
-            clients.lastFailure = nil
+            clients.finalFailure = nil
             guard answer({ await clients.readAll() }) != nil else {
                 throw Broken(text: "liveness: reading everything hangs")
             }
-            if clients.lastFailure == nil { return }
+            if clients.finalFailure == nil { return }
             time.run(until: time.now + SimulatedTime.milliseconds(Patience.heard))
         }
     }
@@ -290,7 +290,7 @@ extension ClusterWorld {
         if let problem = (clients.problems + sole.problems + violations).first {
             throw Broken(text: problem)
         }
-        if let failed = clients.lastFailure ?? sole.lastFailure {
+        if let failed = clients.finalFailure ?? sole.finalFailure {
             throw Broken(text: "liveness: \(failed)")
         }
         try checkLimits()

@@ -3,17 +3,18 @@ import NIOCore
 import Wire
 
 /// The caller's side of a simulated call.
-extension WireErrand {
+extension SimulatedCall {
     /// Makes the call, and returns once it has succeeded or failed.
     func run(to peer: NodeID, _ pool: WirePool, _ clocks: SimulatedClocks) async {
         let deadline = pool.now + .milliseconds(Int64(plan.patience))
         let failure: WireError?
         if plan.callerHasCallbacks {
-            failure = await untilTold { askByCallbacks(peer, pool, deadline, clocks) }
+            failure = await waitForCompletion { callWithCallbacks(peer, pool, deadline, clocks) }
         } else {
             let task = Task {
                 plan.isUnary
-                    ? await ask(peer, pool, deadline) : await stream(peer, pool, deadline, clocks)
+                    ? await callUnary(peer, pool, deadline)
+                    : await stream(peer, pool, deadline, clocks)
             }
             if let leavesAfter = plan.leavesAfter {
                 clocks.time.after(SimulatedTime.milliseconds(leavesAfter)) { task.cancel() }
@@ -26,7 +27,8 @@ extension WireErrand {
 
     private static let slack = TimeAmount.milliseconds(20)
 
-    private func ask(_ peer: NodeID, _ pool: WirePool, _ deadline: NIODeadline) async -> WireError?
+    private func callUnary(_ peer: NodeID, _ pool: WirePool, _ deadline: NIODeadline) async
+        -> WireError?
     {
         do throws(WireError) {
             let reply = try await pool.call(.query, to: peer, message(), deadline: deadline)
@@ -74,7 +76,7 @@ extension WireErrand {
 
     // MARK: By callbacks
 
-    private func askByCallbacks(
+    private func callWithCallbacks(
         _ peer: NodeID, _ pool: WirePool, _ deadline: NIODeadline, _ clocks: SimulatedClocks
     ) {
         if plan.isUnary {
@@ -82,8 +84,8 @@ extension WireErrand {
                 switch response {
                 case .success(let reply):
                     self.expect(reply == self.message(), "its answer is another one")
-                    self.tell(nil)
-                case .failure(let error): self.tell(error)
+                    self.complete(nil)
+                case .failure(let error): self.complete(error)
                 }
             }
         }
@@ -115,8 +117,8 @@ extension WireErrand {
             expect(
                 reader.hasReply && reader.count == plan.downBytes,
                 "its answer ends after \(reader.count) bytes")
-            tell(nil)
-        case .failed(let error): tell(error)
+            complete(nil)
+        case .failed(let error): complete(error)
         }
     }
 

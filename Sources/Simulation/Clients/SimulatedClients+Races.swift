@@ -8,10 +8,10 @@ extension WorldClients {
     static let sourceBucket = "sources"
 
     /// Performs a random read-then-write operation, or a plain write that interferes with those.
-    func duel(for key: String, by client: String, _ gateway: ObjectService) async {
+    func race(for key: String, by client: String, _ gateway: ObjectService) async {
         switch Int.random(in: 0..<10, using: &time.random) {
         case 0..<3: await copy(to: key, by: client, gateway)
-        case 3..<6: await touch(key, namesValue: true, by: client, gateway)
+        case 3..<6: await replaceMetadata(key, namesValue: true, by: client, gateway)
         case 6: await compareAndSet(key, by: client, gateway)
         case 7: await upload(key, by: client, gateway)
         case 8: await delete(key, by: client, gateway)

@@ -5,7 +5,7 @@ import Wire
 /// One call in a ``WireWorld``: the plan for both sides, and the checks of its outcome.
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
-final class WireErrand: @unchecked Sendable {
+final class SimulatedCall: @unchecked Sendable {
     struct Plan {
         /// How the server ends the call.
         enum Ending: CaseIterable {
@@ -74,7 +74,7 @@ final class WireErrand: @unchecked Sendable {
 
     // MARK: The server's side
 
-    func begins() {
+    func handlerStarted() {
         handledCount += 1
         isBeingServed = true
         ledger.servedCount += 1
@@ -82,22 +82,22 @@ final class WireErrand: @unchecked Sendable {
         checkWhetherRun()
     }
 
-    func isServed() {
+    func handlerFinished() {
         if isBeingServed { ledger.servedCount -= 1 }
         isBeingServed = false
     }
 
     // MARK: The caller's side
 
-    /// Waits for ``tell(_:)``, which `start` must cause to be called exactly once.
-    func untilTold(_ start: () -> Void) async -> WireError? {
+    /// Waits for ``complete(_:)``, which `start` must cause to be called exactly once.
+    func waitForCompletion(_ start: () -> Void) async -> WireError? {
         await withCheckedContinuation { continuation in
             caller = continuation
             start()
         }
     }
 
-    func tell(_ error: WireError?) {
+    func complete(_ error: WireError?) {
         expect(caller != nil, "ended twice")
         caller?.resume(returning: error)
         caller = nil
@@ -112,7 +112,7 @@ final class WireErrand: @unchecked Sendable {
             return
         }
         wasNotRun = !error.mayHaveRun
-        if wasNotRun { ledger.counts.refused += 1 } else { ledger.counts.brokenOff += 1 }
+        if wasNotRun { ledger.counts.refused += 1 } else { ledger.counts.interrupted += 1 }
         checkWhetherRun()
         expect(!mustSucceed, "all is mended, and it fails: \(error)")
         if ledger.isCalm, plan.ending == .whole, plan.leavesAfter == nil {
@@ -136,7 +136,7 @@ extension WireError {
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
 final class WireLedger: @unchecked Sendable {
-    private var errands: [UInt64: WireErrand] = [:]
+    private var calls: [UInt64: SimulatedCall] = [:]
     /// The first violation of an invariant.
     private(set) var problem: String?
     var counts = WireCounts()
@@ -149,19 +149,19 @@ final class WireLedger: @unchecked Sendable {
 
     init(isCalm: Bool, mayBeFull: Bool) { (self.isCalm, self.mayBeFull) = (isCalm, mayBeFull) }
 
-    func add(_ plan: WireErrand.Plan) -> WireErrand {
-        let errand = WireErrand(UInt64(errands.count), plan, self)
-        errands[errand.id] = errand
-        return errand
+    func add(_ plan: SimulatedCall.Plan) -> SimulatedCall {
+        let call = SimulatedCall(UInt64(calls.count), plan, self)
+        calls[call.id] = call
+        return call
     }
 
     /// The call that a request belongs to.
-    func errand(of message: ByteBuffer) -> WireErrand? {
-        message.getInteger(at: message.readerIndex).flatMap { errands[$0] }
+    func call(of message: ByteBuffer) -> SimulatedCall? {
+        message.getInteger(at: message.readerIndex).flatMap { calls[$0] }
     }
 
     func failed(_ text: String) { problem = problem ?? text }
 
     /// Breaks the reference cycle between the calls and the ledger at the end of the run.
-    func clear() { errands = [:] }
+    func clear() { calls = [:] }
 }

@@ -3,15 +3,15 @@ import NIOCore
 import Wire
 
 /// The server's side of a simulated call.
-extension WireErrand {
+extension SimulatedCall {
     func serve(_ call: ServerCall, _ clocks: SimulatedClocks) {
-        begins()
+        handlerStarted()
         if plan.isUnary { expect(call.message == message(), "its message is another one") }
         if plan.serverHasCallbacks {
             readByCallbacks(call, clocks)
         } else {
             call.run { call in
-                defer { self.isServed() }
+                defer { self.handlerFinished() }
                 try await self.work(call, clocks)
             }
         }
@@ -48,7 +48,7 @@ extension WireErrand {
     // MARK: By callbacks
 
     private func readByCallbacks(_ call: ServerCall, _ clocks: SimulatedClocks) {
-        call.onCancel { self.isServed() }
+        call.onCancel { self.handlerFinished() }
         let progress = Progress()
         call.readBody { event in
             guard !progress.hasResponded else { return }
@@ -62,7 +62,7 @@ extension WireErrand {
                 self.expect(
                     progress.count == self.plan.upBytes,
                     "its body ends after \(progress.count) bytes")
-            case .failed: return self.isServed()
+            case .failed: return self.handlerFinished()
             }
             progress.hasResponded = true
             self.handle(call)
@@ -81,7 +81,7 @@ extension WireErrand {
             call.startReply(message())
             return send(call, from: 0)
         }
-        isServed()
+        handlerFinished()
     }
 
     private func send(_ call: ServerCall, from start: Int) {
@@ -94,7 +94,7 @@ extension WireErrand {
             }
         }
         call.finish()
-        isServed()
+        handlerFinished()
     }
 
     /// `@unchecked Sendable`: confined to the simulation's thread.
