@@ -53,11 +53,11 @@ final class AnswerChecker {
     ) -> Check? {
         guard let node = nodes.first(where: { $0.name == call.callee }),
             let request: Request = decode(call.request, of: call),
-            let judge = SimulatedFiles.sparingReads({ expect(request, node) })
+            let judge = SimulatedFiles.withoutReadFaults({ expect(request, node) })
         else { return nil }
         return { [self] bytes in
             guard let reply: Reply = decode(bytes, of: call) else { return }
-            SimulatedFiles.sparingReads { judge(reply) }
+            SimulatedFiles.withoutReadFaults { judge(reply) }
         }
     }
 

@@ -17,7 +17,7 @@ struct DirectoryTree {
         let mode: mode_t
         let identity: FileIdentity
         /// The file's number of hard links, inside the tree or not.
-        let nameCount: Int
+        let linkCount: Int
     }
 
     let root: String
@@ -52,7 +52,7 @@ struct DirectoryTree {
         entries.append(
             Entry(
                 path: path, kind: kind, mode: status.st_mode & 0o7777,
-                identity: FileIdentity(status), nameCount: Int(status.st_nlink)))
+                identity: FileIdentity(status), linkCount: Int(status.st_nlink)))
         if kind == .directory { try read(path + "/") }
     }
 
@@ -77,7 +77,7 @@ struct DirectoryTree {
                     guard link(other, path) == 0 else { throw PowerCutError("link", path) }
                     continue
                 }
-                if entry.nameCount > 1 { copied[entry.identity] = path }
+                if entry.linkCount > 1 { copied[entry.identity] = path }
                 try copyFile(entry, to: path, content: try content(entry))
             }
         }

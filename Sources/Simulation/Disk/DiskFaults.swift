@@ -7,18 +7,18 @@ package struct DiskFaults: Equatable, Sendable {
     package var failsSyncs: Bool
     /// Whether a failed sync marks its pages clean instead. They still read back, but no later sync
     /// writes them, and a power cut loses them.
-    package var forgets: Bool
+    package var dropsDirtyPages: Bool
     /// Reads fail with `SQLITE_IOERR_READ`. SQLite still serves what it has cached.
     package var failsReads: Bool
 
     package init(
-        bytesLeft: Int? = nil, failsSyncs: Bool = false, forgets: Bool = false,
+        bytesLeft: Int? = nil, failsSyncs: Bool = false, dropsDirtyPages: Bool = false,
         failsReads: Bool = false
     ) {
         precondition(bytesLeft ?? 0 >= 0)
         self.bytesLeft = bytesLeft
         self.failsSyncs = failsSyncs
-        self.forgets = forgets
+        self.dropsDirtyPages = dropsDirtyPages
         self.failsReads = failsReads
     }
 }

@@ -21,7 +21,7 @@ struct DiskState {
     /// By directory.
     private(set) var faults: [String: DiskFaults] = [:]
     /// Whether injected read faults are suspended.
-    var areReadsSpared = false
+    var areReadFaultsSuspended = false
     /// By directory.
     private var observers: [String: @Sendable (DiskChange) -> Void] = [:]
     private var counters: [DiskCounters] = []
@@ -34,7 +34,7 @@ struct DiskState {
 
     /// - Returns: The number of the handle, from 1; `nil` when the file cannot be held open.
     mutating func open(_ path: String) -> Int? {
-        sweep()
+        pruneFiles()
         guard let (identity, opened) = TrackedFile.open(path) else { return nil }
         if files[identity] == nil { files[identity] = opened } else { opened.release() }
         files[identity]?.handleCount += 1
@@ -50,7 +50,7 @@ struct DiskState {
         guard let closed = handles.removeValue(forKey: handle) else { return }
         files[closed.identity]?.handleCount -= 1
         unlock(closed.identity, handle)
-        sweep()
+        pruneFiles()
     }
 
     // MARK: Locks
@@ -72,8 +72,8 @@ struct DiskState {
     }
 
     /// Drops the files that no longer need tracking. Few closed files remain, so this is cheap.
-    mutating func sweep() {
-        for (identity, file) in files where file.isOver {
+    mutating func pruneFiles() {
+        for (identity, file) in files where file.isPrunable {
             files[identity] = nil
             file.release()
         }
@@ -84,7 +84,7 @@ struct DiskState {
     func isTracked(_ handle: Int) -> Bool { handles[handle] != nil }
 
     mutating func wrote(_ handle: Int, at range: Range<Int>, oldSize: Int, oldBytes: [UInt8]) {
-        for page in handles[handle].flatMap({ files[$0.identity]?.remember(range) }) ?? [] {
+        for page in handles[handle].flatMap({ files[$0.identity]?.redirtyPages(range) }) ?? [] {
             lastSequence += 1
             append(
                 .write(lastSequence, at: page.range, oldSize: oldSize, oldBytes: page.old),
@@ -110,9 +110,9 @@ struct DiskState {
 
     mutating func confirmed(_ identity: FileIdentity) { files[identity]?.confirmed() }
 
-    mutating func forget(_ handle: Int, _ content: [UInt8]) {
+    mutating func dropDirtyPages(_ handle: Int, _ content: [UInt8]) {
         guard let identity = handles[handle]?.identity else { return }
-        files[identity]?.forget(content)
+        files[identity]?.dropDirtyPages(content)
     }
 
     /// Gives the file at `path` the unsynced changes of the file that it was copied from after a
@@ -137,7 +137,7 @@ struct DiskState {
     }
 
     func failsReads(_ handle: Int) -> Bool {
-        !areReadsSpared
+        !areReadFaultsSuspended
             && faults.contains { $0.value.failsReads && isHandle(handle, below: $0.key) }
     }
 
@@ -145,19 +145,19 @@ struct DiskState {
         faults.contains { $0.value.failsSyncs && isHandle(handle, below: $0.key) }
     }
 
-    func forgets(_ handle: Int) -> Bool {
-        faults.contains { $0.value.forgets && isHandle(handle, below: $0.key) }
+    func dropsDirtyPages(_ handle: Int) -> Bool {
+        faults.contains { $0.value.dropsDirtyPages && isHandle(handle, below: $0.key) }
     }
 
     /// - Returns: How many of `count` bytes may be written; they are taken off what is left.
-    mutating func takeRoom(for count: Int, by handle: Int) -> Int {
+    mutating func reserveSpace(for count: Int, by handle: Int) -> Int {
         if faults.isEmpty { return count }
         let full = faults.filter { $0.value.bytesLeft != nil && isHandle(handle, below: $0.key) }
-        let room = full.values.reduce(count) { min($0, $1.bytesLeft ?? $0) }
+        let allowed = full.values.reduce(count) { min($0, $1.bytesLeft ?? $0) }
         for (directory, fault) in full {
-            faults[directory]?.bytesLeft = fault.bytesLeft.map { $0 - room }
+            faults[directory]?.bytesLeft = fault.bytesLeft.map { $0 - allowed }
         }
-        return room
+        return allowed
     }
 
     private func isHandle(_ handle: Int, below directory: String) -> Bool {

@@ -8,7 +8,7 @@ enum PowerCutFates {
     /// The aligned unit that a disk writes atomically. SQLite relies on no more.
     static let sectorBytes = 512
 
-    private enum Mood: CaseIterable {
+    private enum Mode: CaseIterable {
         case nothingKept
         case everythingKept
         /// Each change is kept with the same probability.
@@ -25,12 +25,12 @@ enum PowerCutFates {
         for changes: [FileChange], using random: inout SeededRandom
     ) -> [Int: ChangeFate] {
         var fates: [Int: ChangeFate] = [:]
-        let mood = Mood.allCases.randomElement(using: &random) ?? .nothingKept
+        let mode = Mode.allCases.randomElement(using: &random) ?? .nothingKept
         let keptPercent = Int.random(in: 5...95, using: &random)
         let wholeCount = Int.random(in: 0...changes.count, using: &random)
         for (index, change) in changes.enumerated() {
             fates[change.sequence] =
-                switch mood {
+                switch mode {
                 case .nothingKept: .lost
                 case .everythingKept: .whole
                 case .someChanges: coin(keptPercent, using: &random) ? .whole : .lost

@@ -25,25 +25,25 @@ extension ShimFile {
         _ file: Pointer, _ bytes: UnsafeRawPointer, count: Int32, at offset: Int64
     ) -> Int32 {
         let handle = handle(of: file)
-        SimulatedFiles.announce(.write, of: handle)
+        SimulatedFiles.notifyObservers(.write, of: handle)
         return SimulatedFiles.state.withLock { state in
-            let room = state.takeRoom(for: Int(count), by: handle)
-            if room > 0 {
-                let range = Int(offset)..<Int(offset) + room
-                var code = remember(file, range: range, in: &state)
+            let allowed = state.reserveSpace(for: Int(count), by: handle)
+            if allowed > 0 {
+                let range = Int(offset)..<Int(offset) + allowed
+                var code = recordWrite(file, range: range, in: &state)
                 if code != SQLITE_OK { return code }
                 code = lowerMethods(of: file).xWrite(
-                    lower(of: file), bytes, Int32(room), offset)
+                    lower(of: file), bytes, Int32(allowed), offset)
                 if code != SQLITE_OK { return code }
-                state.count(handle, DiskCounters(bytesWritten: room))
+                state.count(handle, DiskCounters(bytesWritten: allowed))
             }
-            return room < count ? SQLITE_FULL : SQLITE_OK
+            return allowed < count ? SQLITE_FULL : SQLITE_OK
         }
     }
 
     static func resize(_ file: Pointer, to newSize: Int64) -> Int32 {
         let handle = handle(of: file)
-        SimulatedFiles.announce(.resize, of: handle)
+        SimulatedFiles.notifyObservers(.resize, of: handle)
         return SimulatedFiles.state.withLock { state in
             if state.isTracked(handle) {
                 var oldSize: Int64 = 0
@@ -63,10 +63,10 @@ extension ShimFile {
 
     static func sync(_ file: Pointer, flags: Int32) -> Int32 {
         let handle = handle(of: file)
-        SimulatedFiles.announce(.sync, of: handle)
+        SimulatedFiles.notifyObservers(.sync, of: handle)
         return SimulatedFiles.state.withLock { state in
             if state.failsSyncs(handle) {
-                if state.forgets(handle) { forget(file, in: &state) }
+                if state.dropsDirtyPages(handle) { dropDirtyPages(file, in: &state) }
                 return syncFailed
             }
             let code = lowerMethods(of: file).xSync(lower(of: file), flags)
@@ -78,18 +78,18 @@ extension ShimFile {
         }
     }
 
-    private static func forget(_ file: Pointer, in state: inout DiskState) {
+    private static func dropDirtyPages(_ file: Pointer, in state: inout DiskState) {
         var size: Int64 = 0
         var content: [UInt8] = []
         guard lowerMethods(of: file).xFileSize(lower(of: file), &size) == SQLITE_OK,
             read(file, 0..<Int(size), &content) == SQLITE_OK
         else { return }
-        state.forget(handle(of: file), content)
+        state.dropDirtyPages(handle(of: file), content)
     }
 
     /// Saves the bytes that the write is about to replace. A write that then fails stays recorded,
     /// since it may have been made in part.
-    private static func remember(
+    private static func recordWrite(
         _ file: Pointer, range: Range<Int>, in state: inout DiskState
     ) -> Int32 {
         let handle = handle(of: file)

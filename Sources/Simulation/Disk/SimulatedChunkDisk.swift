@@ -25,7 +25,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         /// The on-disk content of pages whose sync failed. They read back as written and count as
         /// clean, but a power cut loses them (Rebello et al. 2020, "Can Applications Recover from
         /// fsync Failures?").
-        package private(set) var forgotten: [Int: Page] = [:]
+        package private(set) var droppedPages: [Int: Page] = [:]
 
         /// Whether all pages of the range are allocated, so that writing it needs no free space.
         func hasPages(_ range: Range<Int>) -> Bool {
@@ -34,20 +34,20 @@ package final class SimulatedChunkDisk: ChunkDisk {
                 .allSatisfy { pages[$0] != nil }
         }
 
-        package mutating func remember(_ page: Int) {
+        package mutating func recordChange(_ page: Int) {
             unreadable.remove(page)
-            if let old = forgotten.removeValue(forKey: page) { history[page] = [old] }
+            if let old = droppedPages.removeValue(forKey: page) { history[page] = [old] }
             history[page, default: []].append(pages[page])
         }
 
-        package mutating func forget() {
-            for (page, states) in history { forgotten[page] = states.first ?? nil }
+        package mutating func dropDirtyPages() {
+            for (page, states) in history { droppedPages[page] = states.first ?? nil }
             history = [:]
         }
 
         package mutating func reboot() {
-            for (page, old) in forgotten { pages[page] = old }
-            forgotten = [:]
+            for (page, old) in droppedPages { pages[page] = old }
+            droppedPages = [:]
         }
     }
 
@@ -111,7 +111,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         for (number, var content) in state.contents.sorted(by: { $0.key < $1.key }) {
             content.reboot()
             for page in content.history.keys.sorted() {
-                content.pages[page] = Self.left(page, of: content, loss, using: &random)
+                content.pages[page] = Self.survivingPage(page, of: content, loss, using: &random)
             }
             let isShort =
                 switch loss {
@@ -128,7 +128,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         return SimulatedChunkDisk(state)
     }
 
-    private static func left(
+    private static func survivingPage(
         _ page: Int, of content: Content, _ loss: PowerLoss, using random: inout SeededRandom
     ) -> Page {
         let states = content.history[page]! + [content.pages[page]]
@@ -261,10 +261,10 @@ package final class SimulatedChunkDisk: ChunkDisk {
                         .map { (name, $0) }
                 }
         }
-        var struck: [ChunkID] = []
+        var damaged: [ChunkID] = []
         for _ in 0..<pages {
             guard let (name, page) = places.randomElement(using: &random) else { break }
-            struck += extents(in: name).filter { $0.pages.contains(page) }.map(\.chunk)
+            damaged += extents(in: name).filter { $0.pages.contains(page) }.map(\.chunk)
             let offset = Int.random(in: 0..<Self.pageBytes, using: &random)
             if offset % 16 == 0, unreadableCount < ChunkStoreLimits.unreadablePagesMax {
                 makeUnreadable(name, page: page)
@@ -272,7 +272,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
                 flip(name, at: page * Self.pageBytes + offset)
             }
         }
-        return struck
+        return damaged
     }
 
     private var unreadableCount: Int {

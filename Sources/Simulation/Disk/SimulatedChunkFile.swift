@@ -47,7 +47,7 @@ package final class SimulatedChunkFile: ChunkFile {
             let page = (offset + done) / size
             let start = (offset + done) % size
             let count = min(size - start, bytes.count - done)
-            content.remember(page)
+            content.recordChange(page)
             content.pages[page, default: [UInt8](repeating: 0, count: size)]
                 .replaceSubrange(start..<start + count, with: bytes[done..<done + count])
             done += count
@@ -98,13 +98,13 @@ package final class SimulatedChunkFile: ChunkFile {
         disk.waitForSync()
         try disk.change("sync \(number)") { state throws(DiskError) in
             if state.failsSyncs {
-                state.contents[number]?.forget()
+                state.contents[number]?.dropDirtyPages()
                 throw .failed("EIO")
             }
             if let left = state.syncsUntilFailure {
                 state.syncsUntilFailure = left > 1 ? left - 1 : nil
                 if left <= 1 {
-                    state.contents[number]?.forget()
+                    state.contents[number]?.dropDirtyPages()
                     throw .failed("EIO")
                 }
             }
@@ -125,7 +125,7 @@ package final class SimulatedChunkFile: ChunkFile {
             precondition(range.lowerBound % size == 0 && range.upperBound % size == 0)
             for page in range.lowerBound / size..<range.upperBound / size
             where state.contents[number]!.pages[page] != nil {
-                state.contents[number]!.remember(page)
+                state.contents[number]!.recordChange(page)
                 state.contents[number]!.pages[page] = nil
             }
         }
@@ -136,7 +136,7 @@ package final class SimulatedChunkFile: ChunkFile {
             state.contents[number]!.size = bytes
             for page in state.contents[number]!.pages.keys
             where page * SimulatedChunkDisk.pageBytes >= bytes {
-                state.contents[number]!.remember(page)
+                state.contents[number]!.recordChange(page)
                 state.contents[number]!.pages[page] = nil
             }
         }

@@ -152,9 +152,9 @@ package enum SimulatedFiles {
     }
 
     /// Runs `body` with injected read faults suspended, for checkers that inspect the files.
-    static func sparingReads<Value>(_ body: () throws -> Value) rethrows -> Value {
-        state.withLock { $0.areReadsSpared = true }
-        defer { state.withLock { $0.areReadsSpared = false } }
+    static func withoutReadFaults<Value>(_ body: () throws -> Value) rethrows -> Value {
+        state.withLock { $0.areReadFaultsSuspended = true }
+        defer { state.withLock { $0.areReadFaultsSuspended = false } }
         return try body()
     }
 
@@ -168,12 +168,12 @@ package enum SimulatedFiles {
     }
 
     /// Notifies the observers of a change to the file that SQLite has opened as `handle`.
-    static func announce(_ kind: DiskChange.Kind, of handle: Int) {
+    static func notifyObservers(_ kind: DiskChange.Kind, of handle: Int) {
         guard let path = state.withLock({ $0.path(of: handle) }) else { return }
-        announce(kind, of: path)
+        notifyObservers(kind, of: path)
     }
 
-    static func announce(_ kind: DiskChange.Kind, of path: String) {
+    static func notifyObservers(_ kind: DiskChange.Kind, of path: String) {
         for observer in state.withLock({ $0.observers(of: path) }) {
             observer(DiskChange(kind: kind, path: path))
         }

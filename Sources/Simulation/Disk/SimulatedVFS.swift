@@ -38,9 +38,9 @@ enum SimulatedVFS {
         }
         made.pointee.xDelete = { vfs, name, syncsDirectory in
             let below = SimulatedVFS.below(vfs)
-            if let name { SimulatedFiles.announce(.delete, of: String(cString: name)) }
+            if let name { SimulatedFiles.notifyObservers(.delete, of: String(cString: name)) }
             let code = below.pointee.xDelete(below, name, syncsDirectory)
-            SimulatedFiles.state.withLock { $0.sweep() }
+            SimulatedFiles.state.withLock { $0.pruneFiles() }
             return code
         }
         made.pointee.xAccess = { vfs, name, flags, result in

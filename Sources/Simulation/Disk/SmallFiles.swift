@@ -28,10 +28,10 @@ package enum SmallFiles {
 
     /// Starts tracking every file that the process replaces.
     package static func install() {
-        DurableFile.observer.set { saw($0) }
+        DurableFile.observer.set { record($0) }
     }
 
-    private static func saw(_ step: DurableFile.Step) {
+    private static func record(_ step: DurableFile.Step) {
         switch step {
         case .wrote(let path): state.withLock { _ = $0.unsynced.insert(path) }
         case .synced(let path):
@@ -75,9 +75,9 @@ package enum SmallFiles {
         func place(_ path: String) -> String { copy + path.dropFirst(directory.count) }
         let kept = Int.random(in: 0...replacements.count, using: &random)
         for lost in replacements[kept...].reversed() { try put(lost.former, at: place(lost.path)) }
-        let gone = Set(replacements[kept...].map(\.path))
+        let lostPaths = Set(replacements[kept...].map(\.path))
         let halves = replacements[..<kept].filter { !$0.isWhole }.map(\.path) + torn
-        for path in halves where !gone.contains(path) {
+        for path in halves where !lostPaths.contains(path) {
             let bytes = FileManager.default.contents(atPath: place(path)).map(Array.init) ?? []
             let count = Int.random(in: 0...bytes.count, using: &random)
             try put(Array(bytes.prefix(count)), at: place(path))
@@ -96,7 +96,7 @@ package enum SmallFiles {
 
     /// Moves the tracking to `copy`, which has all writes of a killed process, so that a later
     /// power cut can still lose the unsynced ones.
-    static func carry(_ directory: String, to copy: String) {
+    static func moveTracking(_ directory: String, to copy: String) {
         func place(_ path: String) -> String {
             isBelow(path, directory) ? copy + path.dropFirst(directory.count) : path
         }

@@ -17,7 +17,7 @@ struct TrackedFile {
     private(set) var changes: [FileChange] = []
     /// The on-disk content of pages whose sync failed, by page number. They read back as written
     /// and count as clean until they are written again.
-    private var forgotten: [Int: [UInt8]] = [:]
+    private var droppedPages: [Int: [UInt8]] = [:]
     private static let pageBytes = 4096
     var handleCount = 0
     private let pin: Int32
@@ -40,12 +40,12 @@ struct TrackedFile {
     func release() { close(pin) }
 
     /// Whether tracking can end: the file is closed, and either unlinked or fully durable.
-    var isOver: Bool {
+    var isPrunable: Bool {
         handleCount == 0 && (isDurable || (status?.st_nlink ?? 0) == 0)
     }
 
     /// Whether a power cut would lose nothing.
-    var isDurable: Bool { changes.isEmpty && forgotten.isEmpty }
+    var isDurable: Bool { changes.isEmpty && droppedPages.isEmpty }
 
     mutating func append(_ change: FileChange) { changes.append(change) }
 
@@ -54,13 +54,13 @@ struct TrackedFile {
     /// Records that the whole content has been rewritten and synced.
     mutating func confirmed() {
         changes.removeAll()
-        forgotten.removeAll()
+        droppedPages.removeAll()
     }
 
     /// Records a failed sync, which marks the changed pages clean without writing them.
     ///
     /// - Parameter content: The file as it is.
-    mutating func forget(_ content: [UInt8]) {
+    mutating func dropDirtyPages(_ content: [UInt8]) {
         let onDisk = self.content(
             after: content,
             fates: Dictionary(uniqueKeysWithValues: changes.map { ($0.sequence, .lost) }))
@@ -68,18 +68,18 @@ struct TrackedFile {
             let range = start..<min(start + Self.pageBytes, content.count)
             var old = Array(onDisk[range.clamped(to: onDisk.indices)])
             old += [UInt8](repeating: 0, count: range.count - old.count)
-            if old[...] != content[range] { forgotten[start / Self.pageBytes] = old }
+            if old[...] != content[range] { droppedPages[start / Self.pageBytes] = old }
         }
         changes = []
     }
 
     /// Returns the pages in the range whose sync had failed. A write makes them dirty again, so
     /// that the next sync covers them.
-    mutating func remember(_ range: Range<Int>) -> [(range: Range<Int>, old: [UInt8])] {
-        guard !forgotten.isEmpty, !range.isEmpty else { return [] }
+    mutating func redirtyPages(_ range: Range<Int>) -> [(range: Range<Int>, old: [UInt8])] {
+        guard !droppedPages.isEmpty, !range.isEmpty else { return [] }
         let pages = range.lowerBound / Self.pageBytes...(range.upperBound - 1) / Self.pageBytes
         return pages.compactMap { page in
-            forgotten.removeValue(forKey: page).map { old in
+            droppedPages.removeValue(forKey: page).map { old in
                 let start = page * Self.pageBytes
                 return (start..<start + old.count, old)
             }
@@ -89,7 +89,7 @@ struct TrackedFile {
     /// Takes over the unsynced changes that a killed process has left in `other`.
     mutating func inherit(from other: TrackedFile) {
         changes = other.changes
-        forgotten = other.forgotten
+        droppedPages = other.droppedPages
     }
 
     private var status: stat? {
@@ -110,7 +110,7 @@ struct TrackedFile {
             guard let fate = fates[change.sequence] else { preconditionFailure("no fate drawn") }
             change.redo(in: &content, newBytes: bytes, as: fate)
         }
-        for (page, old) in forgotten {
+        for (page, old) in droppedPages {
             let range = (page * Self.pageBytes..<page * Self.pageBytes + old.count)
                 .clamped(to: content.indices)
             content.replaceSubrange(range, with: old[..<range.count])

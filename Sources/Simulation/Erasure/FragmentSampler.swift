@@ -53,7 +53,7 @@ final class FragmentSampler: @unchecked Sendable {
             guard let process = node.process, let store = process.storage?.openStore else {
                 continue
             }
-            holdings[process.identity.node] = SimulatedFiles.sparingReads {
+            holdings[process.identity.node] = SimulatedFiles.withoutReadFaults {
                 Self.holding(of: chunk, in: store)
             }
         }

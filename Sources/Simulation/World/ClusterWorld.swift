@@ -231,7 +231,7 @@ package final class ClusterWorld: @unchecked Sendable {
 
     func inspect(isDeep: Bool = false) -> WorldInspection {
         time.perform {
-            SimulatedFiles.sparingReads {
+            SimulatedFiles.withoutReadFaults {
                 WorldInspection(
                     wanted, settings, watch, at: SimulatedClocks.trueWall(at: time),
                     isDeep: isDeep)

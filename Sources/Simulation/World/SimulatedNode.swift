@@ -157,7 +157,7 @@ final class SimulatedNode: @unchecked Sendable {
             chunkDisk = chunkDisk.crashed(loss, using: &time.random)
         } else {
             try SimulatedFiles.copy(from: before, to: directory)
-            SmallFiles.carry(before, to: directory)
+            SmallFiles.moveTracking(before, to: directory)
             chunkDisk = chunkDisk.killed()
         }
         end(process, deadDisk, losesPower: losesPower)
@@ -213,7 +213,7 @@ final class SimulatedNode: @unchecked Sendable {
         chunkDisk.with { $0.failsSyncs = true }
         logDisk.failSync(after: .random(in: 1...8, using: &time.random))
         let faults = DiskFaults(
-            failsSyncs: true, forgets: true, failsReads: .random(using: &time.random))
+            failsSyncs: true, dropsDirtyPages: true, failsReads: .random(using: &time.random))
         SimulatedFiles.setFaults(faults, under: home)
     }
 

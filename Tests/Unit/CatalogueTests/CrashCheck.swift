@@ -49,7 +49,7 @@ struct CrashCheck {
     init(_ workload: String) throws {
         self.workload = workload
         directory = try CrashedDirectory(exhaustiveMax: 16, sampleCount: 9) {
-            CrashPlace.isWanted(workload, point: $0)
+            CrashCase.isWanted(workload, point: $0)
         }
         scratch = try ScratchDirectory(isInMemory: true)
         other = try RangeStore.open(path: scratch.file("other"), range: Self.range)
@@ -171,7 +171,7 @@ struct CrashCheck {
         for point in directory.takePoints() {
             pointCount += 1
             for (variant, copy) in point.copies {
-                let place = CrashPlace(workload, point: point.number, variant: variant)
+                let place = CrashCase(workload, point: point.number, variant: variant)
                 if place.isWanted, wrong.count < 6 {
                     try check(copy, promises[point.note], place, "\(point.next)")
                 }
@@ -181,11 +181,11 @@ struct CrashCheck {
     }
 
     private mutating func check(
-        _ copy: String, _ promise: Promise, _ place: CrashPlace, _ next: String
+        _ copy: String, _ promise: Promise, _ place: CrashCase, _ next: String
     ) throws {
         guard seen.insert(try Self.fingerprint(copy, promise)).inserted else { return }
         imageCount += 1
-        let isDeep = imageCount % Self.recoveryShare == 0 || CrashPlace.isReplay
+        let isDeep = imageCount % Self.recoveryShare == 0 || CrashCase.isReplay
         let deep =
             isDeep ? try CrashedDirectory(at: copy, exhaustiveMax: 4, sampleCount: 3) : nil
         deep?.begin()
@@ -202,7 +202,7 @@ struct CrashCheck {
         for point in deep?.takePoints() ?? [] {
             for (variant, again) in point.copies {
                 recoveryCount += 1
-                let second = CrashPlace("opening", point: point.number, variant: variant)
+                let second = CrashCase("opening", point: point.number, variant: variant)
                 try checkAgain(
                     again, moment, place, "\(next); then \(second), \(point.next)")
             }
@@ -213,7 +213,7 @@ struct CrashCheck {
 
     /// - Returns: Which moment the store holds.
     private mutating func judge(
-        _ found: RangeStore, _ promise: Promise, _ place: CrashPlace, _ next: String
+        _ found: RangeStore, _ promise: Promise, _ place: CrashCase, _ next: String
     ) throws -> Int? {
         let digest = try found.contentDigest()
         guard
@@ -237,7 +237,7 @@ struct CrashCheck {
     }
 
     private mutating func checkAgain(
-        _ copy: String, _ moment: Int, _ place: CrashPlace, _ next: String
+        _ copy: String, _ moment: Int, _ place: CrashCase, _ next: String
     ) throws {
         do {
             let found = try RangeStore.open(path: copy + "/range", range: Self.range)
@@ -248,7 +248,7 @@ struct CrashCheck {
     }
 
     private mutating func checkSnapshot(
-        _ copy: String, _ promise: Promise, _ place: CrashPlace, _ next: String
+        _ copy: String, _ promise: Promise, _ place: CrashCase, _ next: String
     ) throws {
         guard let moment = promise.snapshot else { return }
         do {
@@ -264,7 +264,7 @@ struct CrashCheck {
 
     /// The log brings the rest.
     private mutating func replay(
-        _ found: RangeStore, from moment: Int, _ place: CrashPlace, _ next: String
+        _ found: RangeStore, from moment: Int, _ place: CrashCase, _ next: String
     ) throws {
         for later in moments[(moment + 1)...] {
             _ = try found.apply(later.batch, note: later.note)
@@ -287,7 +287,7 @@ struct CrashCheck {
         return hasher.finalize()
     }
 
-    private mutating func report(_ place: CrashPlace, _ next: String, _ text: String) {
+    private mutating func report(_ place: CrashCase, _ next: String, _ text: String) {
         wrong.append("\(place), in front of: \(next): \(text)")
     }
 }

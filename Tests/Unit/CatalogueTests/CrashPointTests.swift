@@ -9,11 +9,11 @@ import Testing
 struct CrashPointTests {
     @Test(arguments: CrashScript.all.keys.sorted())
     func `the store recovers from a power cut at any point`(workload: String) throws {
-        guard CrashPlace.isWanted(workload: workload) else { return }
+        guard CrashCase.isWanted(workload: workload) else { return }
         var check = try CrashCheck(workload)
         try check.run(CrashScript.all[workload]!)
         #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
-        #expect(CrashPlace.isReplay || check.imageCount > 100)
+        #expect(CrashCase.isReplay || check.imageCount > 100)
     }
 }
 

@@ -32,7 +32,7 @@ struct CrashCheck {
 
     mutating func run() async throws {
         for (number, point) in points.enumerated()
-        where CrashPlace.isWanted(workload, point: number) {
+        where CrashCase.isWanted(workload, point: number) {
             let things = point.disk.things
             let variants = CrashVariants(
                 counts: point.disk.counts(of: things), exhaustiveMax: Self.exhaustiveMax,
@@ -43,15 +43,15 @@ struct CrashCheck {
                 let first = count < 2 ? 0 : count % indexes.count
                 let last = count < 2 ? indexes.count - 1 : first
                 for index in first...last {
-                    let place = CrashPlace(workload, point: number, variant: variant + [index])
+                    let place = CrashCase(workload, point: number, variant: variant + [index])
                     guard place.isWanted else { continue }
                     try await check(
                         point, point.disk.after(variant, of: things), indexes[index], place)
                     if wrong.count > 5 { return }
                 }
             }
-            let place = CrashPlace(workload, point: number, variant: "kill")
-            if number % Self.killShare == 0 || CrashPlace.isReplay, place.isWanted {
+            let place = CrashCase(workload, point: number, variant: "kill")
+            if number % Self.killShare == 0 || CrashCase.isReplay, place.isWanted {
                 try await checkKill(point, place)
             }
         }
@@ -60,7 +60,7 @@ struct CrashCheck {
     /// Kills the process without a power cut. The power then fails while the next process opens the
     /// store, or after it has opened it and may have reported the contents to peers.
     private mutating func checkKill(
-        _ point: CrashJournal.Point, _ place: CrashPlace
+        _ point: CrashJournal.Point, _ place: CrashCase
     ) async throws {
         let journal = CrashJournal(indexCutCount: 1)
         guard
@@ -77,7 +77,7 @@ struct CrashCheck {
                 let indexes: [IndexCopy?] = again.indexes + [nil]
                 for index in isEnd ? indexes : [indexes[(number + way) % indexes.count]] {
                     recoveryCount += 1
-                    let second = CrashPlace("opening", point: number, variant: variant)
+                    let second = CrashCase("opening", point: number, variant: variant)
                     _ = try await open(
                         again.disk.after(variant, of: things), index,
                         isEnd ? found : point.model, nil,
@@ -90,7 +90,7 @@ struct CrashCheck {
 
     private mutating func check(
         _ point: CrashJournal.Point, _ disk: SimulatedChunkDisk.State, _ index: IndexCopy?,
-        _ place: CrashPlace
+        _ place: CrashCase
     ) async throws {
         var hasher = Hasher()
         disk.combine(into: &hasher)
@@ -98,7 +98,7 @@ struct CrashCheck {
         hasher.combine(point.model)
         guard seen.insert(hasher.finalize()).inserted else { return }
         imageCount += 1
-        let isDeep = imageCount % Self.recoveryShare == 0 || CrashPlace.isReplay
+        let isDeep = imageCount % Self.recoveryShare == 0 || CrashCase.isReplay
         let journal = isDeep ? CrashJournal(indexCutCount: 1) : nil
         guard
             let found = try await open(
@@ -113,7 +113,7 @@ struct CrashCheck {
                 let indexes: [IndexCopy?] = again.indexes + [nil]
                 let left = indexes[(number + way) % indexes.count]
                 recoveryCount += 1
-                let second = CrashPlace("recovery", point: number, variant: variant)
+                let second = CrashCase("recovery", point: number, variant: variant)
                 _ = try await open(
                     again.disk.after(variant, of: things), left, found, nil,
                     "\(place), then \(second), in front of: \(again.next)")

@@ -89,7 +89,7 @@ import Testing
     func `the store recovers from every disk state that a power cut can leave`(workload: String)
         async throws
     {
-        guard CrashPlace.isWanted(workload: workload) else { return }
+        guard CrashCase.isWanted(workload: workload) else { return }
         let journal = CrashJournal(indexCutCount: 2)
         var store = try CrashingStore(
             segmentBytes: CrashCheck.segmentBytes,
@@ -103,6 +103,6 @@ import Testing
         var check = CrashCheck(workload, journal.points)
         try await check.run()
         #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
-        #expect(CrashPlace.isReplay || check.imageCount > 200)
+        #expect(CrashCase.isReplay || check.imageCount > 200)
     }
 }

@@ -30,17 +30,17 @@ struct CrashCheck {
 
     mutating func run() throws {
         for (number, point) in crashed.disk.points.enumerated()
-        where CrashPlace.isWanted(workload, point: number) {
+        where CrashCase.isWanted(workload, point: number) {
             let variants = CrashVariants(
                 counts: point.image.counts, exhaustiveMax: exhaustiveMax,
                 sampleCount: sampleCount, seed: UInt64(number))
             for variant in variants {
-                let place = CrashPlace(workload, point: number, variant: variant)
+                let place = CrashCase(workload, point: number, variant: variant)
                 if place.isWanted { try check(point, point.image.after(variant), place) }
                 if wrong.count > 10 { return }
             }
-            if number % killShare == 0 || CrashPlace.isReplay {
-                checkKill(point, CrashPlace(workload, point: number, variant: "kill"))
+            if number % killShare == 0 || CrashCase.isReplay {
+                checkKill(point, CrashCase(workload, point: number, variant: "kill"))
             }
             try checkTear(number, point)
         }
@@ -51,7 +51,7 @@ struct CrashCheck {
         guard let write = point.write else { return }
         let step = exhaustiveMax > 16 ? 8 : 256
         for count in stride(from: step, to: write.bytes.count, by: step) {
-            let place = CrashPlace(workload, point: number, variant: "torn at \(count)")
+            let place = CrashCase(workload, point: number, variant: "torn at \(count)")
             guard place.isWanted else { continue }
             var image = point.image
             image.write(write.bytes[..<count], at: write.offset, of: write.file)
@@ -60,7 +60,7 @@ struct CrashCheck {
     }
 
     private mutating func check(
-        _ point: JournalDisk.Point, _ image: CrashImage, _ place: CrashPlace
+        _ point: JournalDisk.Point, _ image: CrashImage, _ place: CrashCase
     ) throws {
         var hasher = Hasher()
         hasher.combine(image.fingerprint)
@@ -72,7 +72,7 @@ struct CrashCheck {
         if !crashed.isPossible(found, at: point) {
             report(point, place, "neither of \(crashed.promise(at: point)): \(found)")
         }
-        if imageCount % recoveryShare == 0 || CrashPlace.isReplay {
+        if imageCount % recoveryShare == 0 || CrashCase.isReplay {
             checkRecovery(disk, found, point, place)
             try checkLife(disk, found, point, place)
         }
@@ -83,7 +83,7 @@ struct CrashCheck {
     }
 
     private mutating func open(
-        _ disk: JournalDisk, _ point: JournalDisk.Point, _ place: CrashPlace
+        _ disk: JournalDisk, _ point: JournalDisk.Point, _ place: CrashCase
     ) -> LogModel? {
         switch open(disk) {
         case .success(let found): return found
@@ -96,7 +96,7 @@ struct CrashCheck {
     /// A second power cut during or after the recovery must lead to the same log.
     private mutating func checkRecovery(
         _ recovered: JournalDisk, _ found: LogModel, _ point: JournalDisk.Point,
-        _ place: CrashPlace
+        _ place: CrashCase
     ) {
         for (number, again) in recovered.points.enumerated() {
             let variants = CrashVariants(
@@ -105,7 +105,7 @@ struct CrashCheck {
                 recoveryCount += 1
                 let result = open(JournalDisk(again.image.after(variant)))
                 if (try? result.get()) != found {
-                    let second = CrashPlace("recovery", point: number, variant: variant)
+                    let second = CrashCase("recovery", point: number, variant: variant)
                     report(point, place, "then \(second), \(again.next): \(result)")
                 }
             }
@@ -114,7 +114,7 @@ struct CrashCheck {
 
     /// Kills the process without a power cut. The power then fails while the next process opens the
     /// log, or after it has opened it and may have reported the contents to peers.
-    private mutating func checkKill(_ point: JournalDisk.Point, _ place: CrashPlace) {
+    private mutating func checkKill(_ point: JournalDisk.Point, _ place: CrashCase) {
         guard place.isWanted else { return }
         let disk = JournalDisk(point.image)
         guard let found = open(disk, point, place) else { return }
@@ -134,7 +134,7 @@ struct CrashCheck {
                     case .failure: false
                     }
                 if isFine { continue }
-                let second = CrashPlace("opening", point: number, variant: variant)
+                let second = CrashCase("opening", point: number, variant: variant)
                 report(point, place, "then \(second), \(again.next): \(result)")
             }
         }
@@ -142,7 +142,7 @@ struct CrashCheck {
 
     /// Writes that are synced after the recovery must survive the next power cut.
     private mutating func checkLife(
-        _ disk: JournalDisk, _ found: LogModel, _ point: JournalDisk.Point, _ place: CrashPlace
+        _ disk: JournalDisk, _ found: LogModel, _ point: JournalDisk.Point, _ place: CrashCase
     ) throws {
         let log = try RaftLog(disk: disk, segmentBytes: CrashedLog.segmentBytes, seed: 3)
         var model = found
@@ -160,7 +160,7 @@ struct CrashCheck {
     }
 
     private mutating func report(
-        _ point: JournalDisk.Point, _ place: CrashPlace, _ text: String
+        _ point: JournalDisk.Point, _ place: CrashCase, _ text: String
     ) {
         wrong.append("\(place), in front of: \(point.next): \(text.prefix(2_000))")
     }

@@ -142,10 +142,10 @@ private func write(
     func `the log recovers from every disk state that a power cut can leave`(workload: String)
         throws
     {
-        guard CrashPlace.isWanted(workload: workload) else { return }
+        guard CrashCase.isWanted(workload: workload) else { return }
         let check = try Self.check(workload)
         #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
-        #expect(CrashPlace.isReplay || check.imageCount > 200)
+        #expect(CrashCase.isReplay || check.imageCount > 200)
     }
 
     static func check(_ workload: String) throws -> CrashCheck {
@@ -159,7 +159,7 @@ private func write(
     @Test(arguments: 0..<3 as Range<UInt64>)
     func `the log recovers from sampled power cuts in long workloads`(seed: UInt64) throws {
         let workload = "seed \(seed)"
-        guard CrashPlace.isWanted(workload: workload) else { return }
+        guard CrashCase.isWanted(workload: workload) else { return }
         var work = LogWorkload(random: SeededRandom(seed: seed))
         let crashed = try CrashedLog()
         for _ in 0..<120 {
@@ -172,6 +172,6 @@ private func write(
         check.killShare = 37
         try check.run()
         #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
-        #expect(CrashPlace.isReplay || check.imageCount > 200)
+        #expect(CrashCase.isReplay || check.imageCount > 200)
     }
 }

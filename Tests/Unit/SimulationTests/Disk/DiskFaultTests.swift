@@ -78,7 +78,8 @@ extension DiskTests {
         ) throws {
             SmallFiles.install()
             try insert()
-            SimulatedFiles.setFaults(DiskFaults(failsSyncs: true, forgets: true), under: node)
+            SimulatedFiles.setFaults(
+                DiskFaults(failsSyncs: true, dropsDirtyPages: true), under: node)
             #expect(throws: SQLiteFailure.syncFailed) { try insert() }
             SimulatedFiles.liftFaults(under: node)
             // The process ends, and the machine does not: the next one finds a whole commit.

@@ -5,7 +5,7 @@ import Foundation
 ///
 /// A failing test prints it. With the environment variable `DST_CRASH` set to that text, the crash
 /// tests run only this case.
-package struct CrashPlace: Equatable, Sendable, CustomStringConvertible {
+package struct CrashCase: Equatable, Sendable, CustomStringConvertible {
     /// Has no slash. Includes the workload's seed, if it has one.
     package let workload: String
     /// The number of disk changes before the power cut.
@@ -36,7 +36,7 @@ package struct CrashPlace: Equatable, Sendable, CustomStringConvertible {
     package var description: String { "\(workload)/\(point)/\(variant)" }
 
     private static let wanted = ProcessInfo.processInfo.environment["DST_CRASH"]
-        .flatMap { CrashPlace($0) }
+        .flatMap { CrashCase($0) }
 
     /// Whether any case of the workload is to be run.
     package static func isWanted(workload: String) -> Bool {
