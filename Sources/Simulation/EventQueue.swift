@@ -26,18 +26,18 @@ struct EventQueue<Event> {
         let item = Item(time: time, number: nextNumber, place: place)
         nextNumber += 1
         items.append(item)
-        items.withUnsafeMutableBufferPointer { Self.raise(item, in: $0) }
+        items.withUnsafeMutableBufferPointer { Self.siftUp(item, in: $0) }
     }
 
     mutating func removeFirst() -> (time: UInt64, event: Event)? {
         guard let first = items.first, let last = items.popLast() else { return nil }
-        if !items.isEmpty { items.withUnsafeMutableBufferPointer { Self.sink(last, in: $0) } }
+        if !items.isEmpty { items.withUnsafeMutableBufferPointer { Self.siftDown(last, in: $0) } }
         freePlaces.append(first.place)
         return events[first.place].take().map { (first.time, $0) }
     }
 
     /// Moves an item up from the end of the heap to its position.
-    private static func raise(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
+    private static func siftUp(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
         var place = heap.count - 1
         while place > 0, item.isBefore(heap[(place - 1) / 2]) {
             heap[place] = heap[(place - 1) / 2]
@@ -47,7 +47,7 @@ struct EventQueue<Event> {
     }
 
     /// Moves an item down from the top of the heap to its position.
-    private static func sink(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
+    private static func siftDown(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
         var place = 0
         while place * 2 + 1 < heap.count {
             var child = place * 2 + 1

@@ -78,7 +78,7 @@ extension WorldClients {
         guard !settings.requiresSuccess, !isFinalWrite,
             Int.random(in: 0..<16, using: &time.random) == 0
         else { return }
-        time.after(time.moment(upTo: SimulatedTime.milliseconds(20))) { write.cancel() }
+        time.after(time.randomDelay(upTo: SimulatedTime.milliseconds(20))) { write.cancel() }
     }
 
     /// Records a failed write in the history, according to its error.

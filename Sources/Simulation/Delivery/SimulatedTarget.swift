@@ -120,14 +120,15 @@ final class SimulatedTarget: @unchecked Sendable {
 extension SimulatedProcess {
     /// - Returns: `nil` in scenarios without targets.
     func deliveryEngine(
-        _ base: Base, _ follower: ClusterFollower, _ catalogue: any CatalogueClient
+        _ dependencies: Dependencies, _ follower: ClusterFollower, _ catalogue: any CatalogueClient
     ) -> DeliveryEngine? {
-        guard base.node.settings.deliversChanges else { return nil }
+        guard dependencies.node.settings.deliversChanges else { return nil }
         let log = ChangeLog(catalogue: catalogue, follower: follower)
         return DeliveryEngine(
-            gateway: identity.node, follower: follower, catalogue: catalogue, logger: base.logger,
+            gateway: identity.node, follower: follower, catalogue: catalogue,
+            logger: dependencies.logger,
             isReady: { true },
-            makeHandler: { [watch = base.node.watch, clocks] record throws(InvalidTarget) in
+            makeHandler: { [watch = dependencies.node.watch, clocks] record throws(InvalidTarget) in
                 guard let target = watch.targets[record.name] else {
                     throw InvalidTarget("the simulation has no such target")
                 }

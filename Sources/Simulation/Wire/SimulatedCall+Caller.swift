@@ -145,13 +145,13 @@ extension SimulatedCall {
 extension SimulatedClocks {
     func after(upTo milliseconds: UInt64, _ body: @escaping @Sendable () -> Void) {
         guard milliseconds > 0 else { return body() }
-        time.after(time.moment(upTo: SimulatedTime.milliseconds(milliseconds)), body)
+        time.after(time.randomDelay(upTo: SimulatedTime.milliseconds(milliseconds)), body)
     }
 
     /// Ends early where the task is cancelled.
     func pause(upTo milliseconds: UInt64) async {
         guard milliseconds > 0 else { return }
-        let moment = time.moment(upTo: SimulatedTime.milliseconds(milliseconds))
+        let moment = time.randomDelay(upTo: SimulatedTime.milliseconds(milliseconds))
         try? await sleep(for: .nanoseconds(Int64(moment)))
     }
 }

@@ -192,9 +192,9 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
 
     private func injectFault() {
         guard !isOver else { return }
-        time.after(time.moment(upTo: SimulatedTime.milliseconds(4_000))) { self.injectFault() }
+        time.after(time.randomDelay(upTo: SimulatedTime.milliseconds(4_000))) { self.injectFault() }
         guard let peer = peers.randomElement(using: &time.random) else { return }
-        let pause = time.moment(upTo: SimulatedTime.milliseconds(3_000))
+        let pause = time.randomDelay(upTo: SimulatedTime.milliseconds(3_000))
         switch Int.random(in: 0..<6, using: &time.random) {
         case 0:
             guard peer.instance != nil else { return }

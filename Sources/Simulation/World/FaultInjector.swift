@@ -58,7 +58,7 @@ final class FaultInjector: @unchecked Sendable {
             time.lag = SimulatedTime.milliseconds(lag)
         }
         if let busy = scenario.busyDisks, Int.random(in: 0..<3, using: &time.random) == 0 {
-            time.diskMoment = SimulatedTime.milliseconds(.random(in: busy, using: &time.random))
+            time.diskLatencyMax = SimulatedTime.milliseconds(.random(in: busy, using: &time.random))
         }
     }
 
@@ -85,7 +85,7 @@ final class FaultInjector: @unchecked Sendable {
         network.faults = SimulatedNetwork.Faults()
         network.heal()
         time.slowDisks = [:]
-        time.diskMoment = SimulatedTime.usualDiskMoment
+        time.diskLatencyMax = SimulatedTime.defaultDiskLatencyMax
         time.lag = 0
         time.syncDelay = 0
         note("all is mended")
@@ -94,7 +94,7 @@ final class FaultInjector: @unchecked Sendable {
         for node in nodes {
             node.healDisk()
             node.process?.clocks.wallOffset = 0
-            node.process?.processor.goOn()
+            node.process?.processor.resume()
             if node.process?.storage?.problem != nil { crash(node, losesPower: false) }
             if !node.isUp, !node.watch.lost.contains(node.name) { start(node) }
         }
@@ -258,10 +258,10 @@ final class FaultInjector: @unchecked Sendable {
             process.clocks.wallOffset = milliseconds
             later(lasts) { process.clocks.wallOffset = 0 }
         case .freeze(let name, let lasts):
-            guard let process = node(name)?.process, !process.processor.isStill else { return }
+            guard let process = node(name)?.process, !process.processor.isPaused else { return }
             note(fault)
-            process.processor.stand()
-            later(lasts) { process.processor.goOn() }
+            process.processor.pause()
+            later(lasts) { process.processor.resume() }
         case .slowDisk(let name, let milliseconds, let lasts):
             note(fault)
             time.slowDisks[name] = SimulatedTime.milliseconds(milliseconds)

@@ -6,7 +6,7 @@ import NIOCore
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class SimulatedChannel: Channel, @unchecked Sendable {
-    private enum Water {
+    private enum WaterMark {
         static let high = 1 << 20
         static let low = 256 << 10
     }
@@ -16,16 +16,16 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     private(set) var isActive = false
     private(set) var isWritable = true
     /// Hands flushed bytes to the network.
-    var carry: ((ByteBuffer) -> Void)?
+    var onFlush: ((ByteBuffer) -> Void)?
     /// Called once, when this end closes.
     var onClose: (() -> Void)?
 
     private let closePromise: EventLoopPromise<Void>
-    private var line: ChannelPipeline?
+    private var storedPipeline: ChannelPipeline?
     private var unflushed = Deque<(ByteBuffer, EventLoopPromise<Void>?)>()
     private var unflushedBytes = 0
     /// Flushed, and not at the other end yet.
-    private var travellingBytes = 0
+    private var inFlightBytes = 0
     private var arrived = Deque<ByteBuffer>()
     private var wantsRead = false
     private var isEndOfInput = false
@@ -34,12 +34,12 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     init(_ loop: SimulatedLoop) {
         self.loop = loop
         closePromise = loop.makePromise()
-        line = ChannelPipeline(channel: self)
+        storedPipeline = ChannelPipeline(channel: self)
     }
 
     var pipeline: ChannelPipeline {
-        guard let line else { preconditionFailure("made in init") }
-        return line
+        guard let storedPipeline else { preconditionFailure("made in init") }
+        return storedPipeline
     }
     var eventLoop: any EventLoop { loop }
     var closeFuture: EventLoopFuture<Void> { closePromise.futureResult }
@@ -48,7 +48,7 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     var parent: (any Channel)? { nil }
     var _channelCore: any ChannelCore { self }
     var syncOptions: (any NIOSynchronousChannelOptions)? { SimulatedOptions(channel: self) }
-    fileprivate var bufferedBytes: Int { unflushedBytes + travellingBytes }
+    fileprivate var bufferedBytes: Int { unflushedBytes + inFlightBytes }
 
     func setOption<Option: ChannelOption>(
         _ option: Option, value: Option.Value
@@ -82,8 +82,8 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     }
 
     /// Called when `count` flushed bytes have arrived at the other end.
-    func landed(_ count: Int) {
-        travellingBytes -= count
+    func bytesDelivered(_ count: Int) {
+        inFlightBytes -= count
         updateWritability()
     }
 
@@ -102,9 +102,10 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     }
 
     private func updateWritability() {
-        let isRoom = isWritable ? bufferedBytes <= Water.high : bufferedBytes < Water.low
-        guard isRoom != isWritable, isActive else { return }
-        isWritable = isRoom
+        let hasCapacity =
+            isWritable ? bufferedBytes <= WaterMark.high : bufferedBytes < WaterMark.low
+        guard hasCapacity != isWritable, isActive else { return }
+        isWritable = hasCapacity
         pipeline.fireChannelWritabilityChanged()
     }
 }
@@ -142,8 +143,8 @@ extension SimulatedChannel: ChannelCore {
         // A tap on the connection may close this end during the loop.
         while let (bytes, promise) = unflushed.popFirst() {
             unflushedBytes -= bytes.readableBytes
-            travellingBytes += bytes.readableBytes
-            carry?(bytes)
+            inFlightBytes += bytes.readableBytes
+            onFlush?(bytes)
             promise?.succeed()
         }
     }
@@ -168,7 +169,7 @@ extension SimulatedChannel: ChannelCore {
         promise?.succeed()
         if wasActive { pipeline.fireChannelInactive() }
         onClose?()
-        (carry, onClose) = (nil, nil)
+        (onFlush, onClose) = (nil, nil)
         // Deferred until the current pipeline event has finished.
         loop.execute {
             self.removeHandlers(pipeline: self.pipeline)

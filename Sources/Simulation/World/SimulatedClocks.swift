@@ -75,9 +75,9 @@ package final class SimulatedClocks: Clocks, @unchecked Sendable {
 
         init(_ clocks: SimulatedClocks) { self.clocks = clocks }
 
-        func happen() {
-            if let processor = clocks.processor, processor.isStill {
-                return processor.run { self.happen() }
+        func fire() {
+            if let processor = clocks.processor, processor.isPaused {
+                return processor.run { self.fire() }
             }
             clocks.time.run(on: clocks.processor) { continuation.take()?.resume() }
         }

@@ -10,48 +10,48 @@ final class SimulatedConnection: @unchecked Sendable {
     let client: End
     let server: End
     var onEnd: (() -> Void)?
-    private let ways: [Way]
+    private let directions: [Direction]
     private var closedEnds = 0
 
     init(network: SimulatedNetwork, time: SimulatedTime, client: End, server: End) {
         self.client = client
         self.server = server
         let tap = network.callListeners.map { CallTap(from: client.name, to: server.name, $0) }
-        ways = [
-            Way(from: client, to: server, isOfCalls: true, tap, network, time),
-            Way(from: server, to: client, isOfCalls: false, tap, network, time),
+        directions = [
+            Direction(from: client, to: server, isToServer: true, tap, network, time),
+            Direction(from: server, to: client, isToServer: false, tap, network, time),
         ]
-        for way in ways {
-            way.sender.carry = { way.carry($0) }
-            way.sender.onClose = { [weak self] in self?.closed(way) }
+        for direction in directions {
+            direction.sender.onFlush = { direction.carry($0) }
+            direction.sender.onClose = { [weak self] in self?.closed(direction) }
         }
     }
 
     func joins(_ name: String) -> Bool { client.name == name || server.name == name }
 
     /// Sends the bytes that a cut link has held back.
-    func resume() { for way in ways { way.resume() } }
+    func resume() { for direction in directions { direction.resume() } }
 
-    private func closed(_ way: Way) {
+    private func closed(_ direction: Direction) {
         closedEnds += 1
-        way.send(.end)
+        direction.send(.end)
         if closedEnds == 2 { onEnd?() }
     }
 
     /// Closes the end at node `name`, and with `resets` the other end too.
     func lose(_ name: String, resets: Bool) {
         for end in [client, server] {
-            end.channel.carry = nil
+            end.channel.onFlush = nil
             end.channel.onClose = nil
             if end.name == name || resets {
-                end.channel.loop.turn { end.channel.close(promise: nil) }
+                end.channel.loop.runInLoop { end.channel.close(promise: nil) }
             }
         }
     }
 }
 
 /// One direction of a connection. Pieces stay in order: each arrival event delivers the oldest.
-private final class Way: SimulatedEvent, @unchecked Sendable {
+private final class Direction: SimulatedEvent, @unchecked Sendable {
     enum Piece {
         case bytes(ByteBuffer)
         case end
@@ -61,7 +61,7 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
     private let receiver: SimulatedChannel
     private let link: SimulatedNetwork.Link
     /// Whether it leads from the client to the server. Responses go the other way.
-    private let isOfCalls: Bool
+    private let isToServer: Bool
     private let tap: CallTap?
     private unowned let network: SimulatedNetwork
     private let time: SimulatedTime
@@ -72,11 +72,11 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
 
     init(
         from sender: SimulatedConnection.End, to receiver: SimulatedConnection.End,
-        isOfCalls: Bool, _ tap: CallTap?, _ network: SimulatedNetwork, _ time: SimulatedTime
+        isToServer: Bool, _ tap: CallTap?, _ network: SimulatedNetwork, _ time: SimulatedTime
     ) {
         (self.sender, self.receiver) = (sender.channel, receiver.channel)
         link = SimulatedNetwork.Link(from: sender.name, to: receiver.name)
-        self.isOfCalls = isOfCalls
+        self.isToServer = isToServer
         self.tap = tap
         self.network = network
         self.time = time
@@ -85,7 +85,7 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
     private var isCut: Bool { network.isCut(from: link.from, to: link.to) }
 
     func carry(_ bytes: ByteBuffer) {
-        if isOfCalls { tap?.callerSent(bytes) } else { tap?.calleeSent(bytes) }
+        if isToServer { tap?.callerSent(bytes) } else { tap?.calleeSent(bytes) }
         var rest = bytes
         if let place = network.split(ofBytes: rest.readableBytes),
             let first = rest.readSlice(length: place)
@@ -97,35 +97,35 @@ private final class Way: SimulatedEvent, @unchecked Sendable {
 
     func send(_ piece: Piece) {
         pieces.append(piece)
-        planArrival()
+        scheduleArrival()
     }
 
     func resume() {
         let count = heldCount
         heldCount = 0
-        for _ in 0..<count { planArrival() }
+        for _ in 0..<count { scheduleArrival() }
     }
 
-    private func planArrival() {
+    private func scheduleArrival() {
         if isCut { return heldCount += 1 }
         lastArrival = max(time.now + network.delay(from: link.from), lastArrival)
         time.after(lastArrival - time.now, self)
     }
 
     /// Delivers the oldest piece.
-    func happen() {
+    func fire() {
         if isCut { return heldCount += 1 }
         switch pieces.popFirst() {
-        case .bytes(let bytes): receiver.loop.turn { self.land(bytes) }
-        case .end: receiver.loop.turn { self.receiver.end() }
+        case .bytes(let bytes): receiver.loop.runInLoop { self.land(bytes) }
+        case .end: receiver.loop.runInLoop { self.receiver.end() }
         case nil: break
         }
     }
 
     private func land(_ bytes: ByteBuffer) {
-        if isOfCalls, receiver.isActive { tap?.calleeReceived(bytes) }
+        if isToServer, receiver.isActive { tap?.calleeReceived(bytes) }
         receiver.arrive(bytes)
         let count = bytes.readableBytes
-        sender.loop.turn { self.sender.landed(count) }
+        sender.loop.runInLoop { self.sender.bytesDelivered(count) }
     }
 }

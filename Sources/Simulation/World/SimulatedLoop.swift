@@ -23,11 +23,11 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     package var now: NIODeadline { .uptimeNanoseconds(clocks.nanoseconds) }
 
     /// Whether its process is paused.
-    var isStill: Bool { clocks.processor?.isStill ?? false }
+    var isPaused: Bool { clocks.processor?.isPaused ?? false }
 
     /// Runs `body` on the loop, as soon as its process is not paused.
-    func turn(_ body: @escaping @Sendable () -> Void) {
-        if let processor = clocks.processor, processor.isStill {
+    func runInLoop(_ body: @escaping @Sendable () -> Void) {
+        if let processor = clocks.processor, processor.isPaused {
             return processor.run { self.work(body) }
         }
         time.run(on: clocks.processor) { work(body) }
@@ -41,7 +41,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     }
 
     package func execute(_ task: @escaping @Sendable () -> Void) {
-        time.after(time.moment(upTo: 2_000), on: self, task)
+        time.after(time.randomDelay(upTo: 2_000), on: self, task)
     }
 
     package func scheduleTask<Value>(
@@ -51,7 +51,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
         let state = TimerState()
         time.after(delay(until: deadline)) {
             guard !state.isCancelled else { return }
-            self.turn {
+            self.runInLoop {
                 do {
                     promise.assumeIsolated().succeed(try task())
                 } catch {
@@ -76,7 +76,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
         callbacks[id] = handler
         time.after(delay(until: deadline)) {
             guard let handler = self.callbacks.removeValue(forKey: id) else { return }
-            self.turn { handler.handleScheduledCallback(eventLoop: self) }
+            self.runInLoop { handler.handleScheduledCallback(eventLoop: self) }
         }
         return NIOScheduledCallback(self, id: id)
     }

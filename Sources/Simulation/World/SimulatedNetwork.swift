@@ -146,11 +146,11 @@ final class SimulatedNetwork: @unchecked Sendable {
             let isAlive = listeners.values.contains { $0.loop === loop }
             guard isAlive, let listener = listeners["\(place)"],
                 !isCut(from: name, to: listener.name), !isCut(from: listener.name, to: name),
-                !listener.loop.isStill
+                !listener.loop.isPaused
             else {
                 let isRefused = listeners["\(place)"] == nil
                 time.after(isRefused ? 0 : timeout) {
-                    loop.turn { promise.fail(Unreachable(isRefused: isRefused)) }
+                    loop.runInLoop { promise.fail(Unreachable(isRefused: isRefused)) }
                 }
                 return
             }
@@ -177,7 +177,7 @@ final class SimulatedNetwork: @unchecked Sendable {
             time.after(.random(in: 0...age, using: &time.random)) { [weak self] in self?.reset(id) }
         }
         let (near, far) = (connection.client.channel, connection.server.channel)
-        listener.loop.turn {
+        listener.loop.runInLoop {
             do {
                 far.activate()
                 try listener.server.accept(far, from: identity)
@@ -185,7 +185,7 @@ final class SimulatedNetwork: @unchecked Sendable {
                 far.close(promise: nil)
             }
         }
-        loop.turn {
+        loop.runInLoop {
             near.activate()
             promise.succeed((near, listener.identity))
         }

@@ -18,8 +18,8 @@ import Wire
 /// Assembles each role as the real binary does, but on simulated dependencies. Each method returns
 /// the role's main loop.
 extension SimulatedProcess {
-    func coordinator(_ base: Base) throws -> @Sendable () async throws -> Void {
-        let (node, directory) = (base.node, base.directory)
+    func coordinator(_ dependencies: Dependencies) throws -> @Sendable () async throws -> Void {
+        let (node, directory) = (dependencies.node, dependencies.directory)
         let settings = node.settings
         var configuration = Coordinator.Configuration(
             me: FormationProposal.Member(
@@ -34,16 +34,19 @@ extension SimulatedProcess {
                     erasureCoding: settings.erasureProfile?.description)),
             settings: settings.ofCoordinator)
         configuration.supportedVersions = node.supportedVersions
-        let (clocks, pool, loop, logger) = (base.clocks, base.pool, base.loop, base.logger)
+        let (clocks, pool, loop, logger) = (
+            dependencies.clocks, dependencies.pool, dependencies.loop, dependencies.logger
+        )
         let (me, disk, watch, name) = (identity.node, logDisk, node.watch, node.name)
         let coordinator = try Coordinator(
             configuration,
             on: Coordinator.Dependencies(
                 pool: pool, server: server,
-                enrolment: EnrolmentServer(certificates: base.certificates, logger: logger),
-                certificates: base.certificates, addresses: base.addresses, clocks: clocks,
+                enrolment: EnrolmentServer(certificates: dependencies.certificates, logger: logger),
+                certificates: dependencies.certificates, addresses: dependencies.addresses,
+                clocks: clocks,
                 logger: logger, seeds: { [network = node.network] in network.seeds },
-                onClusterKnown: base.join,
+                onClusterKnown: dependencies.join,
                 openConsensus: { proposal, observer in
                     let host = try await RaftHost.open(
                         try Self.raft(me, directory.path, proposal, disk, node),
@@ -58,7 +61,7 @@ extension SimulatedProcess {
             do { try await coordinator.run() } catch
                 where node.isCorrupted && Rejoin.resolves(error)
             {
-                try await self.prepareRejoin(base)
+                try await self.prepareRejoin(dependencies)
                 throw error
             }
         }
@@ -66,8 +69,10 @@ extension SimulatedProcess {
 
     /// Resets a damaged coordinator so that it can rejoin. The real binary then restarts within its
     /// process, and the simulation starts a new one.
-    private func prepareRejoin(_ base: Base) async throws {
-        let (node, rejoin): (SimulatedNode, Rejoin) = (base.node, Rejoin(base.directory))
+    private func prepareRejoin(_ dependencies: Dependencies) async throws {
+        let (node, rejoin): (SimulatedNode, Rejoin) = (
+            dependencies.node, Rejoin(dependencies.directory)
+        )
         let others: [String] = node.network.seeds.filter { $0 != node.address }
         guard let proposal = await rejoin.findQuorum(at: others, by: pool), node.process === self
         else { return }
@@ -102,8 +107,8 @@ extension SimulatedProcess {
         return configuration
     }
 
-    func storage(_ base: Base) -> @Sendable () async throws -> Void {
-        let (node, directory) = (base.node, base.directory)
+    func storage(_ dependencies: Dependencies) -> @Sendable () async throws -> Void {
+        let (node, directory) = (dependencies.node, dependencies.directory)
         let settings = node.settings
         let storage = StorageNode(
             StorageNode.Configuration(
@@ -113,36 +118,39 @@ extension SimulatedProcess {
             ).simulated(
                 on: node.chunkDisk, settings, featureVersion: node.supportedVersions.newest),
             on: StorageNode.Foundation(
-                pool: base.pool, server: server, addresses: base.addresses, clocks: base.clocks,
-                logger: base.logger, seeds: { [network = node.network] in network.seeds },
-                cluster: directory.identity.cluster, clusterIsKnown: base.join))
+                pool: dependencies.pool, server: server, addresses: dependencies.addresses,
+                clocks: dependencies.clocks,
+                logger: dependencies.logger, seeds: { [network = node.network] in network.seeds },
+                cluster: directory.identity.cluster, clusterIsKnown: dependencies.join))
         self.storage = storage
         unreadiness = { await storage.unreadiness() }
         return { try await storage.run() }
     }
 
     /// A gateway without HTTP: its view of the cluster, its heartbeats and its object service.
-    func gateway(_ base: Base) -> @Sendable () async throws -> Void {
-        let (node, directory) = (base.node, base.directory)
+    func gateway(_ dependencies: Dependencies) -> @Sendable () async throws -> Void {
+        let (node, directory) = (dependencies.node, dependencies.directory)
         let follower = ClusterFollower(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
+            pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
+            logger: dependencies.logger,
             seeds: { [network = node.network] in network.seeds },
-            mark: HighWaterMark(directory: directory.path, logger: base.logger),
+            mark: HighWaterMark(directory: directory.path, logger: dependencies.logger),
             featureVersion: node.supportedVersions.newest)
         let view = ClusterSnapshotSource(zone: node.zone)
         follower.observe { [watch = MapWatch(of: node.name, node.watch)] in
             view.update($0)
             watch.saw($0, as: view.snapshot)
         }
-        let catalogue = RemoteCatalogueClient(follower: follower, clocks: base.clocks)
+        let catalogue = RemoteCatalogueClient(follower: follower, clocks: dependencies.clocks)
         (self.catalogue, self.follower) = (catalogue, follower)
-        let chunks = RemoteChunkClient(pool: base.pool, clocks: base.clocks, logger: base.logger)
+        let chunks = RemoteChunkClient(
+            pool: dependencies.pool, clocks: dependencies.clocks, logger: dependencies.logger)
         self.chunks = chunks
         let objects = ObjectService(
             cluster: view, catalogue: WatchedCatalogue(catalogue, node.watch),
             chunks: WatchedChunks(chunks, node.watch),
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32), older: []),
-            clocks: base.clocks, memoryBytesMax: node.settings.gatewayMemoryBytes)
+            clocks: dependencies.clocks, memoryBytesMax: node.settings.gatewayMemoryBytes)
         ImportService(objects).attach(imports: nil)
         self.objects = objects
         let heartbeats = Heartbeats(
@@ -155,7 +163,7 @@ extension SimulatedProcess {
                 $0.membership = .member
                 $0.version = "simulated"
                 $0.featureVersionMax = UInt32(node.supportedVersions.newest)
-            }, pool: base.pool, follower: follower, logger: base.logger,
+            }, pool: dependencies.pool, follower: follower, logger: dependencies.logger,
             report: { Heartbeats.Report() })
         unreadiness = {
             guard follower.isFresh else { return "no contact with the cluster leader" }
@@ -164,12 +172,13 @@ extension SimulatedProcess {
                 ? nil : "there is no cluster map yet"
         }
         let finder = ClusterFinder(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
+            pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
+            logger: dependencies.logger,
             seeds: { [network = node.network] in network.seeds }, onWaiting: follower.setWaitReason)
-        let delivery = deliveryEngine(base, follower, catalogue)
+        let delivery = deliveryEngine(dependencies, follower, catalogue)
         return {
             if directory.identity.cluster == nil {
-                try base.join(try await finder.findCluster())
+                try dependencies.join(try await finder.findCluster())
             }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { await follower.run() }

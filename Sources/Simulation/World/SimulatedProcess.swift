@@ -33,7 +33,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// Set on a coordinator once it is a member of the cluster.
     var consensus: RaftHost?
     private var task: Task<Void, Never>?
-    private var life: ServiceGroup?
+    private var serviceGroup: ServiceGroup?
     /// Whether a graceful shutdown has begun: the process refuses new work and finishes the rest.
     private(set) var isStopping = false
     /// Whether it has shut down without an error.
@@ -83,34 +83,35 @@ final class SimulatedProcess: @unchecked Sendable {
         server = WireServer(
             certificates: certificates, logger: logger, settings: configuration.settings,
             cluster: cluster)
-        let base = Base(
+        let dependencies = Dependencies(
             node: node, directory: directory, clocks: clocks, loop: loop, pool: pool,
             server: server, certificates: certificates, addresses: addresses, logger: logger,
             join: join)
-        let run = try role(base)
+        let run = try role(dependencies)
         network.listen(
             node.address,
             SimulatedNetwork.Listener(name: name, identity: identity, loop: loop, server: server))
         task = time.run(on: processor) {
-            live(run, logger) { [weak self, weak node] in
+            launch(run, logger) { [weak self, weak node] in
                 if let self { node?.ended(self) }
             }
         }
     }
 
     /// - Parameter ended: Called when the process exits with an error.
-    private func live(
+    private func launch(
         _ run: @escaping @Sendable () async throws -> Void, _ logger: Logger,
         ended: @escaping @Sendable () -> Void
     ) -> Task<Void, Never> {
-        var configuration = ServiceGroupConfiguration(services: [Life(body: run)], logger: logger)
+        var configuration = ServiceGroupConfiguration(
+            services: [RoleService(body: run)], logger: logger)
         // The service group's own messages would only clutter the node's log.
         configuration.logger.logLevel = .critical
-        let life = ServiceGroup(configuration: configuration)
-        self.life = life
+        let serviceGroup = ServiceGroup(configuration: configuration)
+        self.serviceGroup = serviceGroup
         return Task {
             do {
-                try await life.run()
+                try await serviceGroup.run()
                 self.hasStopped = true
             } catch is CancellationError {
                 return
@@ -125,10 +126,10 @@ final class SimulatedProcess: @unchecked Sendable {
     /// Begins a graceful shutdown, as SIGTERM does.
     func stop() {
         isStopping = true
-        processor.run { [life] in Task { await life?.triggerGracefulShutdown() } }
+        processor.run { [serviceGroup] in Task { await serviceGroup?.triggerGracefulShutdown() } }
     }
 
-    private struct Life: Service {
+    private struct RoleService: Service {
         let body: @Sendable () async throws -> Void
         func run() async throws { try await body() }
     }
@@ -136,12 +137,12 @@ final class SimulatedProcess: @unchecked Sendable {
     /// Kills the process. Its leftover tasks have no further effect.
     func end() {
         logDisk.end()
-        processor.goOn()
+        processor.resume()
         task?.cancel()
     }
 
     /// The dependencies that all roles share.
-    struct Base {
+    struct Dependencies {
         var node: SimulatedNode
         var directory: DataDirectory
         var clocks: SimulatedClocks
@@ -154,11 +155,11 @@ final class SimulatedProcess: @unchecked Sendable {
         var join: @Sendable (ClusterID) throws -> Void
     }
 
-    private func role(_ base: Base) throws -> @Sendable () async throws -> Void {
-        switch base.node.role {
-        case .coordinator: try coordinator(base)
-        case .storage: storage(base)
-        case .gateway: gateway(base)
+    private func role(_ dependencies: Dependencies) throws -> @Sendable () async throws -> Void {
+        switch dependencies.node.role {
+        case .coordinator: try coordinator(dependencies)
+        case .storage: storage(dependencies)
+        case .gateway: gateway(dependencies)
         }
     }
 }

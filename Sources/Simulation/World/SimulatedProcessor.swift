@@ -5,7 +5,7 @@
 package final class SimulatedProcessor: @unchecked Sendable {
     let node: String
     private unowned let time: SimulatedTime
-    private(set) var isStill = false
+    private(set) var isPaused = false
     private var waiting: [@Sendable () -> Void] = []
 
     init(_ time: SimulatedTime, of node: String) {
@@ -13,11 +13,11 @@ package final class SimulatedProcessor: @unchecked Sendable {
         self.node = node
     }
 
-    func stand() { isStill = true }
+    func pause() { isPaused = true }
 
     /// Resumes the process. The waiting work runs first, in its original order.
-    func goOn() {
-        isStill = false
+    func resume() {
+        isPaused = false
         let waiting = self.waiting
         self.waiting = []
         for body in waiting { time.soon { self.run(body) } }
@@ -25,6 +25,6 @@ package final class SimulatedProcessor: @unchecked Sendable {
 
     /// Runs `body` at once, or when the process resumes.
     func run(_ body: @escaping @Sendable () -> Void) {
-        if isStill { waiting.append(body) } else { time.run(on: self, body) }
+        if isPaused { waiting.append(body) } else { time.run(on: self, body) }
     }
 }

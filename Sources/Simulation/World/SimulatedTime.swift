@@ -18,8 +18,8 @@ package final class SimulatedTime: @unchecked Sendable {
     /// Added to each job of every node's threads that sync the Raft log or chunks.
     var syncDelay: UInt64 = 0
     /// The maximum base latency of a disk job, in nanoseconds.
-    var diskMoment = usualDiskMoment
-    static let usualDiskMoment: UInt64 = 200_000
+    var diskLatencyMax = defaultDiskLatencyMax
+    static let defaultDiskLatencyMax: UInt64 = 200_000
     /// The maximum extra latency, in nanoseconds, of some kinds of disk threads on all nodes. It
     /// lets one kind of work overtake another.
     var lag: UInt64 = 0
@@ -40,9 +40,9 @@ package final class SimulatedTime: @unchecked Sendable {
     private var stepsAtOnce = 0
     private static let stepsAtOnceMax = 1_000_000
     /// More scheduled events than this indicate that work piles up without a limit.
-    private static let plannedMax = 500_000
+    private static let scheduledMax = 500_000
     private(set) var isOverfull = false
-    private var planned = EventQueue<Step>()
+    private var scheduled = EventQueue<Step>()
     private var ready = Deque<ReadyTask>()
 
     private struct ReadyTask {
@@ -53,7 +53,7 @@ package final class SimulatedTime: @unchecked Sendable {
     /// A scheduled event. Closures alone would do, but cost an allocation or two for each step.
     private enum Step {
         case body(@Sendable () -> Void)
-        case turn(SimulatedLoop, @Sendable () -> Void)
+        case loopTask(SimulatedLoop, @Sendable () -> Void)
         case task(ReadyTask)
         case event(any SimulatedEvent)
     }
@@ -79,13 +79,13 @@ package final class SimulatedTime: @unchecked Sendable {
         guard taskLag > 0, Int.random(in: 0..<Self.lateTasksOneIn, using: &random) == 0 else {
             return ready.append(task)
         }
-        planned.add(.task(task), at: now + moment(upTo: taskLag))
+        scheduled.add(.task(task), at: now + randomDelay(upTo: taskLag))
     }
 
-    private func goOn(_ task: ReadyTask) {
-        if let processor = task.processor, processor.isStill {
+    private func resume(_ task: ReadyTask) {
+        if let processor = task.processor, processor.isPaused {
             nonisolated(unsafe) let task = task
-            processor.run { self.goOn(task) }
+            processor.run { self.resume(task) }
         } else {
             run(on: task.processor) { dst_task_run(task.job) }
         }
@@ -106,22 +106,22 @@ package final class SimulatedTime: @unchecked Sendable {
 
     /// Runs `body` in `delay` nanoseconds, after the events already scheduled for that time.
     package func after(_ delay: UInt64, _ body: @escaping @Sendable () -> Void) {
-        planned.add(.body(body), at: now + delay)
+        scheduled.add(.body(body), at: now + delay)
     }
 
     func after(_ delay: UInt64, on loop: SimulatedLoop, _ body: @escaping @Sendable () -> Void) {
-        planned.add(.turn(loop, body), at: now + delay)
+        scheduled.add(.loopTask(loop, body), at: now + delay)
     }
 
     func after(_ delay: UInt64, _ event: any SimulatedEvent) {
-        planned.add(.event(event), at: now + delay)
+        scheduled.add(.event(event), at: now + delay)
     }
 
     package func soon(_ body: @escaping @Sendable () -> Void) { after(0, body) }
 
     /// A random duration for a piece of work, so that the order of nearly simultaneous events
     /// differs between seeds.
-    package func moment(upTo nanoseconds: UInt64) -> UInt64 {
+    package func randomDelay(upTo nanoseconds: UInt64) -> UInt64 {
         .random(in: 1...nanoseconds, using: &random)
     }
 
@@ -139,12 +139,13 @@ package final class SimulatedTime: @unchecked Sendable {
                         isSpinning = true
                         return false
                     }
-                    goOn(task)
+                    resume(task)
                     continue
                 }
                 if isDone() { return true }
-                if planned.count > Self.plannedMax { isOverfull = true }
-                guard let next = planned.nextTime, next <= end, let event = planned.removeFirst()
+                if scheduled.count > Self.scheduledMax { isOverfull = true }
+                guard let next = scheduled.nextTime, next <= end,
+                    let event = scheduled.removeFirst()
                 else {
                     now = max(now, end)
                     return false
@@ -152,23 +153,23 @@ package final class SimulatedTime: @unchecked Sendable {
                 if event.time > now { stepsAtOnce = 0 }
                 now = max(now, event.time)
                 stepCount += 1
-                take(event.event)
+                execute(event.event)
             }
         }
     }
 
-    private func take(_ step: Step) {
+    private func execute(_ step: Step) {
         switch step {
         case .body(let body): body()
-        case .turn(let loop, let body): loop.turn(body)
-        case .task(let task): goOn(task)
-        case .event(let event): event.happen()
+        case .loopTask(let loop, let body): loop.runInLoop(body)
+        case .task(let task): resume(task)
+        case .event(let event): event.fire()
         }
     }
 
     /// Discards all scheduled and runnable work.
     func clear() {
-        planned = EventQueue()
+        scheduled = EventQueue()
         ready = []
         afterDiskJob = nil
     }
@@ -224,8 +225,8 @@ package final class SimulatedTime: @unchecked Sendable {
                 with: ProcessOverrides.Replacement(
                     random: { running?.random.next() ?? 0 },
                     disk: { name in
-                        let lane = SimulatedLane(running, name)
-                        return { lane.add($0) }
+                        let thread = SimulatedDiskThread(running, name)
+                        return { thread.add($0) }
                     },
                     isTight: { running?.isTight($0) ?? false }))
         }
@@ -234,11 +235,11 @@ package final class SimulatedTime: @unchecked Sendable {
 
 /// An event that can be scheduled any number of times without allocating a closure.
 protocol SimulatedEvent: AnyObject {
-    func happen()
+    func fire()
 }
 
 /// A simulated disk thread: runs its jobs in order, each after a random delay.
-private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
+private final class SimulatedDiskThread: SimulatedEvent, @unchecked Sendable {
     private let time: SimulatedTime?
     private let processor: SimulatedProcessor?
     private var jobs = Deque<DiskThread.Job>()
@@ -255,19 +256,19 @@ private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
 
     func add(_ job: @escaping DiskThread.Job) {
         jobs.append(job)
-        if !isBusy { plan() }
+        if !isBusy { scheduleNext() }
     }
 
-    private func plan() {
+    private func scheduleNext() {
         guard let time, !jobs.isEmpty else { return }
         isBusy = true
         let slowness =
             (processor.flatMap { time.slowDisks[$0.node] } ?? 0) + (mayLag ? time.lag : 0)
         let delay: UInt64 = isSyncing ? time.syncDelay : 0
-        time.after(delay + time.moment(upTo: time.diskMoment + slowness), self)
+        time.after(delay + time.randomDelay(upTo: time.diskLatencyMax + slowness), self)
     }
 
-    func happen() {
+    func fire() {
         if let processor { processor.run { self.work() } } else { work() }
     }
 
@@ -275,6 +276,6 @@ private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
         isBusy = false
         jobs.popFirst()?()
         time?.afterDiskJob?()
-        if !isBusy { plan() }
+        if !isBusy { scheduleNext() }
     }
 }

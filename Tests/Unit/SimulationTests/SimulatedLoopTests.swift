@@ -28,10 +28,10 @@ import Testing
         #expect(diary.lines.withLock { $0 }.isEmpty)
         time.run(until: SimulatedTime.milliseconds(1_000))
         for callback in callbacks[...1] + callbacks[...1] { callback.cancel() }
-        processor.stand()
+        processor.pause()
         time.run(until: SimulatedTime.milliseconds(4_000))
         #expect(diary.lines.withLock { $0 } == ["called", "cancelled"])
-        processor.goOn()
+        processor.resume()
         time.run(until: time.now)
         #expect(diary.lines.withLock { $0 } == ["called", "cancelled", "called"])
     }
