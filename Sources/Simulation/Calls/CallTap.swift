@@ -21,8 +21,8 @@ struct ObservedCall {
 
 /// The observers of all connections in a run.
 struct CallListeners {
-    let checker: AnswerChecker
-    let drill: PowerDrill
+    let checker: ResponseChecker
+    let durability: DurabilityChecker
     /// `nil` where the scenario has none.
     let rpcFaults: RPCFaultTrigger?
 }
@@ -40,11 +40,11 @@ final class CallTap {
     private var sentRequests = FrameReader()
     private var requests = FrameReader()
     private var responses = FrameReader()
-    private var calls: [UInt32: (call: ObservedCall, check: AnswerChecker.Check?)] = [:]
+    private var calls: [UInt32: (call: ObservedCall, check: ResponseChecker.Check?)] = [:]
 
     init(from caller: String, to callee: String, _ listeners: CallListeners) {
         (self.caller, self.callee, self.listeners) = (caller, callee, listeners)
-        raftListener = listeners.drill.listener(from: caller, to: callee)
+        raftListener = listeners.durability.listener(from: caller, to: callee)
     }
 
     /// Bytes that leave the caller.

@@ -27,14 +27,14 @@ struct FrameReader {
 
     /// The start of an incomplete frame.
     private var rest = ByteBuffer()
-    private var bytesToPass = prefaceBytes
+    private var bytesToSkip = prefaceBytes
 
     mutating func read(_ piece: ByteBuffer, _ found: (Frame) -> Void) {
         if rest.readableBytes == 0 { rest = piece } else { rest.writeImmutableBuffer(piece) }
         while true {
-            let passed = min(bytesToPass, rest.readableBytes)
-            rest.moveReaderIndex(forwardBy: passed)
-            bytesToPass -= passed
+            let skipped = min(bytesToSkip, rest.readableBytes)
+            rest.moveReaderIndex(forwardBy: skipped)
+            bytesToSkip -= skipped
             guard let stream: UInt32 = field(at: 8), let length: UInt32 = field(at: 0),
                 let type: UInt8 = field(at: 4), let flags: UInt8 = field(at: 5)
             else { return }
@@ -44,7 +44,7 @@ struct FrameReader {
                 guard let payload = rest.getSlice(at: start, length: kept) else { return }
                 found(Frame(kind: kind, stream: stream, isEnd: flags & 1 == 1, payload: payload))
             }
-            bytesToPass = Self.headerBytes + Int(length)
+            bytesToSkip = Self.headerBytes + Int(length)
         }
     }
 

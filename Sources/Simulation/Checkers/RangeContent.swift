@@ -102,12 +102,12 @@ struct RangeContent {
     private mutating func readBodies(_ db: SQLiteConnection) throws {
         let rows = "SELECT body_row FROM \(objects) WHERE body_row IS NOT NULL"
         let used = try db.prepare(rows).rows { $0.integer(0) }
-        let there = Set(try db.prepare("SELECT row FROM bodies").rows { $0.integer(0) })
+        let stored = Set(try db.prepare("SELECT row FROM bodies").rows { $0.integer(0) })
         if Set(used).count < used.count { problems.append("two objects share a body") }
-        if let row = Set(used).subtracting(there).min() {
+        if let row = Set(used).subtracting(stored).min() {
             problems.append("an object's body \(row) is not there")
         }
-        if let row = there.subtracting(used).min() {
+        if let row = stored.subtracting(used).min() {
             problems.append("body \(row) is of no object")
         }
     }
@@ -143,7 +143,7 @@ struct RangeContent {
             }
         }
         let named = Set(
-            try blobs("SELECT chunk FROM named", db).compactMap(Self.chunk(named:)))
+            try blobs("SELECT chunk FROM named", db).compactMap(Self.chunk(fromKey:)))
         let all = referenced.union(garbage)
         if let chunk = all.subtracting(named).min() {
             problems.append("chunk \(chunk) is used, but not in the table of named chunks")
@@ -181,7 +181,7 @@ struct RangeContent {
     }
 
     /// Decodes a key of the `named` table, which has the id's `born` field first.
-    private static func chunk(named key: Data) -> ChunkID? {
+    private static func chunk(fromKey key: Data) -> ChunkID? {
         let bytes = Array(key)
         guard bytes.count == ChunkID.byteCount else { return nil }
         return ChunkID(bytes: Array(bytes[4..<6] + bytes[..<4] + bytes[6...]))
@@ -198,9 +198,9 @@ struct RangeContent {
         }
     }
 
-    private mutating func expect(_ told: Int64?, _ counted: Int64, _ what: String) {
-        if told ?? 0 != counted {
-            problems.append("the ledger tells \(told ?? 0) \(what), there are \(counted)")
+    private mutating func expect(_ recorded: Int64?, _ counted: Int64, _ what: String) {
+        if recorded ?? 0 != counted {
+            problems.append("the ledger tells \(recorded ?? 0) \(what), there are \(counted)")
         }
     }
 

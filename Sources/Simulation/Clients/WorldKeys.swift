@@ -17,7 +17,7 @@ final class WorldKeys: @unchecked Sendable {
 
     private let time: SimulatedTime
     private let clocks: SimulatedClocks
-    private let door: OperatorDoor
+    private let operatorClient: OperatorDoor
     private var known: [String: Status] = [:]
     /// The number of keys that each slot has had.
     private var generations = [Int](repeating: 0, count: slotCount)
@@ -26,7 +26,7 @@ final class WorldKeys: @unchecked Sendable {
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode]) {
         self.time = time
         clocks = SimulatedClocks(time)
-        door = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorDoor(nodes: nodes)
     }
 
     func start() {
@@ -74,7 +74,7 @@ final class WorldKeys: @unchecked Sendable {
         _ key: String, _ status: Status, _ fill: (inout ProtoSystemCommand) -> Void
     ) async -> Bool {
         known[key] = nil
-        guard await door.propose(fill) == ProtoCatalogueFailure.none else { return false }
+        guard await operatorClient.propose(fill) == ProtoCatalogueFailure.none else { return false }
         known[key] = status
         return true
     }
@@ -82,7 +82,7 @@ final class WorldKeys: @unchecked Sendable {
     /// Describes a key that is wrong on a gateway in contact with the leader; `nil` if there is
     /// none.
     var difference: String? {
-        for state in door.states {
+        for state in operatorClient.states {
             for (key, status) in known.sorted(by: { $0.key < $1.key }) {
                 let seen = state.accessKeys[key].map { $0.isEnabled ? Status.enabled : .disabled }
                 if seen ?? .deleted != status {

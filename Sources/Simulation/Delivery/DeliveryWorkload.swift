@@ -28,8 +28,8 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
 
     let time: SimulatedTime
     let clocks: SimulatedClocks
-    let watch: ClusterWatch
-    let door: OperatorDoor
+    let monitor: ClusterMonitor
+    let operatorClient: OperatorDoor
     var runningCount = 0
     private let events: SimulatedTarget
     private let site: SimulatedTarget
@@ -38,16 +38,16 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     private var keptVersions = 0
     private var isStopped = false
 
-    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch) {
-        (self.time, self.watch) = (time, watch)
+    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor) {
+        (self.time, self.monitor) = (time, monitor)
         clocks = SimulatedClocks(time)
-        door = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorDoor(nodes: nodes)
         let (usual, least) = (
             ChangeLogLimits.queueBytesDefault, ChangeLogLimits.queueBytes.lowerBound
         )
-        events = SimulatedTarget("events", .webhook, queueBytes: usual, time, watch)
-        site = SimulatedTarget("site", .s3, queueBytes: least, time, watch)
-        watch.targets = [events.record.name: events, site.record.name: site]
+        events = SimulatedTarget("events", .webhook, queueBytes: usual, time, monitor)
+        site = SimulatedTarget("site", .s3, queueBytes: least, time, monitor)
+        monitor.targets = [events.record.name: events, site.record.name: site]
     }
 
     var summary: String {
@@ -104,7 +104,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
             if unfinished == nil { break }
             await sleep(1_000...1_000)
         }
-        if let unfinished { return watch.failed("liveness: \(unfinished)") }
+        if let unfinished { return monitor.failed("liveness: \(unfinished)") }
         for route in routes { checkArrivals(of: route) }
         for target in [events, site] {
             await propose("removing a target") { $0.deleteTarget.name = target.record.name }
@@ -119,7 +119,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
                 let replicas = site.arrivals.values.joined().map { VersionID(bytes: $0.version) }
                 keptVersions = listed.versions.count
                 for entry in listed.versions where !replicas.contains(entry.version) {
-                    watch.failed("the version \(entry.version) was never replicated")
+                    monitor.failed("the version \(entry.version) was never replicated")
                 }
             }
         }
@@ -152,7 +152,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     /// A failed precondition means that an earlier attempt was applied.
     private func propose(_ what: String, _ fill: (inout ProtoSystemCommand) -> Void) async {
         await insist(what) { _ in
-            let failure = await door.propose(fill)
+            let failure = await operatorClient.propose(fill)
             guard failure == ProtoCatalogueFailure.none || failure == .preconditionFailed else {
                 throw ObjectStoreError.slowDown(failure.map { "\($0)" } ?? "no response")
             }
@@ -182,7 +182,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
         } catch {
             switch error as? ObjectStoreError {
             case .slowDown, .uncertain: break
-            default: watch.failed("\(route.bucket.name)/\(name): \(error)")
+            default: monitor.failed("\(route.bucket.name)/\(name): \(error)")
             }
         }
     }
@@ -190,7 +190,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     // MARK: Checks
 
     private func unfinishedWork() async throws -> String? {
-        guard let gateway = door.gateways.first, let catalogue = gateway.catalogue,
+        guard let gateway = operatorClient.gateways.first, let catalogue = gateway.catalogue,
             let follower = gateway.follower, follower.isFresh
         else { return "no gateway is ready" }
         for consumer in try await ChangeLog(catalogue: catalogue, follower: follower).allConsumers()
@@ -216,9 +216,9 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
             }
             let name = "\(route.bucket.name)/\(String(decoding: key.name, as: UTF8.self))"
             if let missing = changes.first(where: { !arrived.contains($0) }) {
-                watch.failed("\(name): the acknowledged \(missing) never arrived")
+                monitor.failed("\(name): the acknowledged \(missing) never arrived")
             } else if route.target === events, arrived.filter(changes.contains) != changes {
-                watch.failed("\(name): events arrived in another order than their changes")
+                monitor.failed("\(name): events arrived in another order than their changes")
             }
         }
     }

@@ -25,16 +25,16 @@ final class SimulatedTarget: @unchecked Sendable {
     private var inFlight: [Int: Set<Key>] = [:]
     private var refusalsLeft = 3
     private let time: SimulatedTime
-    private unowned let watch: ClusterWatch
+    private unowned let monitor: ClusterMonitor
 
     init(
         _ name: String, _ type: ProtoTargetType, queueBytes: UInt64, _ time: SimulatedTime,
-        _ watch: ClusterWatch
+        _ monitor: ClusterMonitor
     ) {
         record = .with {
             ($0.name, $0.type, $0.queueBytesMax, $0.accounts) = (name, type, queueBytes, ["*"])
         }
-        (self.time, self.watch) = (time, watch)
+        (self.time, self.monitor) = (time, monitor)
     }
 
     fileprivate func handler(_ log: ChangeLog, _ clocks: SimulatedClocks) -> any ChangeHandler {
@@ -51,7 +51,7 @@ final class SimulatedTarget: @unchecked Sendable {
     ) async -> [DeliveryOutcome] {
         let keys = records.map { Key(bucket: consumer.bucket, name: $0.key) }
         for key in keys where !inFlight[sender.number, default: []].insert(key).inserted {
-            watch.failed("\(record.name): two records of one key are in flight")
+            monitor.failed("\(record.name): two records of one key are in flight")
         }
         defer { inFlight[sender.number]?.subtract(keys) }
         newestSender = max(newestSender, sender.number)
@@ -59,7 +59,7 @@ final class SimulatedTarget: @unchecked Sendable {
         // A cancelled request may still arrive.
         try? await sender.clocks.sleep(for: .milliseconds(draw(0...49) == 0 ? 3_000 : draw(0...40)))
         if sender.number < newestSender, !Task.isCancelled {
-            watch.failed("\(record.name): a former holder of the lease still delivers")
+            monitor.failed("\(record.name): a former holder of the lease still delivers")
         }
         var outcomes: [DeliveryOutcome] = []
         for change in records { outcomes.append(await receive(change, of: consumer, sender.log)) }
@@ -85,7 +85,7 @@ final class SimulatedTarget: @unchecked Sendable {
         let earlier = arrivals[key] ?? []
         if !earlier.contains(where: { $0.sequence == change.sequence }) {
             if let last = earlier.last, last.sequence > change.sequence {
-                watch.failed(
+                monitor.failed(
                     "\(record.name): change \(change.sequence) arrives after \(last.sequence)")
             }
             arrivals[key] = earlier + [change]
@@ -111,7 +111,7 @@ final class SimulatedTarget: @unchecked Sendable {
 
         func close() {
             if target.inFlight.removeValue(forKey: number)?.isEmpty == false {
-                target.watch.failed("a handler is closed with calls in flight")
+                target.monitor.failed("a handler is closed with calls in flight")
             }
         }
     }
@@ -128,8 +128,9 @@ extension SimulatedProcess {
             gateway: identity.node, follower: follower, catalogue: catalogue,
             logger: dependencies.logger,
             isReady: { true },
-            makeHandler: { [watch = dependencies.node.watch, clocks] record throws(InvalidTarget) in
-                guard let target = watch.targets[record.name] else {
+            makeHandler: {
+                [monitor = dependencies.node.monitor, clocks] record throws(InvalidTarget) in
+                guard let target = monitor.targets[record.name] else {
                     throw InvalidTarget("the simulation has no such target")
                 }
                 return target.handler(log, clocks)

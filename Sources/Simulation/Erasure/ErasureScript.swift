@@ -39,7 +39,7 @@ extension ErasureWorkload {
             // A node may drop its old slots before it gets new ones.
             try expect("a node has exchanged its slot") {
                 try returnWithOldSlots()
-                return world.watch.fragments.counts[.exchanged] != nil
+                return world.monitor.fragments.counts[.exchanged] != nil
             }
         case .diskLoss: try loseDisks()
         case .silentLoss:
@@ -74,7 +74,7 @@ extension ErasureWorkload {
         }
         try time.perform { try returning.start() }
         try expect("\(returning.name) is back", every: 50) {
-            OperatorDoor(nodes: world.nodes).avoidance == nil
+            OperatorDoor(nodes: world.nodes).avoidedNodeProblem == nil
         }
         try drainAndCancel(draining)
     }
@@ -96,7 +96,7 @@ extension ErasureWorkload {
             }
         }
         try expect("\(node.name) is a member again", every: 50) {
-            OperatorDoor(nodes: world.nodes).avoidance == nil
+            OperatorDoor(nodes: world.nodes).avoidedNodeProblem == nil
         }
     }
 
@@ -121,18 +121,18 @@ extension ErasureWorkload {
     }
 
     private func leaveOrphans() throws {
-        world.watch.fragments.dropsCommits = true
+        world.monitor.fragments.dropsCommits = true
         try expect("commits are lost", every: 10) {
             try writeOne()
-            sampler.chunks = world.watch.fragments.orphans.union(sampler.chunks).sorted()
-            return world.watch.fragments.orphans.count >= Self.orphanCount
+            sampler.chunks = world.monitor.fragments.orphans.union(sampler.chunks).sorted()
+            return world.monitor.fragments.orphans.count >= Self.orphanCount
         }
-        world.watch.fragments.dropsCommits = false
-        for chunk in world.watch.fragments.orphans.sorted().prefix(Self.orphanCount / 2) {
+        world.monitor.fragments.dropsCommits = false
+        for chunk in world.monitor.fragments.orphans.sorted().prefix(Self.orphanCount / 2) {
             try removeFragments(of: chunk, count: (chunk.profile?.parityCount ?? 0) + 1)
         }
         // Moves must not wait for a chunk that cannot be reconstructed.
-        try drainAndCancel(replicaNodes(of: world.watch.fragments.orphans.min())[0])
+        try drainAndCancel(replicaNodes(of: world.monitor.fragments.orphans.min())[0])
     }
 
     // MARK: Restore
@@ -146,7 +146,7 @@ extension ErasureWorkload {
                 await converter.recodeArchiveBucket()
                 return true
             }
-            return world.watch.fragments.counts[.recoded] != nil
+            return world.monitor.fragments.counts[.recoded] != nil
         }
         try expect("slots have moved") {
             let nodes = try replicaNodes(of: sampler.chunks.first)
@@ -158,7 +158,7 @@ extension ErasureWorkload {
                 try drainAndCancel(node)
             }
             time.perform { countMisplaced(by: backup) }
-            return world.watch.fragments.counts[.misplaced] != nil
+            return world.monitor.fragments.counts[.misplaced] != nil
         }
         if world.seed.isMultiple(of: 2) {
             try drainAndCancel(replicaNodes(of: sampler.chunks.first)[0], isReplaced: true)
@@ -170,7 +170,7 @@ extension ErasureWorkload {
             let holdings = sampler.holdings(of: chunk)
             for (slot, node) in map.place(of: chunk).nodes.enumerated()
             where holdings[node]?.slot ?? slot != slot {
-                world.watch.fragments.count(.misplaced)
+                world.monitor.fragments.count(.misplaced)
             }
         }
     }

@@ -40,7 +40,7 @@ final class ErasureWorkload: @unchecked Sendable {
         }
         sampler = FragmentSampler(world)
         converter = WorldConverter(world.time, world.nodes)
-        administrator = WorldOperator(world.time, world.nodes, world.watch) { [unowned world] in
+        administrator = WorldOperator(world.time, world.nodes, world.monitor) { [unowned world] in
             world.inspect()
         }
     }
@@ -49,7 +49,7 @@ final class ErasureWorkload: @unchecked Sendable {
     func prepare() throws {
         let profile = world.scenario.settings.erasureProfile
         try expect("the erasure policy is in effect") {
-            state?.erasureProfile == profile && world.inspect().isFinished
+            state?.erasureProfile == profile && world.inspect().isSettled
         }
         try run("the archive has its buckets") { [archive] in await archive.makeBuckets() }
         // A write may fail, or fall back to copies.
@@ -86,8 +86,8 @@ final class ErasureWorkload: @unchecked Sendable {
         try readArchive()
         time.perform { sampler.sample() }
         let last = world.inspect(isDeep: true)
-        if let text = last.violations.first ?? last.nowhere.min() { throw Broken(text: text) }
-        let history = world.watch.fragments
+        if let text = last.violations.first ?? last.lostChunks.min() { throw Broken(text: text) }
+        let history = world.monitor.fragments
         if let event = script.requiredEvents.first(where: { history.counts[$0] == nil }) {
             throw Broken(text: "coverage: no fragment was \(event); \(history.summary)")
         }
@@ -128,7 +128,7 @@ final class ErasureWorkload: @unchecked Sendable {
         isBusy = true
         time.perform {
             _ = Task {
-                if await !body() { self.world.watch.failed("liveness: gave up before \(what)") }
+                if await !body() { self.world.monitor.failed("liveness: gave up before \(what)") }
                 self.isBusy = false
             }
         }
@@ -146,12 +146,12 @@ final class ErasureWorkload: @unchecked Sendable {
         let end = time.now + SimulatedTime.milliseconds(Self.stepMilliseconds)
         while time.now < end, !time.isSpinning {
             let isDone = try condition()
-            if let text = world.watch.violation ?? archive.problem { throw Broken(text: text) }
+            if let text = world.monitor.violation ?? archive.problem { throw Broken(text: text) }
             if isDone { return }
             time.run(until: time.now + SimulatedTime.milliseconds(pause))
         }
         let last = world.inspect(isDeep: true)
-        let open = (last.violations + last.nowhere.sorted() + last.unfinished).prefix(8)
+        let open = (last.violations + last.lostChunks.sorted() + last.unsettled).prefix(8)
         throw Broken(
             text: "liveness: timed out until \(what): "
                 + (open + [converter.lastFailure].compactMap { $0 }).joined(separator: "; "))

@@ -39,17 +39,17 @@ final class FragmentSampler: @unchecked Sendable {
         let storageCount = world.scenario.settings.storageCount
         for chunk in chunks {
             let holdings = holdings(of: chunk)
-            guard let slot = world.watch.fragments.sample(chunk, holdings),
+            guard let slot = world.monitor.fragments.sample(chunk, holdings),
                 holdings.count == storageCount, !world.scenario.losesCopies
             else { continue }
-            world.watch.failed("the only fragment of slot \(slot) of chunk \(chunk) was removed")
+            world.monitor.failed("the only fragment of slot \(slot) of chunk \(chunk) was removed")
         }
     }
 
     /// No entry for a node that is down, or whose store has failed.
     func holdings(of chunk: ChunkID) -> [NodeID: FragmentHistory.Holding] {
         var holdings: [NodeID: FragmentHistory.Holding] = [:]
-        for node in world.nodes where node.isAtWork {
+        for node in world.nodes where node.isRunning {
             guard let process = node.process, let store = process.storage?.openStore else {
                 continue
             }

@@ -13,7 +13,7 @@ final class WorldConverter: @unchecked Sendable {
 
     private let time: SimulatedTime
     private let clocks: SimulatedClocks
-    private let door: OperatorDoor
+    private let operatorClient: OperatorDoor
     private var isStopped = false
     private(set) var hasFinishedPolicies = false
     private(set) var runningCount = 0
@@ -22,7 +22,7 @@ final class WorldConverter: @unchecked Sendable {
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode]) {
         self.time = time
         clocks = SimulatedClocks(time)
-        door = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorDoor(nodes: nodes)
     }
 
     /// Its loops have no limit: ``ErasureWorkload`` fails a run in which they do not end.
@@ -73,7 +73,8 @@ final class WorldConverter: @unchecked Sendable {
         guard let bucket = buckets(archived: false).randomElement(using: &time.random) else {
             return
         }
-        let policy = Bool.random(using: &time.random) ? door.newestState?.erasureProfile : nil
+        let policy =
+            Bool.random(using: &time.random) ? operatorClient.newestState?.erasureProfile : nil
         await withDiscardingTaskGroup { group in
             for _ in 0..<Int.random(in: 1...2, using: &time.random) {
                 group.addTask { _ = await self.pass(over: bucket, to: policy) }
@@ -82,7 +83,7 @@ final class WorldConverter: @unchecked Sendable {
     }
 
     private func buckets(archived: Bool) -> [BucketID] {
-        let states = door.gateways.compactMap { $0.follower?.state }
+        let states = operatorClient.gateways.compactMap { $0.follower?.state }
         return (states.max { $0.revision < $1.revision }?.bucketsByName ?? [:])
             .filter { $0.key.hasPrefix(ErasureWorkload.archiveName) == archived }
             .map { BucketID(rawValue: $0.value.id) }.sorted()
@@ -90,7 +91,7 @@ final class WorldConverter: @unchecked Sendable {
 
     private func set(_ policy: ErasureProfile?, of bucket: BucketID? = nil) async {
         while true {
-            let outcome = await door.propose {
+            let outcome = await operatorClient.propose {
                 $0.setErasureCoding.bucket = bucket?.rawValue ?? 0
                 $0.setErasureCoding.profile = UInt32(policy?.code ?? 0)
             }
@@ -108,7 +109,7 @@ final class WorldConverter: @unchecked Sendable {
 
     /// - Returns: Whether no chunk was skipped or outdated.
     private func pass(over bucket: BucketID, to policy: ErasureProfile?) async -> Bool {
-        guard let gateway = door.gateways.randomElement(using: &time.random),
+        guard let gateway = operatorClient.gateways.randomElement(using: &time.random),
             let objects = gateway.objects, let follower = gateway.follower
         else { return false }
         let conversion = Conversion(

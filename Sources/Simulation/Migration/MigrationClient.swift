@@ -183,7 +183,7 @@ final class MigrationClient: @unchecked Sendable {
 
     private func reportProblem(_ text: String, _ key: Int) {
         let model = source.keys[key]
-        workload.watch.failed(
+        workload.monitor.failed(
             "\(bucket.name)/\(model.name): \(text); expected \(model.possibilities)")
     }
 }

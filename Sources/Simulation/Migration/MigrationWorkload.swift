@@ -11,8 +11,8 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
 
     let time: SimulatedTime
     let clocks: SimulatedClocks
-    let watch: ClusterWatch
-    let door: OperatorDoor
+    let monitor: ClusterMonitor
+    let operatorClient: OperatorDoor
     let reclaims: Bool
     var runningCount = 0
     var localChangeCount = 0
@@ -21,11 +21,12 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
     private var isStopped = false
     private var isLastPass = false
 
-    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch, reclaims: Bool) {
+    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor, reclaims: Bool)
+    {
         self.reclaims = reclaims
-        (self.time, self.watch) = (time, watch)
+        (self.time, self.monitor) = (time, monitor)
         clocks = SimulatedClocks(time)
-        door = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorDoor(nodes: nodes)
     }
 
     var summary: String {
@@ -124,7 +125,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
 
         func record(_ verdict: BucketReclaim.Verdict, of history: Migration.KeyHistory) {
             guard workload.isLastPass, verdict != .reclaimable else { return }
-            workload.watch.failed("the last reclaim leaves a key: \(verdict)")
+            workload.monitor.failed("the last reclaim leaves a key: \(verdict)")
         }
     }
 
@@ -153,6 +154,6 @@ extension MigrationWorkload: ImportDirectory, PassObserver {
     func count(_ counts: PassCounts) { self.counts += counts }
 
     func failed(_ failure: ObjectFailure) {
-        if isLastPass { watch.failed("the last pass cannot copy a version: \(failure.reason)") }
+        if isLastPass { monitor.failed("the last pass cannot copy a version: \(failure.reason)") }
     }
 }

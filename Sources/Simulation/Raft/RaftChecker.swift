@@ -84,10 +84,10 @@ struct RaftChecker {
         {
             self.membership = membership
         }
-        try isReached(state)
+        try checkState(state)
     }
 
-    mutating func isReached(_ state: MemberDisk.State) throws(Failure) {
+    mutating func checkState(_ state: MemberDisk.State) throws(Failure) {
         let offset = Int(state.applied.rawValue) - 1
         if offset == hashes.count {
             hashes.append(state.hash)

@@ -155,7 +155,7 @@ extension RaftWorld {
             members[slot].state = state
             members[slot].toApply = []
             members[slot].arrived = nil
-            try checker.isReached(state)
+            try checker.checkState(state)
             members[slot].node?.snapshotInstalled(now: now)
             members[slot].commitSeen = max(members[slot].commitSeen, state.applied)
         }

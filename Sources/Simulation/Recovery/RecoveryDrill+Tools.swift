@@ -95,8 +95,8 @@ extension RecoveryDrill {
     }
 
     private func propose(_ fill: @escaping @Sendable (inout ProtoSystemCommand) -> Void) throws {
-        let door = OperatorDoor(nodes: world.wanted)
-        let outcome = world.answer { await door.propose(fill) }
+        let operatorClient = OperatorDoor(nodes: world.wanted)
+        let outcome = world.answer { await operatorClient.propose(fill) }
         guard outcome == .some(.some(.none)) else {
             throw Broken(text: "a backup command failed: \(String(describing: outcome))")
         }

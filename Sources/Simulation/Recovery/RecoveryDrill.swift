@@ -151,7 +151,7 @@ final class RecoveryDrill {
             try pass(0...1_500)
         }
         for node in returning {
-            world.watch.lost.insert(node.name)
+            world.monitor.lost.insert(node.name)
             try expect("\(node.name) exits as superseded") {
                 node.process?.failure?.contains("superseded") == true
             }
@@ -178,19 +178,21 @@ final class RecoveryDrill {
 
     /// - Returns: Milliseconds until the cluster settled.
     private func release() throws -> UInt64 {
-        let door = OperatorDoor(nodes: world.wanted)
-        let timeline = door.newestState?.timeline ?? 0
-        let outcome = world.answer { await door.propose { $0.releaseHold.timeline = timeline } }
+        let operatorClient = OperatorDoor(nodes: world.wanted)
+        let timeline = operatorClient.newestState?.timeline ?? 0
+        let outcome = world.answer {
+            await operatorClient.propose { $0.releaseHold.timeline = timeline }
+        }
         guard outcome == .some(.some(.none)) else { throw Broken(text: "the release failed") }
         note("the hold is released")
         clients.stop()
         try expect("the clients stop") { self.clients.runningCount == 0 }
         let settled = world.runUntil(atMost: Self.settleMilliseconds, asking: 5_000) {
-            world.inspect().isFinished
+            world.inspect().isSettled
         }
         guard let settled else {
             let last = world.inspect(isDeep: true)
-            let open = last.violations + last.nowhere.sorted() + last.unfinished
+            let open = last.violations + last.lostChunks.sorted() + last.unsettled
             throw Broken(text: "not settled: " + open.prefix(8).joined(separator: "; "))
         }
         try readAll()
@@ -228,7 +230,7 @@ final class RecoveryDrill {
     }
 
     private func check() throws {
-        if let text = clients.problem ?? world.watch.violation { throw Broken(text: text) }
+        if let text = clients.problem ?? world.monitor.violation { throw Broken(text: text) }
     }
 
     private func copy(_ nodes: [SimulatedNode]) throws -> [SimulatedNode.DiskCopy] {
@@ -238,7 +240,7 @@ final class RecoveryDrill {
 
     func start(_ node: SimulatedNode, from copy: SimulatedNode.DiskCopy? = nil) throws {
         note("\(node.name) starts" + (copy == nil ? "" : " from its copy"))
-        world.watch.lost.remove(node.name)
+        world.monitor.lost.remove(node.name)
         try time.perform {
             if let copy { try node.replaceDisk(with: copy) }
             try node.start()
@@ -248,7 +250,7 @@ final class RecoveryDrill {
     private func stop(_ nodes: [SimulatedNode]) throws {
         for node in nodes {
             note("\(node.name) loses power")
-            world.watch.lost.insert(node.name)
+            world.monitor.lost.insert(node.name)
             try time.perform { try node.crash(losesPower: true) }
         }
     }

@@ -66,7 +66,8 @@ extension VersionClient {
 
     /// A gateway whose clock is behind makes its uploads look older.
     private func mayBeAborted(_ key: Int, since began: Int64) -> Bool {
-        keys[key].rules == .expiring && (moment.isDue(since: began) || workload.watch.wasAhead)
+        keys[key].rules == .expiring
+            && (moment.isDue(since: began) || workload.monitor.hadWrongClock)
     }
 
     /// No wrong clock may shorten it.
@@ -163,7 +164,7 @@ extension VersionClient {
 
     /// A clock that is behind prolongs a retention.
     func mayBeRetained(_ version: KeyVersions.Version, bypasses: Bool, at time: Int64) -> Bool {
-        let earliest = workload.watch.wasAhead ? 0 : time - 2 * KeyVersions.tolerance
+        let earliest = workload.monitor.hadWrongClock ? 0 : time - 2 * KeyVersions.tolerance
         return version.isRetained(at: earliest, bypassing: bypasses)
     }
 

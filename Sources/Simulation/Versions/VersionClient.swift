@@ -91,7 +91,7 @@ final class VersionClient: @unchecked Sendable {
 
     /// A wrong clock may have dated versions ahead; then only new keys must expire.
     func expectExpiry() async {
-        let first = workload.watch.wasAhead ? keys.count : 0
+        let first = workload.monitor.hadWrongClock ? keys.count : 0
         for rules in [KeyVersions.Rules.expiring, .trimmed] {
             let key = addKey(rules)
             for _ in 0..<3 where !keys[key].isRetired {
@@ -113,7 +113,7 @@ final class VersionClient: @unchecked Sendable {
             await list(key, gateway)
             if let version = keys[key].overdue(at: now) { return "\(version) of \(keys[key].name)" }
         }
-        guard !workload.watch.wasAhead else { return nil }
+        guard !workload.monitor.hadWrongClock else { return nil }
         var request = ListUploadsRequest(bucket: bucket)
         request.prefix = Array(KeyVersions.Rules.expiring.rawValue.utf8)
         do {
@@ -174,7 +174,7 @@ final class VersionClient: @unchecked Sendable {
 
     func reportProblem(_ text: String, about key: Int? = nil) {
         let place = bucket + (key.map { "/" + keys[$0].name } ?? "")
-        workload.watch.failed("\(place) at \(now): \(text)")
+        workload.monitor.failed("\(place) at \(now): \(text)")
     }
 
     /// Reports any error that faults do not explain.

@@ -30,9 +30,9 @@ final class VersionWorkload: Workload, @unchecked Sendable {
 
     let time: SimulatedTime
     let clocks: SimulatedClocks
-    let watch: ClusterWatch
+    let monitor: ClusterMonitor
     let sizes: [Int]
-    let door: OperatorDoor
+    let operatorClient: OperatorDoor
     private(set) var clients: [VersionClient] = []
     private var buckets: [BucketID] = []
     /// Since when lifecycle is certainly paused, by the hold or because its rules are deleted.
@@ -44,10 +44,10 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     /// By kind of event, for the report.
     var counts: [String: Int] = [:]
 
-    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch, sizes: [Int]) {
-        (self.time, self.watch, self.sizes) = (time, watch, sizes)
+    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor, sizes: [Int]) {
+        (self.time, self.monitor, self.sizes) = (time, monitor, sizes)
         clocks = SimulatedClocks(time)
-        door = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorDoor(nodes: nodes)
     }
 
     var now: Int64 { SimulatedClocks.trueWall(at: time).milliseconds }
@@ -138,7 +138,7 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     }
 
     private func releaseHold() async -> Bool {
-        await succeeds { $0.releaseHold.timeline = door.newestState?.timeline ?? 0 }
+        await succeeds { $0.releaseHold.timeline = operatorClient.newestState?.timeline ?? 0 }
     }
 
     private func putRules(of bucket: BucketID) async -> Bool {
@@ -151,6 +151,6 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     }
 
     private func succeeds(_ fill: (inout ProtoSystemCommand) -> Void) async -> Bool {
-        await door.propose(fill) == ProtoCatalogueFailure.none
+        await operatorClient.propose(fill) == ProtoCatalogueFailure.none
     }
 }

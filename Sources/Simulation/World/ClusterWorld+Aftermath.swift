@@ -56,10 +56,10 @@ extension ClusterWorld {
     /// Checks that idle nodes are still considered up, and that Raft logs keep no unneeded
     /// segments.
     func expectQuiet() throws(Broken) {
-        let door = OperatorDoor(nodes: wanted)
+        let operatorClient = OperatorDoor(nodes: wanted)
         var problem: String?
         _ = runUntil(atMost: Patience.silence, asking: 500) {
-            problem = door.avoidance
+            problem = operatorClient.avoidedNodeProblem
             return problem != nil
         }
         if let problem { throw Broken(text: "nothing happens, and \(problem)") }
@@ -159,7 +159,7 @@ extension ClusterWorld {
         }
         time.run(until: time.now + SimulatedTime.milliseconds(Patience.heard))
         let inspection = inspect(isDeep: true)
-        if let lost = inspection.nowhere.union(inspection.gaps).min() {
+        if let lost = inspection.lostChunks.union(inspection.gaps).min() {
             throw Broken(text: "after a power cut: \(lost)")
         }
         if let violation = inspection.violations.first {

@@ -37,7 +37,7 @@ extension ClusterWorld {
             return try explaining({ try drill.run(procedure) }, by: { drill.diary })
         }
         let trouble = FaultInjector(
-            time, network, nodes, scenario, watch,
+            time, network, nodes, scenario, monitor,
             inspect: { [unowned self] in inspect(isDeep: $0) })
         return try explaining({ try live(plan, trouble, milliseconds) }, by: { trouble.eventLog })
     }
@@ -100,7 +100,7 @@ extension ClusterWorld {
         try erasure?.finish()
         try expectIntactFiles(within: Patience.healed)
         let settled = try settle(keys)
-        if !watch.rotten.isEmpty {
+        if !monitor.corruptedNodes.isEmpty {
             try expectReplacements()
             try readUntilGood(clients)
             try reportUntilGood()
@@ -127,7 +127,7 @@ extension ClusterWorld {
         let begun = time.now
         var thinPlace: String?
         let isReady = {
-            thinPlace = thinPlace ?? OperatorDoor(nodes: self.wanted).thinPlace
+            thinPlace = thinPlace ?? OperatorDoor(nodes: self.wanted).underassignment
             return self.areAllReady()
         }
         var took = runUntil(atMost: milliseconds, asking: 100, isReady)
@@ -150,31 +150,31 @@ extension ClusterWorld {
             let look = max(Self.lookMilliseconds, milliseconds / Self.looksMax)
             time.run(until: min(end, time.now + SimulatedTime.milliseconds(look)))
             lookAtCopies()
-            if watch.violation != nil { break }
+            if monitor.violation != nil { break }
         }
         try checkLimits()
         time.perform { trouble.healAll() }
         if let failure = trouble.failure { throw Broken(text: failure) }
         // With scrub and replica comparison on, nodes must find bad and missing copies themselves.
-        if scenario.settings.care != nil { watch.rotten = [] }
+        if scenario.settings.care != nil { monitor.corruptedNodes = [] }
     }
 
     private func lookAtCopies() {
         if scenario.losesCopies, scenario.settings.sweeps { return }
         let inspection = inspect()
-        if scenario.forbidsLostNodes, let node = inspection.givenUp.min() {
-            watch.failed("\(node) runs, and was given up")
+        if scenario.forbidsLostNodes, let node = inspection.wronglyLostNodes.min() {
+            monitor.failed("\(node) runs, and was given up")
         }
         if !scenario.losesCopies {
-            watch.saw(inspection.gaps.union(inspection.nowhere))
-            if let violation = inspection.violations.first { watch.failed(violation) }
+            monitor.recordGaps(inspection.gaps.union(inspection.lostChunks))
+            if let violation = inspection.violations.first { monitor.failed(violation) }
         }
         // Without the sweep, only chunks that were once referenced must be deleted in the end.
-        if !scenario.settings.sweeps { watch.named.formUnion(inspection.referenced) }
+        if !scenario.settings.sweeps { monitor.everReferenced.formUnion(inspection.referenced) }
     }
 
     private func checkLimits() throws {
-        if let violation = watch.violation { throw Broken(text: violation) }
+        if let violation = monitor.violation { throw Broken(text: violation) }
         if time.isSpinning { throw Broken(text: "a task spins: time stands still") }
         if time.isOverfull { throw Broken(text: "work piles up without a limit") }
     }
@@ -248,30 +248,31 @@ extension ClusterWorld {
     /// Checks that the bad copies that readers find are replaced.
     private func readUntilGood(_ clients: WorldClients) throws {
         for _ in 0..<Self.readingRounds {
-            watch.badCopies = []
+            monitor.badCopies = []
             guard answer({ await clients.readAll() }) != nil else {
                 throw Broken(text: "liveness: reading everything hangs")
             }
-            if watch.badCopies.isEmpty { return }
+            if monitor.badCopies.isEmpty { return }
             time.run(until: time.now + SimulatedTime.milliseconds(Patience.repaired))
         }
         throw Broken(
-            text: "liveness: bad copies stay: \(watch.badCopies.sorted().joined(separator: ", "))")
+            text: "liveness: bad copies stay: \(monitor.badCopies.sorted().joined(separator: ", "))"
+        )
     }
 
     /// Checks that the bad copies that no reader found are replaced once they are reported.
     private func reportUntilGood() throws {
-        var bad = inspect(isDeep: true).rotten
+        var bad = inspect(isDeep: true).corruptCopies
         for _ in 0..<Self.readingRounds where !bad.isEmpty {
             time.perform {
-                let door = nodes.compactMap { $0.process?.chunks }.first
+                let chunkClient = nodes.compactMap { $0.process?.chunks }.first
                 for copy in bad {
-                    door?.report(
+                    chunkClient?.report(
                         badCopyOf: copy.chunk, on: copy.node, goodSources: copy.others)
                 }
             }
             time.run(until: time.now + SimulatedTime.milliseconds(Patience.repaired))
-            bad = inspect(isDeep: true).rotten
+            bad = inspect(isDeep: true).corruptCopies
         }
         if let copy = bad.first {
             throw Broken(text: "liveness: a bad copy stays: chunk \(copy.chunk) on \(copy.node)")
@@ -305,12 +306,13 @@ extension ClusterWorld {
     ///
     /// - Returns: Milliseconds it took.
     private func settle(_ keys: WorldKeys) throws -> UInt64 {
-        let door = OperatorDoor(nodes: wanted)
+        let operatorClient = OperatorDoor(nodes: wanted)
         var last = inspect()
         let settled = runUntil(atMost: Patience.settled, asking: 5_000) {
             last = inspect()
-            return last.isFinished && keys.difference == nil && door.avoidance == nil
-                || !last.violations.isEmpty || !last.nowhere.isEmpty
+            return last.isSettled && keys.difference == nil
+                && operatorClient.avoidedNodeProblem == nil
+                || !last.violations.isEmpty || !last.lostChunks.isEmpty
         }
         try checkLimits()
         if let interval = scenario.settings.care?.scrubInterval, settled != nil {
@@ -322,18 +324,20 @@ extension ClusterWorld {
             rot()
             time.run(until: time.now + soon)
             // Allow for a log entry that is in flight.
-            _ = runUntil(atMost: Patience.heard, asking: 100) { inspect().isFinished }
+            _ = runUntil(atMost: Patience.heard, asking: 100) { inspect().isSettled }
         }
         // The deep inspection also reads every copy.
         last = inspect(isDeep: true)
-        if let violation = last.violations.first ?? last.nowhere.min() {
+        if let violation = last.violations.first ?? last.lostChunks.min() {
             throw Broken(text: violation)
         }
-        guard let settled, last.isFinished || scenario.settings.care == nil else {
+        guard let settled, last.isSettled || scenario.settings.care == nil else {
             throw Broken(
                 text: "liveness: not settled: "
-                    + (last.unfinished.prefix(8)
-                    + [keys.difference, door.avoidance, laggards].compactMap { $0 })
+                    + (last.unsettled.prefix(8)
+                    + [keys.difference, operatorClient.avoidedNodeProblem, laggards].compactMap {
+                        $0
+                    })
                     .joined(separator: "; "))
         }
         return settled

@@ -7,11 +7,11 @@ extension ClusterWorld {
     func startWorkload(for milliseconds: UInt64) throws -> (any Workload)? {
         let workload: any Workload
         if scenario.settings.deliversChanges {
-            workload = DeliveryWorkload(time, nodes, watch)
+            workload = DeliveryWorkload(time, nodes, monitor)
         } else if scenario.clients.migrates {
-            workload = MigrationWorkload(time, nodes, watch, reclaims: scenario.clients.reclaims)
+            workload = MigrationWorkload(time, nodes, monitor, reclaims: scenario.clients.reclaims)
         } else if scenario.clients.usesVersions {
-            workload = VersionWorkload(time, nodes, watch, sizes: scenario.clients.versionSizes)
+            workload = VersionWorkload(time, nodes, monitor, sizes: scenario.clients.versionSizes)
         } else {
             return nil
         }
@@ -37,9 +37,9 @@ extension ClusterWorld {
     ) throws(Broken) {
         time.perform { workload.spawn(body) }
         let took = runUntil(atMost: Self.phaseMilliseconds, asking: 100) {
-            workload.runningCount == 0 || watch.violation != nil
+            workload.runningCount == 0 || monitor.violation != nil
         }
-        if let violation = watch.violation { throw Broken(text: violation) }
+        if let violation = monitor.violation { throw Broken(text: violation) }
         if took == nil { throw Broken(text: "liveness: \(what) hangs") }
     }
 }

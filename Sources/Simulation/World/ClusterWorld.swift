@@ -71,7 +71,7 @@ package final class ClusterWorld: @unchecked Sendable {
     package let scenario: Scenario
     package let time: SimulatedTime
     let network: SimulatedNetwork
-    let watch: ClusterWatch
+    let monitor: ClusterMonitor
     private(set) var nodes: [SimulatedNode] = []
     let home: String
     private var settings: Settings { scenario.settings }
@@ -114,19 +114,20 @@ package final class ClusterWorld: @unchecked Sendable {
             scenario.settings.gatewayMemoryBytes = scenario.clients.leanMemoryBytes
         }
         self.scenario = scenario
-        watch = ClusterWatch(scenario.settings)
+        monitor = ClusterMonitor(scenario.settings)
         home = directory + "/world-\(seed)-\(ProcessInfo.processInfo.processIdentifier)"
         let network = SimulatedNetwork(time)
         (self.time, self.network) = (time, network)
         add(.coordinator, settings.coordinatorCount + settings.spareCoordinatorCount)
-        watch.lost = Set(nodes.dropFirst(settings.coordinatorCount).map(\.name))
+        monitor.lost = Set(nodes.dropFirst(settings.coordinatorCount).map(\.name))
         add(.storage, settings.storageCount)
         add(.gateway, settings.gatewayCount)
         // These checks assume one history, which a drill breaks on purpose.
-        watch.checksLeaders = scenario.recovery == nil
+        monitor.checksLeaders = scenario.recovery == nil
         guard scenario.recovery == nil else { return }
         network.callListeners = CallListeners(
-            checker: AnswerChecker(time, nodes, watch), drill: PowerDrill(time, nodes),
+            checker: ResponseChecker(time, nodes, monitor),
+            durability: DurabilityChecker(time, nodes),
             rpcFaults: scenario.hasRPCFaults ? RPCFaultTrigger(time, scenario.rpcFaults) : nil)
     }
 
@@ -134,7 +135,7 @@ package final class ClusterWorld: @unchecked Sendable {
         for number in 1...count {
             nodes.append(
                 SimulatedNode(
-                    "\(role.rawValue)-\(number)", role, time, network, watch, home: home,
+                    "\(role.rawValue)-\(number)", role, time, network, monitor, home: home,
                     settings: settings))
         }
     }
@@ -176,12 +177,12 @@ package final class ClusterWorld: @unchecked Sendable {
     }
 
     private func start(_ node: SimulatedNode, after milliseconds: UInt64) {
-        time.after(SimulatedTime.milliseconds(milliseconds)) { [watch] in
-            if node.isUp || watch.lost.contains(node.name) { return }
+        time.after(SimulatedTime.milliseconds(milliseconds)) { [monitor] in
+            if node.isUp || monitor.lost.contains(node.name) { return }
             do {
                 try node.start()
             } catch {
-                watch.failed("\(node.name) does not start: \(error)")
+                monitor.failed("\(node.name) does not start: \(error)")
             }
         }
     }
@@ -208,7 +209,7 @@ package final class ClusterWorld: @unchecked Sendable {
     }
 
     /// The nodes that should be running: all but the lost ones and unused spares.
-    var wanted: [SimulatedNode] { nodes.filter { !watch.lost.contains($0.name) } }
+    var wanted: [SimulatedNode] { nodes.filter { !monitor.lost.contains($0.name) } }
 
     func areAllReady() -> Bool {
         wanted.allSatisfy { node in
@@ -233,7 +234,7 @@ package final class ClusterWorld: @unchecked Sendable {
         time.perform {
             SimulatedFiles.withoutReadFaults {
                 WorldInspection(
-                    wanted, settings, watch, at: SimulatedClocks.trueWall(at: time),
+                    wanted, settings, monitor, at: SimulatedClocks.trueWall(at: time),
                     isDeep: isDeep)
             }
         }

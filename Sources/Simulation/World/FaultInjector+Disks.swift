@@ -45,7 +45,7 @@ extension FaultInjector {
             guard let node = node(name) else { return }
             note(fault)
             var random = SeededRandom(seed: seed)
-            node.watch.rotten.insert(name)
+            node.monitor.corruptedNodes.insert(name)
             node.rot(pages: pages, using: &random)
         case .loseSegment(let name, let down, let seed):
             guard let node = nodeThatMayFail(name) else { return }
@@ -53,7 +53,7 @@ extension FaultInjector {
             let isKilled = seed % 2 == 0
             if isKilled { crash(node, losesPower: false) }
             var random = SeededRandom(seed: seed)
-            node.watch.rotten.insert(name)
+            node.monitor.corruptedNodes.insert(name)
             node.loseSegment(using: &random)
             if isKilled { start(node, after: down) }
         default: failure = "nobody knows how to let it happen: \(fault)"
@@ -76,7 +76,7 @@ extension FaultInjector {
         let leader: SimulatedNode? = nodes.first {
             $0.process?.consensus?.isLeader(.system) == true
         }
-        guard time.syncDelay == 0, let leader, nodes.allSatisfy(\.isAtWork) else { return }
+        guard time.syncDelay == 0, let leader, nodes.allSatisfy(\.isRunning) else { return }
         note(fault)
         time.syncDelay = SimulatedTime.milliseconds(milliseconds)
         later(milliseconds * 3) { [self] in

@@ -21,7 +21,7 @@ extension FaultInjector {
     private static let movePollsMax = 30_000
 
     func outage(_ fault: InjectedFault, of names: [String], full: String?) {
-        guard nodes.allSatisfy(\.isAtWork) else { return }
+        guard nodes.allSatisfy(\.isRunning) else { return }
         note(fault)
         let outage = Outage(
             down: names.compactMap(node), full: full.flatMap(node), garbage: inspect(false).garbage)

@@ -7,7 +7,7 @@ extension FaultInjector {
 
     private var coordinators: [SimulatedNode] { nodes.filter { $0.role == .coordinator } }
     private var inService: [SimulatedNode] {
-        coordinators.filter { !$0.watch.lost.contains($0.name) }
+        coordinators.filter { !$0.monitor.lost.contains($0.name) }
     }
 
     func refresh(_ fault: InjectedFault, _ surge: SurgeRefresh) {
@@ -30,7 +30,7 @@ extension FaultInjector {
             let batch = first..<min(first + surge.batchSize, old.count)
             guard !isOver else { return }
             for node in new[batch] {
-                node.watch.lost.remove(node.name)
+                node.monitor.lost.remove(node.name)
                 start(node)
             }
             guard await expect("new coordinators become ready", areReady) else { return }
@@ -44,7 +44,7 @@ extension FaultInjector {
 
     private func shutDown(_ node: SimulatedNode, _ shutdown: SurgeRefresh.Shutdown) {
         note("\(node.name): \(shutdown.rawValue)")
-        node.watch.lost.insert(node.name)
+        node.monitor.lost.insert(node.name)
         switch shutdown {
         case .graceful: stop(node) { _ in node.wipe() }
         case .kill: crash(node, losesPower: false)

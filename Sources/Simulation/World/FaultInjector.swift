@@ -32,7 +32,7 @@ final class FaultInjector: @unchecked Sendable {
 
     init(
         _ time: SimulatedTime, _ network: SimulatedNetwork, _ nodes: [SimulatedNode],
-        _ scenario: Scenario, _ watch: ClusterWatch,
+        _ scenario: Scenario, _ monitor: ClusterMonitor,
         inspect: @escaping (_ isDeep: Bool) -> WorldInspection
     ) {
         self.time = time
@@ -40,7 +40,7 @@ final class FaultInjector: @unchecked Sendable {
         self.nodes = nodes
         self.scenario = scenario
         self.inspect = inspect
-        administrator = WorldOperator(time, nodes, watch) { inspect(false) }
+        administrator = WorldOperator(time, nodes, monitor) { inspect(false) }
         network.faults.splitsPieces = scenario.hasRPCFaults
         if let late = scenario.lateOneIn, Bool.random(using: &time.random) {
             network.faults.lateOneIn = .random(in: late, using: &time.random)
@@ -96,7 +96,7 @@ final class FaultInjector: @unchecked Sendable {
             node.process?.clocks.wallOffset = 0
             node.process?.processor.resume()
             if node.process?.storage?.problem != nil { crash(node, losesPower: false) }
-            if !node.isUp, !node.watch.lost.contains(node.name) { start(node) }
+            if !node.isUp, !node.monitor.lost.contains(node.name) { start(node) }
         }
         cancelAllDrains()
         for poll in 1...Self.removalPollsMax {
@@ -125,8 +125,8 @@ final class FaultInjector: @unchecked Sendable {
 
     /// The node, if it is running and the scenario's limits allow it to go down.
     func nodeThatMayFail(_ name: String) -> SimulatedNode? {
-        guard let node = node(name), node.isAtWork else { return nil }
-        let down = nodes.count { $0.role == node.role && !$0.isAtWork }
+        guard let node = node(name), node.isRunning else { return nil }
+        let down = nodes.count { $0.role == node.role && !$0.isRunning }
         switch node.role {
         case .coordinator: return down < scenario.coordinatorsDownMax ? node : nil
         case .storage: return down < scenario.storageDownMax && !mustKeepStorage ? node : nil
@@ -138,7 +138,7 @@ final class FaultInjector: @unchecked Sendable {
     /// cut off.
     private var mustKeepStorage: Bool {
         guard scenario.requiresReads else { return false }
-        return network.hasCuts || nodes.contains { $0.role == .storage && !$0.isAtWork }
+        return network.hasCuts || nodes.contains { $0.role == .storage && !$0.isRunning }
     }
 
     private func inject(_ fault: InjectedFault) {
@@ -175,7 +175,7 @@ final class FaultInjector: @unchecked Sendable {
         case .lose(let name, let isStopped):
             guard let node = nodeThatMayFail(name) else { return }
             note(fault)
-            node.watch.lost.insert(name)
+            node.monitor.lost.insert(name)
             guard isStopped else { return node.wipe() }
             stop(node) { _ in node.wipe() }
         case .loseDrained(let name, let after):
@@ -184,7 +184,7 @@ final class FaultInjector: @unchecked Sendable {
             drain(node, atMost: after)
             later(after) {
                 guard self.nodeThatMayFail(name) != nil else { return }
-                node.watch.lost.insert(name)
+                node.monitor.lost.insert(name)
                 node.wipe()
             }
         case .relieve(let name, let other, let downtime): relieve(fault, name, by: other, downtime)
@@ -254,7 +254,7 @@ final class FaultInjector: @unchecked Sendable {
             let isAnyAhead = nodes.contains { ($0.process?.clocks.wallOffset ?? 0) != 0 }
             guard let node = node(name), let process = node.process, !isAnyAhead else { return }
             note(fault)
-            node.watch.wasAhead = true
+            node.monitor.hadWrongClock = true
             process.clocks.wallOffset = milliseconds
             later(lasts) { process.clocks.wallOffset = 0 }
         case .freeze(let name, let lasts):
@@ -313,7 +313,7 @@ final class FaultInjector: @unchecked Sendable {
     private func replaceNext(_ fault: InjectedFault, down: UInt64) {
         let storage = nodes.filter { $0.role == .storage }
         let node = storage[nextReplaced % storage.count]
-        guard storage.allSatisfy(\.isAtWork), inspect(true).isProtected else { return }
+        guard storage.allSatisfy(\.isRunning), inspect(true).isProtected else { return }
         note(fault)
         note("\(node.name) is the next")
         nextReplaced += 1
@@ -344,7 +344,7 @@ final class FaultInjector: @unchecked Sendable {
     /// Restarts one coordinator just as another is killed. Two of three are always up, so the
     /// cluster must keep serving.
     private func relieve(_ fault: InjectedFault, _ name: String, by other: String, _ down: UInt64) {
-        guard let first = nodeThatMayFail(other), let second = node(name), second.isAtWork
+        guard let first = nodeThatMayFail(other), let second = node(name), second.isRunning
         else { return }
         note(fault)
         crash(first, losesPower: false)
@@ -422,7 +422,7 @@ final class FaultInjector: @unchecked Sendable {
 
     func start(_ node: SimulatedNode, after milliseconds: UInt64) {
         time.after(SimulatedTime.milliseconds(milliseconds)) {
-            if !node.isUp, !node.watch.lost.contains(node.name) { self.start(node) }
+            if !node.isUp, !node.monitor.lost.contains(node.name) { self.start(node) }
         }
     }
 

@@ -23,7 +23,7 @@ struct OperatorDoor: @unchecked Sendable {
 
     /// Describes a running storage node to which a gateway sends no new chunks; `nil` if there is
     /// none.
-    var avoidance: String? {
+    var avoidedNodeProblem: String? {
         for node in nodes where node.role == .storage {
             guard let id = node.process?.identity.node else { continue }
             for state in states {
@@ -39,7 +39,7 @@ struct OperatorDoor: @unchecked Sendable {
     }
 
     /// Describes partitions with fewer nodes than the replication factor; `nil` if there are none.
-    var thinPlace: String? {
+    var underassignment: String? {
         guard let state = newestState else { return nil }
         let count = state.partitions.count {
             !$0.nodes.isEmpty && $0.nodes.count < state.replicationFactor

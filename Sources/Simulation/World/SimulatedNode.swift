@@ -17,7 +17,7 @@ final class SimulatedNode: @unchecked Sendable {
     let network: SimulatedNetwork
     let home: String
     let settings: ClusterWorld.Settings
-    let watch: ClusterWatch
+    let monitor: ClusterMonitor
     /// The disk of the Raft log. It outlives the process.
     private(set) var logDisk: SimulatedDisk
     /// The disk of a storage node's chunks. It outlives the process.
@@ -29,10 +29,10 @@ final class SimulatedNode: @unchecked Sendable {
     /// The feature versions that the node's binary supports.
     private(set) var supportedVersions = SupportedFeatureVersions.current
     /// Whether chunks on it were ever damaged.
-    private(set) var hasRotted = false
+    private(set) var hasCorruptChunks = false
     /// Chunks that injected disk damage has hit. The cluster cannot know that such a copy is
     /// corrupt or missing before it is read.
-    private(set) var struckChunks: Set<ChunkID> = []
+    private(set) var damagedChunks: Set<ChunkID> = []
     /// Whether a coordinator's files may be damaged.
     var isCorrupted: Bool = false
     /// A cache of the content last read from each range's file.
@@ -44,10 +44,10 @@ final class SimulatedNode: @unchecked Sendable {
 
     init(
         _ name: String, _ role: NodeRole, _ time: SimulatedTime,
-        _ network: SimulatedNetwork, _ watch: ClusterWatch, home: String,
+        _ network: SimulatedNetwork, _ monitor: ClusterMonitor, home: String,
         settings: ClusterWorld.Settings
     ) {
-        self.watch = watch
+        self.monitor = monitor
         self.name = name
         self.role = role
         zone = "zone-\(ClusterWorld.zone(of: name))"
@@ -79,7 +79,7 @@ final class SimulatedNode: @unchecked Sendable {
     var directory: String { home + "/\(generation)" }
     var isUp: Bool { process != nil }
     /// Whether the process is running and not shutting down.
-    var isAtWork: Bool { process?.isStopping == false }
+    var isRunning: Bool { process?.isStopping == false }
 
     /// The number of snapshot files that a coordinator is sending or has received.
     var snapshotCount: Int {
@@ -115,7 +115,7 @@ final class SimulatedNode: @unchecked Sendable {
 
     func start() throws {
         precondition(process == nil, "\(name) runs")
-        let mayMove = role != .coordinator || watch.isFormed
+        let mayMove = role != .coordinator || monitor.isFormed
         if generation > 0, mayMove, Int.random(in: 0..<settings.moveOneIn, using: &time.random) == 0
         {
             address = "\(name)-\(generation):9000"
@@ -137,7 +137,7 @@ final class SimulatedNode: @unchecked Sendable {
                 try crash(losesPower: false)
                 try start()
             } catch {
-                watch.failed("\(name) does not start again: \(error)")
+                monitor.failed("\(name) does not start again: \(error)")
             }
         }
     }
@@ -218,12 +218,12 @@ final class SimulatedNode: @unchecked Sendable {
     }
 
     func rot(pages: Int, using random: inout SeededRandom) {
-        hasRotted = true
-        struckChunks.formUnion(chunkDisk.rot(pages: pages, using: &random))
+        hasCorruptChunks = true
+        damagedChunks.formUnion(chunkDisk.rot(pages: pages, using: &random))
     }
 
     func loseSegment(using random: inout SeededRandom) {
-        struckChunks.formUnion(chunkDisk.loseSegment(using: &random))
+        damagedChunks.formUnion(chunkDisk.loseSegment(using: &random))
     }
 
     func healDisk() {
@@ -242,7 +242,7 @@ final class SimulatedNode: @unchecked Sendable {
         logDisk = SimulatedDisk()
         logDisk.heal(capacity: logCapacity)
         chunkDisk = Self.emptyDisk(settings)
-        struckChunks = []
+        damagedChunks = []
         SmallFiles.forget(before)
         end(process, deadDisk, losesPower: true)
         try? FileManager.default.removeItem(atPath: before)

@@ -37,7 +37,7 @@ extension SimulatedProcess {
         let (clocks, pool, loop, logger) = (
             dependencies.clocks, dependencies.pool, dependencies.loop, dependencies.logger
         )
-        let (me, disk, watch, name) = (identity.node, logDisk, node.watch, node.name)
+        let (me, disk, monitor, name) = (identity.node, logDisk, node.monitor, node.name)
         let coordinator = try Coordinator(
             configuration,
             on: Coordinator.Dependencies(
@@ -51,7 +51,7 @@ extension SimulatedProcess {
                     let host = try await RaftHost.open(
                         try Self.raft(me, directory.path, proposal, disk, node),
                         transport: WireRaftTransport(pool), clocks: clocks, eventLoop: loop,
-                        observer: ElectionObserver(observer, watch, name), logger: logger)
+                        observer: ElectionObserver(observer, monitor, name), logger: logger)
                     self.consensus = host
                     return host
                 }))
@@ -137,9 +137,9 @@ extension SimulatedProcess {
             mark: HighWaterMark(directory: directory.path, logger: dependencies.logger),
             featureVersion: node.supportedVersions.newest)
         let view = ClusterSnapshotSource(zone: node.zone)
-        follower.observe { [watch = MapWatch(of: node.name, node.watch)] in
+        follower.observe { [monitor = MapMonitor(of: node.name, node.monitor)] in
             view.update($0)
-            watch.saw($0, as: view.snapshot)
+            monitor.check($0, as: view.snapshot)
         }
         let catalogue = RemoteCatalogueClient(follower: follower, clocks: dependencies.clocks)
         (self.catalogue, self.follower) = (catalogue, follower)
@@ -147,8 +147,8 @@ extension SimulatedProcess {
             pool: dependencies.pool, clocks: dependencies.clocks, logger: dependencies.logger)
         self.chunks = chunks
         let objects = ObjectService(
-            cluster: view, catalogue: WatchedCatalogue(catalogue, node.watch),
-            chunks: WatchedChunks(chunks, node.watch),
+            cluster: view, catalogue: MonitoredCatalogue(catalogue, node.monitor),
+            chunks: MonitoredChunks(chunks, node.monitor),
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32), older: []),
             clocks: dependencies.clocks, memoryBytesMax: node.settings.gatewayMemoryBytes)
         ImportService(objects).attach(imports: nil)

@@ -62,9 +62,9 @@ final class SimulatedProcess: @unchecked Sendable {
         logger.logLevel = node.settings.logLevel
         let addresses = AddressBook()
         let cluster: @Sendable () -> ClusterID? = { directory.identity.cluster }
-        let watch = node.watch
+        let monitor = node.monitor
         let join: @Sendable (ClusterID) throws -> Void = { cluster in
-            watch.joined(cluster, node.name)
+            monitor.joined(cluster, node.name)
             try directory.join(cluster)
         }
         var configuration = WirePool.Configuration(

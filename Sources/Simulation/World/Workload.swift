@@ -5,8 +5,8 @@ import ObjectStore
 protocol Workload: AnyObject, Sendable {
     var time: SimulatedTime { get }
     var clocks: SimulatedClocks { get }
-    var watch: ClusterWatch { get }
-    var door: OperatorDoor { get }
+    var monitor: ClusterMonitor { get }
+    var operatorClient: OperatorDoor { get }
     var runningCount: Int { get set }
     /// For the report.
     var summary: String { get }
@@ -26,7 +26,7 @@ extension Workload {
 
     /// Of those that accept requests now.
     var anyGateway: ObjectService? {
-        door.gateways.filter { $0.follower?.isFresh == true }.compactMap(\.objects)
+        operatorClient.gateways.filter { $0.follower?.isFresh == true }.compactMap(\.objects)
             .randomElement(using: &time.random)
     }
 
@@ -54,6 +54,6 @@ extension Workload {
             }
             await sleep(500...1_000)
         }
-        watch.failed("liveness: \(what) keeps failing: \(last)")
+        monitor.failed("liveness: \(what) keeps failing: \(last)")
     }
 }

@@ -9,21 +9,21 @@ struct WorldInspection {
     /// Broken invariants, which no work in flight can explain.
     private(set) var violations: [String] = []
     /// Differences from the settled state, which must disappear once the faults are healed.
-    private(set) var unfinished: [String] = []
+    private(set) var unsettled: [String] = []
     /// Whether every chunk has all its copies, so that the loss of a disk loses nothing.
     private(set) var isProtected = false
 
     /// Referenced chunks that no disk has, or that have fewer than K slots. This is a violation
     /// only at the end: while coordinators restart, those that are up may not yet know that an
     /// object was deleted.
-    private(set) var nowhere: Set<String> = []
+    private(set) var lostChunks: Set<String> = []
     /// Missing copies that the cluster is unaware of: they are not queued for repair, and their
     /// partition is not moving.
     private(set) var gaps: Set<String> = []
     /// The names of running nodes that are marked lost.
-    private(set) var givenUp: Set<String> = []
+    private(set) var wronglyLostNodes: Set<String> = []
     /// Corrupt copies on nodes with injected corruption, each with its other replica nodes.
-    private(set) var rotten: [(chunk: ChunkID, node: NodeID, others: [NodeID])] = []
+    private(set) var corruptCopies: [(chunk: ChunkID, node: NodeID, others: [NodeID])] = []
     /// Chunks of objects and of parts of uploads.
     private(set) var referenced: Set<ChunkID> = []
     /// The chunks of objects, without those of parts, and their plaintext sizes.
@@ -31,7 +31,7 @@ struct WorldInspection {
     /// The latest sweep fence of any range, in seconds since 1970.
     private(set) var sweepFence: Int64 = 0
     private let settings: ClusterWorld.Settings
-    private let watch: ClusterWatch
+    private let monitor: ClusterMonitor
     private let now: WallTime
     /// Chunks that are queued for removal.
     private(set) var garbage: Set<ChunkID> = []
@@ -41,9 +41,9 @@ struct WorldInspection {
     private var replicaNodes: [ChunkID: Set<NodeID>] = [:]
     private var fragments: [ChunkID: StoredFragments] = [:]
     /// For each running node, the copies that injected disk damage has hit.
-    private var struck: [NodeID: Set<ChunkID>] = [:]
+    private var damagedCopies: [NodeID: Set<ChunkID>] = [:]
     /// For each chunk, the nodes whose store has failed or is closed, so that the copy is unknown.
-    private var doubts: [ChunkID: Set<NodeID>] = [:]
+    private var unknownCopies: [ChunkID: Set<NodeID>] = [:]
     /// Whether the store of every storage node could be inspected.
     private var isComplete = false
     private var map: ClusterState?
@@ -52,10 +52,10 @@ struct WorldInspection {
     ///   - nodes: Those that should be running.
     ///   - isDeep: Whether to read every copy and verify its checksums.
     init(
-        _ nodes: [SimulatedNode], _ settings: ClusterWorld.Settings, _ watch: ClusterWatch,
+        _ nodes: [SimulatedNode], _ settings: ClusterWorld.Settings, _ monitor: ClusterMonitor,
         at now: WallTime, isDeep: Bool = false
     ) {
-        (self.settings, self.watch, self.now) = (settings, watch, now)
+        (self.settings, self.monitor, self.now) = (settings, monitor, now)
         for number in 0...settings.rangeCount {
             do {
                 try inspect(RangeID(rawValue: UInt32(number)), nodes)
@@ -64,20 +64,20 @@ struct WorldInspection {
             }
         }
         guard let state = Self.map(nodes) else {
-            unfinished.append("no gateway knows the map")
+            unsettled.append("no gateway knows the map")
             return
         }
         map = state
         inspect(state, running: nodes)
         inspectCopies(nodes, state, isDeep: isDeep)
         inspectFragments(state)
-        isProtected = isFinished
+        isProtected = isSettled
         inspectShares(state)
         inspectPools(state)
-        if !garbage.isEmpty { unfinished.append("\(garbage.count) chunks wait for removal") }
+        if !garbage.isEmpty { unsettled.append("\(garbage.count) chunks wait for removal") }
     }
 
-    var isFinished: Bool { unfinished.isEmpty && violations.isEmpty && nowhere.isEmpty }
+    var isSettled: Bool { unsettled.isEmpty && violations.isEmpty && lostChunks.isEmpty }
 
     private static func map(_ nodes: [SimulatedNode]) -> ClusterState? {
         nodes.compactMap { $0.process?.follower }.filter(\.isFresh).map(\.state)
@@ -103,7 +103,7 @@ struct WorldInspection {
                 // A coordinator that joined later learns the initial members only from the first
                 // membership change.
                 if Set(tables) == ["facts"] {
-                    unfinished.append(text)
+                    unsettled.append(text)
                 } else {
                     violations.append(text)
                 }
@@ -112,16 +112,16 @@ struct WorldInspection {
             if content.applied > newest?.applied ?? -1 { newest = content }
         }
         guard let newest else {
-            unfinished.append("nobody has a file of \(range)")
+            unsettled.append("nobody has a file of \(range)")
             return
         }
-        if byApplied.count > 1 { unfinished.append("\(range): not all have applied all entries") }
+        if byApplied.count > 1 { unsettled.append("\(range): not all have applied all entries") }
         let known = nodes.map(\.supportedVersions.newest).min() ?? 1
         if newest.featureVersion < known {
-            unfinished.append("\(range): version \(known) of the rules is not in force yet")
+            unsettled.append("\(range): version \(known) of the rules is not in force yet")
         }
         if newest.repairCount > 0 {
-            unfinished.append("\(range): \(newest.repairCount) copies wait for repair")
+            unsettled.append("\(range): \(newest.repairCount) copies wait for repair")
         }
         sweepFence = max(sweepFence, newest.sweepFence)
         referenced.formUnion(newest.referenced)
@@ -136,16 +136,16 @@ struct WorldInspection {
         // A replaced node stays in the map until its missing heartbeats are detected.
         let running = Set(nodes.compactMap { $0.process?.identity.node })
         for node in state.nodes.values where node.membership == .lost && running.contains(node.id) {
-            givenUp.insert(node.name)
+            wronglyLostNodes.insert(node.name)
         }
         inspectZones(state)
         if let factor = settings.raisedReplicationFactor,
             state.replicationFactor != factor || state.surplusPartitionCount > 0
         {
-            unfinished.append("the replication factor is not \(factor) yet")
+            unsettled.append("the replication factor is not \(factor) yet")
         }
         let moving = state.allPlaces.count { !$0.next.isEmpty }
-        if moving > 0 { unfinished.append("\(moving) partitions move") }
+        if moving > 0 { unsettled.append("\(moving) partitions move") }
         let short = state.allPlaces.filter { place in
             place.nodes.count < place.profile?.width ?? state.replicationFactor
                 || place.nodes.contains {
@@ -159,7 +159,7 @@ struct WorldInspection {
             return "\(known?.name ?? "\(node)") \(membership)"
                 + (running.contains(node) ? "" : ", gone")
         }
-        unfinished.append(
+        unsettled.append(
             "\(short.count) partitions lack a holder, such as "
                 + "[\(replicaNodes.joined(separator: "; "))]")
     }
@@ -175,7 +175,7 @@ struct WorldInspection {
             let crowded = state.partitions.count { place in
                 place.nodes.count(where: members.contains) > most
             }
-            if crowded > 0 { unfinished.append("\(crowded) partitions have \(zone) for too many") }
+            if crowded > 0 { unsettled.append("\(crowded) partitions have \(zone) for too many") }
         }
     }
 
@@ -187,7 +187,7 @@ struct WorldInspection {
         for node in members {
             let count = state.partitions.count { ($0.nodes + $0.next).contains(node.id) }
             if count < copies / members.count / 2 {
-                unfinished.append("\(node.name) has \(count) of \(copies) copies of partitions")
+                unsettled.append("\(node.name) has \(count) of \(copies) copies of partitions")
             }
         }
     }
@@ -196,24 +196,28 @@ struct WorldInspection {
         _ nodes: [SimulatedNode], _ state: ClusterState, isDeep: Bool
     ) {
         // Skip nodes that are shutting down, since they are about to close their stores.
-        let stores = nodes.filter(\.isAtWork).compactMap { node in
+        let stores = nodes.filter(\.isRunning).compactMap { node in
             node.process?.storage?.openStore.map { (node.process?.identity.node, $0, node.name) }
         }
         for node in nodes {
-            if let identity = node.process?.identity.node { struck[identity] = node.struckChunks }
+            if let identity = node.process?.identity.node {
+                damagedCopies[identity] = node.damagedChunks
+            }
         }
-        var whole: [ChunkID: (copy: WholeCopy, name: String)] = [:]
+        var intact: [ChunkID: (copy: IntactCopy, name: String)] = [:]
         let chunks = referenced.sorted()
         for (identity, store, name) in stores {
             let wanted = referenced.filter { chunk in
                 identity.map { state[chunk.partition].nodes.contains($0) } ?? false
             }
-            let isRotten = watch.rotten.contains(name)
+            let isCorrupted = monitor.corruptedNodes.contains(name)
             for chunk in chunks {
-                let found = Self.look(at: chunk, in: store, isDeep: isDeep)
-                if found.isInDoubt, let identity { doubts[chunk, default: []].insert(identity) }
+                let found = Self.findCopy(of: chunk, in: store, isDeep: isDeep)
+                if found.isUnknown, let identity {
+                    unknownCopies[chunk, default: []].insert(identity)
+                }
                 switch found {
-                case .whole(let copy):
+                case .intact(let copy):
                     if let profile = chunk.profile, let info = copy.fragment, let identity {
                         fragments[chunk, default: StoredFragments(profile: profile)].byNode[
                             identity] =
@@ -221,36 +225,36 @@ struct WorldInspection {
                     } else if chunk.profile != nil || copy.fragment != nil {
                         violations.append(
                             "\(name) has chunk \(chunk) in another layout than its id's")
-                    } else if let other = whole[chunk], other.copy != copy {
+                    } else if let other = intact[chunk], other.copy != copy {
                         violations.append(
                             "\(other.name) and \(name) have different copies of chunk \(chunk)")
                     }
-                    whole[chunk] = (copy, name)
+                    intact[chunk] = (copy, name)
                     if let identity { replicaNodes[chunk, default: []].insert(identity) }
-                case .none where isRotten: break
-                case .damaged where isRotten:
+                case .none where isCorrupted: break
+                case .damaged where isCorrupted:
                     guard let identity, wanted.contains(chunk) else { continue }
                     let others = state[chunk.partition].nodes.filter { $0 != identity }
-                    rotten.append((chunk, identity, others))
+                    corruptCopies.append((chunk, identity, others))
                 case .none(let reason) where wanted.contains(chunk):
                     if state[chunk.partition].next.isEmpty, !incomplete.contains(chunk) {
                         gaps.insert("\(name) lacks chunk \(chunk), and nobody knows: \(reason)")
                     }
-                    unfinished.append("\(name) lacks chunk \(chunk): \(reason)")
+                    unsettled.append("\(name) lacks chunk \(chunk): \(reason)")
                 case .damaged where wanted.contains(chunk):
                     gaps.insert("\(name) has a damaged copy of chunk \(chunk), and no rot")
-                    unfinished.append("\(name) has a damaged copy of chunk \(chunk)")
+                    unsettled.append("\(name) has a damaged copy of chunk \(chunk)")
                 case .none, .damaged: break
                 }
             }
-            let promised = store.usage.reservedBytes
-            if promised > 0 { unfinished.append("\(name) keeps \(promised) bytes for writers") }
-            if !isRotten { inspectUnwanted(in: store, name, wanted, isDeep: isDeep) }
+            let reserved = store.usage.reservedBytes
+            if reserved > 0 { unsettled.append("\(name) keeps \(reserved) bytes for writers") }
+            if !isCorrupted { inspectUnwanted(in: store, name, wanted, isDeep: isDeep) }
         }
         isComplete = stores.count == nodes.count(where: { $0.role == .storage })
         if isComplete {
-            for chunk in chunks where whole[chunk] == nil {
-                nowhere.insert("chunk \(chunk) of an object is nowhere")
+            for chunk in chunks where intact[chunk] == nil {
+                lostChunks.insert("chunk \(chunk) of an object is nowhere")
             }
         }
     }
@@ -261,13 +265,13 @@ struct WorldInspection {
             if let text = stored.contradiction { violations.append("chunk \(chunk): \(text)") }
             let nodes = state[chunk.partition].nodes
             if nodes.isEmpty {
-                nowhere.insert("chunk \(chunk) of an object has no pool")
-            } else if isComplete, doubts[chunk] == nil, !stored.isReadable {
-                nowhere.insert("chunk \(chunk) of an object has too few slots to be read")
+                lostChunks.insert("chunk \(chunk) of an object has no pool")
+            } else if isComplete, unknownCopies[chunk] == nil, !stored.isReadable {
+                lostChunks.insert("chunk \(chunk) of an object has too few slots to be read")
             }
             let slots = nodes.compactMap { stored.byNode[$0]?.info.slot }
             if Set(slots).count < slots.count {
-                unfinished.append("the nodes of chunk \(chunk) hold the slots \(slots)")
+                unsettled.append("the nodes of chunk \(chunk) hold the slots \(slots)")
             }
         }
     }
@@ -279,25 +283,25 @@ struct WorldInspection {
         let zones = Dictionary(grouping: members, by: \.zone).values.map { Set($0.map(\.id)) }
         for profile in state.activeProfiles.union(state.codedPartitions.keys).sorted() {
             guard let pool = state.codedPartitions[profile] else {
-                unfinished.append("\(profile) has no pool")
+                unsettled.append("\(profile) has no pool")
                 continue
             }
             if !state.activeProfiles.contains(profile),
                 !referenced.contains(where: { $0.profile == profile })
             {
-                unfinished.append("the unused pool of \(profile) is not retired")
+                unsettled.append("the unused pool of \(profile) is not retired")
             }
             let share = pool.count * profile.width / max(1, members.count)
             for node in members where pool.count(where: { $0.nodes.contains(node.id) }) < share / 2
             {
-                unfinished.append("\(node.name) has too few slots of \(profile)")
+                unsettled.append("\(node.name) has too few slots of \(profile)")
             }
             let most = profile.parityCount
             guard zones.map({ min($0.count, most) }).reduce(0, +) >= profile.width else { continue }
             if pool.contains(where: { place in
                 zones.contains { $0.intersection(place.nodes).count > most }
             }) {
-                unfinished.append("a zone has more than \(most) slots of a partition of \(profile)")
+                unsettled.append("a zone has more than \(most) slots of a partition of \(profile)")
             }
         }
     }
@@ -307,17 +311,19 @@ struct WorldInspection {
     ) {
         guard settings.sweeps else {
             // Without the sweep, a chunk that was never referenced may stay.
-            for chunk in watch.named.subtracting(referenced).subtracting(garbage).sorted() {
-                if case .none = Self.look(at: chunk, in: store, isDeep: false) { continue }
-                unfinished.append("\(name) holds chunk \(chunk), which was deleted")
+            for chunk in monitor.everReferenced.subtracting(referenced).subtracting(garbage)
+                .sorted()
+            {
+                if case .none = Self.findCopy(of: chunk, in: store, isDeep: false) { continue }
+                unsettled.append("\(name) holds chunk \(chunk), which was deleted")
             }
             return
         }
         var more = store.usage.chunkCount - wanted.count
-        if more > 0, watch.wasAhead { more -= datedAhead(in: store, wanted) }
+        if more > 0, monitor.hadWrongClock { more -= datedAhead(in: store, wanted) }
         guard more > 0 else { return }
         let which = isDeep ? ": \(describe(unwantedIn: store, wanted))" : ""
-        unfinished.append("\(name) holds \(more) chunks that nobody wants\(which)")
+        unsettled.append("\(name) holds \(more) chunks that nobody wants\(which)")
     }
 
     /// Counts unwanted chunks with a future timestamp, from gateways whose clocks were ahead. They
@@ -342,13 +348,14 @@ struct WorldInspection {
             let all = replicaNodes[chunk] ?? []
             let place = map[chunk.partition]
             // Exempt copies that were lost to corruption, or with another machine or disk.
-            let excused = place.nodes.filter {
-                struck[$0]?.contains(chunk) ?? true || doubts[chunk]?.contains($0) == true
+            let exempt = place.nodes.filter {
+                damagedCopies[$0]?.contains(chunk) ?? true
+                    || unknownCopies[chunk]?.contains($0) == true
             }
             let kept = all.subtracting(nodes)
             let others =
                 (fragments[chunk]?.slots(on: kept).count ?? kept.count)
-                + excused.count { !all.contains($0) && !nodes.contains($0) }
+                + exempt.count { !all.contains($0) && !nodes.contains($0) }
             if others < chunk.profile?.width ?? copies ?? settings.replicationFactorMin {
                 let unit = chunk.profile == nil ? "copies" : "slots"
                 return "chunk \(chunk) of an object has \(others) \(unit) elsewhere: it is on "
@@ -377,10 +384,10 @@ struct WorldInspection {
     private enum Copy {
         case damaged
         case none(any Error)
-        case whole(WholeCopy)
+        case intact(IntactCopy)
 
         /// Whether the store has failed, or is closed.
-        var isInDoubt: Bool {
+        var isUnknown: Bool {
             switch self {
             case .none(ChunkStoreError.diskFailed), .none(ChunkStoreError.closed): true
             default: false
@@ -388,7 +395,7 @@ struct WorldInspection {
         }
     }
 
-    private struct WholeCopy: Equatable {
+    private struct IntactCopy: Equatable {
         /// The chunk's owner record.
         var owner: [UInt8]
         /// Empty if they were not read.
@@ -400,11 +407,11 @@ struct WorldInspection {
         }
     }
 
-    private static func look(at chunk: ChunkID, in store: ChunkStore, isDeep: Bool) -> Copy {
+    private static func findCopy(of chunk: ChunkID, in store: ChunkStore, isDeep: Bool) -> Copy {
         do {
             let reader = try store.open(chunk)
             let bytes = isDeep ? try reader.read(0..<reader.blockCount) : []
-            return .whole(WholeCopy(owner: reader.owner, bytes: bytes, fragment: reader.fragment))
+            return .intact(IntactCopy(owner: reader.owner, bytes: bytes, fragment: reader.fragment))
         } catch ChunkStoreError.corrupt {
             return .damaged
         } catch {

@@ -12,8 +12,8 @@ final class WorldOperator: @unchecked Sendable {
     private static let pollsMax = 10
 
     private let clocks: SimulatedClocks
-    private let door: OperatorDoor
-    private let watch: ClusterWatch
+    private let operatorClient: OperatorDoor
+    private let monitor: ClusterMonitor
     private let inspect: () -> WorldInspection
     /// The nodes reported as removable, by name. It must be safe to remove all of them at once.
     private var removable: [String: NodeID] = [:]
@@ -22,12 +22,12 @@ final class WorldOperator: @unchecked Sendable {
     private var drainCancellations: [NodeID: Int] = [:]
 
     init(
-        _ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch,
+        _ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor,
         inspect: @escaping () -> WorldInspection
     ) {
         clocks = SimulatedClocks(time)
-        door = OperatorDoor(nodes: nodes)
-        self.watch = watch
+        operatorClient = OperatorDoor(nodes: nodes)
+        self.monitor = monitor
         self.inspect = inspect
     }
 
@@ -42,7 +42,7 @@ final class WorldOperator: @unchecked Sendable {
         _ node: SimulatedNode, copies: Int, atMost milliseconds: UInt64, isUndisturbed: Bool = false
     ) async -> Bool {
         guard let identity = node.process?.identity.node,
-            let state = door.gateways.first?.follower?.state
+            let state = operatorClient.gateways.first?.follower?.state
         else { return false }
         let others = state.nodes(of: .storage).filter { $0.isMember && $0.id != identity }
         guard others.count >= copies else { return false }
@@ -53,13 +53,13 @@ final class WorldOperator: @unchecked Sendable {
         let end = clocks.monotonic.milliseconds + milliseconds
         while clocks.monotonic.milliseconds < end, drainCancellations[identity] == before {
             // This gateway's state may be older than the previous one's.
-            let state = door.newestState.flatMap { $0.revision < newest ? nil : $0 }
+            let state = operatorClient.newestState.flatMap { $0.revision < newest ? nil : $0 }
             newest = state?.revision ?? newest
             let membership = state?.nodes[identity]?.membership
             if membership == .draining { hasSeenDraining = true }
             if hasSeenDraining, membership == .member {
                 guard !isUndisturbed else {
-                    watch.failed("\(node.name) drains no more, though nobody has taken it back")
+                    monitor.failed("\(node.name) drains no more, though nobody has taken it back")
                     return false
                 }
                 // An earlier request to cancel the drain, whose response was lost, took effect
@@ -71,7 +71,7 @@ final class WorldOperator: @unchecked Sendable {
                     $0.nodes.contains(identity) || $0.next.contains(identity)
                 }
                 if isReplicaNode {
-                    watch.failed("\(node.name) could be removed, but has partitions")
+                    monitor.failed("\(node.name) could be removed, but has partitions")
                 }
                 expectNoLoss(without: node, identity)
                 return true
@@ -98,13 +98,13 @@ final class WorldOperator: @unchecked Sendable {
     /// Waits until the cluster reports the new factor: no chunk may lack a copy then.
     func setReplication(to factor: Int) async {
         for _ in 0..<10 * Self.attemptsMax {
-            let state = door.newestState
+            let state = operatorClient.newestState
             if state?.replicationFactor == factor, state?.surplusPartitionCount == 0 {
                 guard let loss = inspect().loss(without: [], copies: factor) else { return }
-                return watch.failed("the replication factor is reported as changed, but \(loss)")
+                return monitor.failed("the replication factor is reported as changed, but \(loss)")
             }
             if state?.targetReplicationFactor != factor {
-                _ = await door.propose {
+                _ = await operatorClient.propose {
                     $0.raiseReplication.factor = UInt32(factor)
                     $0.raiseReplication.mayLower = true
                 }
@@ -115,7 +115,7 @@ final class WorldOperator: @unchecked Sendable {
 
     func isRemoved(_ node: SimulatedNode) -> Bool {
         guard let identity = node.process?.identity.node else { return false }
-        return door.newestState?.nodes[identity]?.membership == .left
+        return operatorClient.newestState?.nodes[identity]?.membership == .left
     }
 
     /// Removes a dead node, as `dstnode node remove` does.
@@ -135,9 +135,9 @@ final class WorldOperator: @unchecked Sendable {
     func isServed(within milliseconds: UInt64) async -> Bool {
         let end = clocks.monotonic.milliseconds + milliseconds
         while clocks.monotonic.milliseconds < end {
-            let storage = door.nodes.first { $0.role == .storage }?.process
+            let storage = operatorClient.nodes.first { $0.role == .storage }?.process
             if let node = storage?.identity.node {
-                let outcome = await door.propose {
+                let outcome = await operatorClient.propose {
                     $0.setMembership.node = node.data
                     $0.setMembership.membership = .member
                 }
@@ -168,7 +168,7 @@ final class WorldOperator: @unchecked Sendable {
     private func expectNoLoss(without node: SimulatedNode, _ identity: NodeID) {
         removable[node.name] = identity
         if let loss = inspect().loss(without: Set(removable.values)) {
-            watch.failed("\(node.name) could be removed, it was said: \(loss)")
+            monitor.failed("\(node.name) could be removed, it was said: \(loss)")
         }
     }
 
@@ -195,8 +195,8 @@ final class WorldOperator: @unchecked Sendable {
     /// - Parameter stays: Returns `false` for a node that is still departing. Called at each poll.
     func cancelAllDrains(_ stays: (ClusterState.Node) -> Bool) async {
         for _ in 0..<Self.pollsMax {
-            for node in (door.newestState?.nodes.values.sorted { $0.id < $1.id }) ?? []
-            where node.membership == .draining && stays(node) && !watch.lost.contains(node.name) {
+            for node in (operatorClient.newestState?.nodes.values.sorted { $0.id < $1.id }) ?? []
+            where node.membership == .draining && stays(node) && !monitor.lost.contains(node.name) {
                 removable[node.name] = nil
                 drainCancellations[node.id, default: 0] += 1
                 await set(node.id, .member)
@@ -209,7 +209,7 @@ final class WorldOperator: @unchecked Sendable {
     @discardableResult
     private func set(_ node: NodeID, _ membership: ProtoMembership) async -> Bool {
         for _ in 0..<Self.attemptsMax {
-            let outcome = await door.propose {
+            let outcome = await operatorClient.propose {
                 $0.setMembership.node = node.data
                 $0.setMembership.membership = membership
             }

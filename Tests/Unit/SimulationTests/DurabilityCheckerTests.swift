@@ -5,7 +5,7 @@ import Wire
 
 @testable import Simulation
 
-@Suite struct PowerDrillTests {
+@Suite struct DurabilityCheckerTests {
     private func batch(_ kinds: [ProtoRaftEnvelope.OneOf_Kind], term: UInt64) -> ByteBuffer {
         var batch = ProtoRaftBatch()
         for (range, kind) in zip(UInt32(0)..., kinds) {
@@ -25,7 +25,7 @@ import Wire
         let beats: [ProtoRaftEnvelope.OneOf_Kind] = [
             .heartbeat(.with { $0.sentAt = 1 << 40 }), .heartbeatReply(.init()),
         ]
-        #expect(PowerDrill.areHeartbeats(batch(beats + beats, term: term)))
+        #expect(DurabilityChecker.areHeartbeats(batch(beats + beats, term: term)))
         let promises: [ProtoRaftEnvelope.OneOf_Kind] = [
             .voteReply(.with { $0.isGranted = true }), .appendReply(.with { $0.matched = 0x3a }),
         ]
@@ -33,7 +33,7 @@ import Wire
             for place in 0...beats.count {
                 var kinds = beats
                 kinds.insert(promise, at: place)
-                #expect(!PowerDrill.areHeartbeats(batch(kinds, term: term)))
+                #expect(!DurabilityChecker.areHeartbeats(batch(kinds, term: term)))
             }
         }
     }
@@ -41,7 +41,9 @@ import Wire
     @Test func `a truncated heartbeat is not classified as a heartbeat`() throws {
         let whole = batch([.heartbeat(.with { $0.sentAt = 1 << 40 })], term: 300)
         for length in 1..<whole.readableBytes {
-            #expect(!PowerDrill.areHeartbeats(try #require(whole.getSlice(at: 0, length: length))))
+            #expect(
+                !DurabilityChecker.areHeartbeats(
+                    try #require(whole.getSlice(at: 0, length: length))))
         }
     }
 }

@@ -6,14 +6,14 @@ import Core
 /// other checkers share, and they report their violations to it.
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
-final class ClusterWatch: @unchecked Sendable {
+final class ClusterMonitor: @unchecked Sendable {
     /// The first violation of an invariant.
     private(set) var violation: String?
     private var cluster: (id: ClusterID, node: String)?
     var isFormed: Bool { cluster != nil }
     /// Copies that were missing at the last inspection, and at how many inspections in a row.
     private var gaps: [String: Int] = [:]
-    private static let looksMax = 4
+    private static let inspectionsMax = 4
     private var leaders: [RangeID: [UInt64: String]] = [:]
     /// By term: the last entry that its leader has applied while it led.
     private var appliedByLeaders: [RangeID: [UInt64: UInt64]] = [:]
@@ -21,14 +21,14 @@ final class ClusterWatch: @unchecked Sendable {
     fileprivate(set) var applied: [String: [RangeID: UInt64]] = [:]
     /// Nodes whose copies may be corrupt or missing: corruption is detected only on a read, and a
     /// node silently drops a copy that it finds corrupt at startup.
-    var rotten: Set<String> = []
+    var corruptedNodes: Set<String> = []
     /// Nodes that are permanently gone, and spare coordinators that have not been started.
     var lost: Set<String> = []
     var checksLeaders = true
     /// Whether a fault has set a wall clock far ahead or behind.
-    var wasAhead = false
+    var hadWrongClock = false
     /// Chunks that were referenced at some inspection.
-    var named: Set<ChunkID> = []
+    var everReferenced: Set<ChunkID> = []
     /// For each chunk, the nodes that have acknowledged it as durable.
     private var acknowledged: [ChunkID: Set<NodeID>] = [:]
     private var acknowledgedSlots: [ChunkID: Set<Int>] = [:]
@@ -39,7 +39,7 @@ final class ClusterWatch: @unchecked Sendable {
     /// Copies that readers have found missing or corrupt since the set was last cleared.
     var badCopies: Set<String> = []
     /// Copies that their own node has reported to a reader as missing or corrupt.
-    var admittedCopies: Set<String> = []
+    var confirmedBadCopies: Set<String> = []
 
     init(_ settings: ClusterWorld.Settings) { quorum = settings.replicationFactorMin / 2 + 1 }
 
@@ -51,7 +51,7 @@ final class ClusterWatch: @unchecked Sendable {
     }
 
     /// Checks that a chunk has its write quorum, just before a gateway commits a reference to it.
-    func isNamed(_ chunk: ChunkID) {
+    func checkWriteQuorum(_ chunk: ChunkID) {
         let count = acknowledged[chunk]?.count ?? 0
         if let profile = chunk.profile {
             let slots = min(count, acknowledgedSlots[chunk]?.count ?? 0)
@@ -78,7 +78,7 @@ final class ClusterWatch: @unchecked Sendable {
     ///
     /// - Parameter applied: `nil` if it has applied nothing since it started, so that its position
     ///   is unknown.
-    func leads(_ range: RangeID, term: UInt64, applied: UInt64?, _ node: String) {
+    func checkLeader(_ range: RangeID, term: UInt64, applied: UInt64?, _ node: String) {
         guard checksLeaders else { return }
         if let other = leaders[range]?[term], other != node {
             note("\(other) and \(node) both led \(range) in term \(term)")
@@ -98,9 +98,9 @@ final class ClusterWatch: @unchecked Sendable {
 
     /// Reports a copy that is missing at several inspections in a row. A single inspection may have
     /// used a stale map.
-    func saw(_ gaps: Set<String>) {
+    func recordGaps(_ gaps: Set<String>) {
         self.gaps = Dictionary(uniqueKeysWithValues: gaps.map { ($0, (self.gaps[$0] ?? 0) + 1) })
-        if let gap = self.gaps.filter({ $0.value >= Self.looksMax }).keys.min() { note(gap) }
+        if let gap = self.gaps.filter({ $0.value >= Self.inspectionsMax }).keys.min() { note(gap) }
     }
 
     func failed(_ text: String) { note(text) }
@@ -113,38 +113,38 @@ extension ClusterWorld.Settings {
     var replicationFactorMin: Int { min(replicationFactor, raisedReplicationFactor ?? .max) }
 }
 
-/// Forwards a coordinator's consensus events, and reports its leadership to the ``ClusterWatch``.
+/// Forwards a coordinator's consensus events, and reports its leadership to the ``ClusterMonitor``.
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
 final class ElectionObserver: ConsensusObserver, @unchecked Sendable {
     private let observer: any ConsensusObserver
-    private let watch: ClusterWatch
+    private let monitor: ClusterMonitor
     private let node: String
     private var appliedIndices: [RangeID: UInt64] = [:]
     private var ledTerms: [RangeID: UInt64] = [:]
 
-    init(_ observer: any ConsensusObserver, _ watch: ClusterWatch, _ node: String) {
+    init(_ observer: any ConsensusObserver, _ monitor: ClusterMonitor, _ node: String) {
         self.observer = observer
-        self.watch = watch
+        self.monitor = monitor
         self.node = node
-        watch.applied[node] = nil
+        monitor.applied[node] = nil
     }
 
     func applied(_ range: RangeID, index: UInt64) {
         appliedIndices[range] = index
-        watch.applied[node] = appliedIndices
-        tell(of: range)
+        monitor.applied[node] = appliedIndices
+        reportLeadership(of: range)
         observer.applied(range, index: index)
     }
 
     func leadershipChanged(_ range: RangeID, isLeader: Bool, term: UInt64) {
         ledTerms[range] = isLeader ? term : nil
-        tell(of: range)
+        reportLeadership(of: range)
         observer.leadershipChanged(range, isLeader: isLeader, term: term)
     }
 
-    private func tell(of range: RangeID) {
+    private func reportLeadership(of range: RangeID) {
         guard let term = ledTerms[range] else { return }
-        watch.leads(range, term: term, applied: appliedIndices[range], node)
+        monitor.checkLeader(range, term: term, applied: appliedIndices[range], node)
     }
 }

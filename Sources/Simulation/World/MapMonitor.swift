@@ -6,16 +6,16 @@ import ObjectStore
 /// changes only with its epoch, and no move drops a copy or changes a node's slot.
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
-final class MapWatch: @unchecked Sendable {
+final class MapMonitor: @unchecked Sendable {
     private let node: String
-    private let watch: ClusterWatch
+    private let monitor: ClusterMonitor
     private var last = ClusterState()
 
-    init(of node: String, _ watch: ClusterWatch) { (self.node, self.watch) = (node, watch) }
+    init(of node: String, _ monitor: ClusterMonitor) { (self.node, self.monitor) = (node, monitor) }
 
     /// - Parameter snapshot: The view that the gateway's requests use from this update on.
-    func saw(_ state: ClusterState, as snapshot: ClusterSnapshot) {
-        if let problem = problem(state, snapshot) { watch.failed("\(node): \(problem)") }
+    func check(_ state: ClusterState, as snapshot: ClusterSnapshot) {
+        if let problem = problem(state, snapshot) { monitor.failed("\(node): \(problem)") }
         last = state
     }
 

@@ -4,29 +4,29 @@ import ObjectStore
 
 /// Wraps a gateway's catalogue client to check that every committed chunk has its write quorum. It
 /// can also drop commits, to leave orphaned fragments.
-struct WatchedCatalogue: CatalogueClient {
-    private let door: any CatalogueClient
-    private let watch: ClusterWatch
+struct MonitoredCatalogue: CatalogueClient {
+    private let wrapped: any CatalogueClient
+    private let monitor: ClusterMonitor
 
-    init(_ door: any CatalogueClient, _ watch: ClusterWatch) {
-        self.door = door
-        self.watch = watch
+    init(_ wrapped: any CatalogueClient, _ monitor: ClusterMonitor) {
+        self.wrapped = wrapped
+        self.monitor = monitor
     }
 
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoRangeResult {
         let chunks = Self.chunks(of: command)
-        for chunk in chunks { watch.isNamed(chunk) }
-        if watch.fragments.dropsCommits {
-            watch.fragments.orphans.formUnion(chunks.filter { $0.profile != nil })
+        for chunk in chunks { monitor.checkWriteQuorum(chunk) }
+        if monitor.fragments.dropsCommits {
+            monitor.fragments.orphans.formUnion(chunks.filter { $0.profile != nil })
             throw .uncertain("the simulation has dropped the command")
         }
-        let result = try await door.propose(command, bucket: bucket, deadline: deadline)
+        let result = try await wrapped.propose(command, bucket: bucket, deadline: deadline)
         if case .swapChunk(let swap) = command.kind, result.failure == .none,
             let old = ChunkID(bytes: swap.oldChunk), let new = chunks.first
         {
-            watch.fragments.swapped(old, for: new)
+            monitor.fragments.swapped(old, for: new)
         }
         return result
     }
@@ -48,18 +48,18 @@ struct WatchedCatalogue: CatalogueClient {
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoRangeResponse {
-        try await door.query(query, bucket: bucket, deadline: deadline)
+        try await wrapped.query(query, bucket: bucket, deadline: deadline)
     }
 
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoSystemResult {
-        try await door.propose(system: command, deadline: deadline)
+        try await wrapped.propose(system: command, deadline: deadline)
     }
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoSystemResponse {
-        try await door.query(system: query, deadline: deadline)
+        try await wrapped.query(system: query, deadline: deadline)
     }
 }

@@ -9,18 +9,18 @@ import Wire
 ///
 /// Clients seldom detect a false response, because of other copies and later repairs. That takes a
 /// second fault at the right time, which few runs have. This check needs only the first.
-final class AnswerChecker {
+final class ResponseChecker {
     /// Checks the bytes of a response.
     typealias Check = (ByteBuffer) -> Void
 
     /// Reading the ledger of applied commands is slow, so fast responses are not checked. A refusal
     /// within this time came before the command was proposed.
-    private static let doorNanoseconds = SimulatedTime.milliseconds(50)
+    private static let immediateRefusalNanoseconds = SimulatedTime.milliseconds(50)
     /// A command that completes within this time has seen no change of leader.
     private static let electionNanoseconds = SimulatedTime.milliseconds(1_000)
 
     let nodes: [SimulatedNode]
-    let watch: ClusterWatch
+    let monitor: ClusterMonitor
     private let time: SimulatedTime
     /// By command id: the attempts that reached a coordinator and were not refused as "not
     /// executed".
@@ -28,8 +28,8 @@ final class AnswerChecker {
     /// By command id: the coordinator that held it for a while and then refused it.
     private var refusers: [Data: String] = [:]
 
-    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch) {
-        (self.time, self.nodes, self.watch) = (time, nodes, watch)
+    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor) {
+        (self.time, self.nodes, self.monitor) = (time, nodes, monitor)
     }
 
     /// Call this when the request arrives.
@@ -53,17 +53,17 @@ final class AnswerChecker {
     ) -> Check? {
         guard let node = nodes.first(where: { $0.name == call.callee }),
             let request: Request = decode(call.request, of: call),
-            let judge = SimulatedFiles.withoutReadFaults({ expect(request, node) })
+            let verify = SimulatedFiles.withoutReadFaults({ expect(request, node) })
         else { return nil }
         return { [self] bytes in
             guard let reply: Reply = decode(bytes, of: call) else { return }
-            SimulatedFiles.withoutReadFaults { judge(reply) }
+            SimulatedFiles.withoutReadFaults { verify(reply) }
         }
     }
 
     private func decode<Value: Message>(_ bytes: ByteBuffer, of call: ObservedCall) -> Value? {
         if let value: Value = bytes.decoded() { return value }
-        watch.failed("\(call.method) from \(call.caller) to \(call.callee) has no \(Value.self)")
+        monitor.failed("\(call.method) from \(call.caller) to \(call.callee) has no \(Value.self)")
         return nil
     }
 
@@ -76,7 +76,7 @@ final class AnswerChecker {
         guard range != .system, let id = try? ProtoRangeCommand(serializedBytes: request.command).id
         else { return nil }
         if attempts[id] == 0, let refuser = refusers[id], isApplied(id, in: range, on: node) {
-            watch.failed("\(refuser) said that nothing was done, and \(node.name) has applied it")
+            monitor.failed("\(refuser) said that nothing was done, and \(node.name) has applied it")
         }
         attempts[id, default: 0] += 1
         let begun = time.now
@@ -85,11 +85,11 @@ final class AnswerChecker {
                 (try? ProtoRangeResult(serializedBytes: reply.result))?.failure == .some(.none),
                 !isApplied(id, in: range, on: node)
             {
-                watch.failed("\(node.name) tells a command as done that it has not applied")
+                monitor.failed("\(node.name) tells a command as done that it has not applied")
             }
             guard reply.status == .notLeader || reply.status == .overloaded else { return }
             attempts[id, default: 0] -= 1
-            if time.now - begun > Self.doorNanoseconds { refusers[id] = node.name }
+            if time.now - begun > Self.immediateRefusalNanoseconds { refusers[id] = node.name }
         }
     }
 
@@ -99,12 +99,12 @@ final class AnswerChecker {
         _ request: ProtoQueryRequest, to node: SimulatedNode
     ) -> ((ProtoQueryReply) -> Void)? {
         let range = RangeID(rawValue: request.range)
-        let floor = watch.lastApplied(byLeadersOf: range)
+        let floor = monitor.lastApplied(byLeadersOf: range)
         return { [self] reply in
-            guard reply.status == .done, watch.applied[node.name]?[range] ?? 0 < floor,
+            guard reply.status == .done, monitor.applied[node.name]?[range] ?? 0 < floor,
                 let applied = content(of: range, on: node)?.applied, applied < floor
             else { return }
-            watch.failed("\(node.name) reads \(range) at entry \(applied), a leader had \(floor)")
+            monitor.failed("\(node.name) reads \(range) at entry \(applied), a leader had \(floor)")
         }
     }
 
@@ -116,7 +116,7 @@ final class AnswerChecker {
         do {
             return try node.content(of: range)
         } catch {
-            watch.failed("\(range) of \(node.name) can't be read: \(error)")
+            monitor.failed("\(range) of \(node.name) can't be read: \(error)")
             return nil
         }
     }

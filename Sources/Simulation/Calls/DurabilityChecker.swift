@@ -10,19 +10,19 @@ import RaftLog
 ///
 /// A lost vote or entry does harm only if a power cut, a rival candidate and an election coincide.
 /// This check needs none of them. It reads copies of the disks, so the node is not affected.
-final class PowerDrill {
+final class DurabilityChecker {
     /// What a node has acknowledged in the latest term in which it voted or acknowledged entries.
-    private struct Promise {
+    private struct DurableAck {
         var term: UInt64
         var vote: NodeID?
         var matched: UInt64 = 0
     }
 
     private struct Record {
-        var promises: [RangeID: Promise] = [:]
+        var acks: [RangeID: DurableAck] = [:]
         /// The catalogue's durable applied index at the last check.
         var applied: [RangeID: UInt64] = [:]
-        var nextDrill: UInt64 = 0
+        var nextCheck: UInt64 = 0
     }
 
     /// The interval between two checks of a node, since each reads its whole log. Votes are always
@@ -48,9 +48,9 @@ final class PowerDrill {
         return { [self, weak process = node.process] bytes in
             guard !Self.areHeartbeats(bytes), let process, process === node.process else { return }
             guard let batch: ProtoRaftBatch = bytes.decoded() else {
-                return node.watch.failed("\(caller) sends \(callee) no batch of Raft's messages")
+                return node.monitor.failed("\(caller) sends \(callee) no batch of Raft's messages")
             }
-            saw(batch, from: node, to: peer, &records[process.identity.node, default: Record()])
+            check(batch, from: node, to: peer, &records[process.identity.node, default: Record()])
         }
     }
 
@@ -79,50 +79,50 @@ final class PowerDrill {
         }
     }
 
-    private func saw(
+    private func check(
         _ batch: ProtoRaftBatch, from node: SimulatedNode, to peer: NodeID, _ record: inout Record
     ) {
         var isDue = false
         for message in batch.messages {
             let range = RangeID(rawValue: message.range)
-            var promise = Promise(term: message.term)
-            if let former = record.promises[range], former.term >= message.term { promise = former }
-            guard promise.term == message.term else { continue }
+            var ack = DurableAck(term: message.term)
+            if let former = record.acks[range], former.term >= message.term { ack = former }
+            guard ack.term == message.term else { continue }
             switch message.kind {
             case .voteReply(let reply) where reply.isGranted && !reply.isPreVote:
-                promise.vote = peer
+                ack.vote = peer
                 isDue = true
-            case .appendReply(let reply) where !reply.isRejected && reply.matched > promise.matched:
-                promise.matched = reply.matched
-                isDue = isDue || time.now >= record.nextDrill
+            case .appendReply(let reply) where !reply.isRejected && reply.matched > ack.matched:
+                ack.matched = reply.matched
+                isDue = isDue || time.now >= record.nextCheck
             default: continue
             }
-            record.promises[range] = promise
+            record.acks[range] = ack
         }
         guard isDue, !node.isCorrupted else { return }
-        record.nextDrill = time.now + Self.pauseNanoseconds
+        record.nextCheck = time.now + Self.pauseNanoseconds
         do {
             if let loss = try loss(of: node, &record) {
-                node.watch.failed("if the power went now, \(node.name) would lose \(loss)")
+                node.monitor.failed("if the power went now, \(node.name) would lose \(loss)")
             }
         } catch {
-            node.watch.failed("if the power went now, \(node.name) would not start: \(error)")
+            node.monitor.failed("if the power went now, \(node.name) would not start: \(error)")
         }
     }
 
     private func loss(of node: SimulatedNode, _ record: inout Record) throws -> String? {
         let groups = try RaftLog.groups(on: node.logDisk.syncedCopy())
-        for (range, promise) in record.promises.sorted(by: { $0.key < $1.key }) {
-            guard let group = groups[range], group.hardState.term.rawValue >= promise.term else {
-                return "term \(promise.term) of \(range)"
+        for (range, ack) in record.acks.sorted(by: { $0.key < $1.key }) {
+            guard let group = groups[range], group.hardState.term.rawValue >= ack.term else {
+                return "term \(ack.term) of \(range)"
             }
             // A later term has its own vote, and may have replaced the entries.
-            guard group.hardState.term.rawValue == promise.term else { continue }
-            if let vote = promise.vote, group.hardState.votedFor != vote {
-                return "its vote in term \(promise.term) of \(range)"
+            guard group.hardState.term.rawValue == ack.term else { continue }
+            if let vote = ack.vote, group.hardState.votedFor != vote {
+                return "its vote in term \(ack.term) of \(range)"
             }
-            if group.last.index.rawValue < promise.matched {
-                return "entry \(promise.matched) of \(range), which it has acknowledged"
+            if group.last.index.rawValue < ack.matched {
+                return "entry \(ack.matched) of \(range), which it has acknowledged"
             }
         }
         return try gap(before: groups.mapValues(\.mark.position.index.rawValue), node, &record)

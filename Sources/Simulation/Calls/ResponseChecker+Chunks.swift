@@ -5,25 +5,26 @@ import Messages
 import StorageNode
 
 /// Checks the guarantees that storage nodes give in their responses; see chunk.proto.
-extension AnswerChecker {
+extension ResponseChecker {
     /// A node that acknowledges a chunk must have it, and must be one of its replica nodes.
     func write(
         _ request: ProtoWriteChunkRequest, to node: SimulatedNode
     ) -> ((ProtoWriteChunkReply) -> Void)? {
-        guard let holder = Holder(node), let chunk = ChunkID(bytes: request.chunk) else {
+        guard let view = StorageView(node), let chunk = ChunkID(bytes: request.chunk) else {
             return nil
         }
-        let wasStranger = isStranger(holder.id, to: chunk.partition)
+        let wasNonReplica = isNonReplica(view.id, to: chunk.partition)
         return { [self] reply in
             guard reply.status == .done else { return }
-            if holder.lacks(chunk) {
-                watch.failed("\(node.name) acknowledges chunk \(chunk), and lacks it")
+            if view.lacks(chunk) {
+                monitor.failed("\(node.name) acknowledges chunk \(chunk), and lacks it")
             }
-            if let slot = holder.slot(of: chunk), slot != request.fragment.slot {
-                watch.failed("\(node.name) acknowledges another slot of chunk \(chunk) than it has")
+            if let slot = view.slot(of: chunk), slot != request.fragment.slot {
+                monitor.failed(
+                    "\(node.name) acknowledges another slot of chunk \(chunk) than it has")
             }
-            if wasStranger, isStranger(holder.id, to: chunk.partition) {
-                watch.failed("\(node.name) acknowledges chunk \(chunk) of others' partition")
+            if wasNonReplica, isNonReplica(view.id, to: chunk.partition) {
+                monitor.failed("\(node.name) acknowledges chunk \(chunk) of others' partition")
             }
         }
     }
@@ -31,13 +32,13 @@ extension AnswerChecker {
     func deletion(
         _ request: ProtoDeleteChunksRequest, on node: SimulatedNode
     ) -> ((ProtoDeleteChunksReply) -> Void)? {
-        guard let holder = Holder(node) else { return nil }
-        return { [watch] reply in
+        guard let view = StorageView(node) else { return nil }
+        return { [monitor] reply in
             guard reply.status == .done else { return }
             for chunk in request.chunks.compactMap({ ChunkID(bytes: $0) }) {
-                let copy = holder.copy(of: chunk)
-                if copy == .there || copy == .absent {
-                    watch.failed("\(node.name) has deleted chunk \(chunk), and has no tombstone")
+                let copy = view.copy(of: chunk)
+                if copy == .present || copy == .absent {
+                    monitor.failed("\(node.name) has deleted chunk \(chunk), and has no tombstone")
                 }
             }
         }
@@ -48,10 +49,10 @@ extension AnswerChecker {
         _ request: ProtoListChunksRequest, on node: SimulatedNode
     ) -> ((ProtoListChunksReply) -> Void)? {
         guard let storage = node.process?.storage else { return nil }
-        return { [watch] reply in
+        return { [monitor] reply in
             let epoch = storage.map.epoch
             guard reply.status == .done, epoch.rawValue < request.atEpoch else { return }
-            watch.failed("\(node.name) lists for epoch \(request.atEpoch), and is at \(epoch)")
+            monitor.failed("\(node.name) lists for epoch \(request.atEpoch), and is at \(epoch)")
         }
     }
 
@@ -60,14 +61,16 @@ extension AnswerChecker {
     func pull(
         _ request: ProtoPullChunksRequest, by node: SimulatedNode
     ) -> ((ProtoPullChunksReply) -> Void)? {
-        guard let destination = Holder(node) else { return nil }
+        guard let destination = StorageView(node) else { return nil }
         let chunks = request.chunks.compactMap { ChunkID(bytes: $0) }
         let before = Set(Set(chunks.map(\.partition)).flatMap(destination.chunks))
         return { [self] reply in
             for chunk in chunks {
-                let isPromised = reply.status == .done && !reply.failed.contains(chunk.data)
-                if isPromised || before.contains(chunk), destination.lacks(chunk), isWanted(chunk) {
-                    watch.failed("\(node.name) has pulled chunk \(chunk), and lacks it")
+                let isReportedPulled = reply.status == .done && !reply.failed.contains(chunk.data)
+                if isReportedPulled || before.contains(chunk), destination.lacks(chunk),
+                    isWanted(chunk)
+                {
+                    monitor.failed("\(node.name) has pulled chunk \(chunk), and lacks it")
                 }
             }
         }
@@ -78,20 +81,22 @@ extension AnswerChecker {
     func move(
         _ request: ProtoPullPartitionRequest, to node: SimulatedNode
     ) -> ((ProtoPullPartitionReply) -> Void)? {
-        guard let destination = Holder(node),
+        guard let destination = StorageView(node),
             let partition = PartitionID(rawValue: UInt16(clamping: request.partition))
         else { return nil }
-        let offers = nodes.compactMap(Holder.init).filter { request.sources.contains($0.id.data) }
-            .filter { partition.profile == nil || destination.replaces($0.id, in: partition) }
-            .map { (source: $0, chunks: $0.chunks(of: partition)) }
+        let offers = nodes.compactMap(StorageView.init).filter {
+            request.sources.contains($0.id.data)
+        }
+        .filter { partition.profile == nil || destination.replaces($0.id, in: partition) }
+        .map { (source: $0, chunks: $0.chunks(of: partition)) }
         return { [self] reply in
             guard reply.status == .done, reply.unreachable.isEmpty else { return }
-            for (source, chunks) in offers where source.isRunning && !source.node.hasRotted {
+            for (source, chunks) in offers where source.isRunning && !source.node.hasCorruptChunks {
                 for chunk in chunks
-                where destination.lacks(chunk) && source.copy(of: chunk) == .there
+                where destination.lacks(chunk) && source.copy(of: chunk) == .present
                     && isWanted(chunk)
                 {
-                    watch.failed(
+                    monitor.failed(
                         "\(node.name) has pulled \(partition), and lacks chunk \(chunk) of "
                             + source.node.name)
                 }
@@ -103,23 +108,23 @@ extension AnswerChecker {
     /// valid reason not to copy it.
     private func isWanted(_ chunk: ChunkID) -> Bool {
         nodes.filter { $0.role == .storage }.allSatisfy {
-            let copy = Holder($0)?.copy(of: chunk)
-            return copy == .there || copy == .absent
+            let copy = StorageView($0)?.copy(of: chunk)
+            return copy == .present || copy == .absent
         }
     }
 
     /// Whether the node is no replica node of the partition, by the newest map of any storage node.
-    private func isStranger(_ node: NodeID, to partition: PartitionID) -> Bool {
+    private func isNonReplica(_ node: NodeID, to partition: PartitionID) -> Bool {
         let maps = nodes.compactMap { $0.process?.storage?.map }
         return maps.max { $0.revision < $1.revision }?[partition].nodes.contains(node) == false
     }
 }
 
 /// A view of one storage node's process, taken when a request arrives.
-private struct Holder {
+private struct StorageView {
     enum Copy {
         /// Intact or corrupt.
-        case there
+        case present
         case deleted
         case absent
         /// The store is closed, or has failed.
@@ -142,16 +147,16 @@ private struct Holder {
     }
 
     /// False during a shutdown, since the store is about to close.
-    var isRunning: Bool { node.isAtWork && node.process?.storage === storage }
+    var isRunning: Bool { node.isRunning && node.process?.storage === storage }
 
     func copy(of chunk: ChunkID) -> Copy {
         guard isRunning else { return .unknown }
         do {
             _ = try store.open(chunk)
-            return .there
+            return .present
         } catch {
             return switch error {
-            case .corrupt: .there
+            case .corrupt: .present
             case .deleted: .deleted
             case .notFound: .absent
             default: .unknown
