@@ -11,14 +11,14 @@ package struct CoreReport<Counts: CoreCounts>: Sendable, CustomStringConvertible
         of _: World.Type, seeds range: Range<UInt64>
     ) where World.Counts == Counts {
         for seed in range where violations.isEmpty {
-            var world = World(seed: seed)
+            var simulation = World(seed: seed)
             seeds += 1
             do throws(CoreViolation) {
-                try world.run()
+                try simulation.run()
             } catch {
                 violations.append(error)
             }
-            counts += world.counts
+            counts += simulation.counts
         }
     }
 

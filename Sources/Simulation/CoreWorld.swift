@@ -15,9 +15,9 @@ package protocol CoreWorld: SendableMetatype {
 extension CoreWorld {
     /// Runs a seed and returns its violation; `nil` if it passes.
     package static func violation(seed: UInt64) -> CoreViolation? {
-        var world = Self(seed: seed)
+        var simulation = Self(seed: seed)
         do throws(CoreViolation) {
-            try world.run()
+            try simulation.run()
             return nil
         } catch {
             return error

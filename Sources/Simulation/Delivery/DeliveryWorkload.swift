@@ -61,7 +61,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
             await propose("adding a target") { $0.putTarget.target = target.record }
         }
         for (name, target) in [("events-1", events), ("events-2", events), ("replicated", site)] {
-            await insist("creating \(name)") { gateway in
+            await retryUntilSuccess("creating \(name)") { gateway in
                 do {
                     _ = try await gateway.createBucket(name, owner: "delivery")
                 } catch {
@@ -114,7 +114,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     /// Versions whose write was never acknowledged must be replicated too.
     func readAll() async {
         for (bucket, target) in routes where target === site {
-            await insist("listing replicated versions") { gateway in
+            await retryUntilSuccess("listing replicated versions") { gateway in
                 let listed = try await gateway.listVersions(ListVersionsRequest(bucket: bucket))
                 let replicas = site.arrivals.values.joined().map { VersionID(bytes: $0.version) }
                 keptVersions = listed.versions.count
@@ -130,14 +130,14 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     private func configure(_ route: Route) async {
         let isReplicated = route.target === site
         for _ in 0..<(isReplicated ? Self.existingObjects : 0) {
-            await insist("writing an existing object") { await change(route, $0) }
+            await retryUntilSuccess("writing an existing object") { await change(route, $0) }
         }
         var spec = ProtoConsumerSpec(
             kind: isReplicated ? .replication : .notification, target: route.target.record,
             bucket: route.bucket)
         let kinds: [ProtoChangeKind] = [.put, .deleteMarker] + (isReplicated ? [] : [.delete])
         spec.rules = [.with { ($0.kinds, $0.includesExisting) = (kinds.bits, isReplicated) }]
-        await insist("adding a consumer") {
+        await retryUntilSuccess("adding a consumer") {
             try await $0.setConsumers([spec], kind: spec.kind, document: [1], of: route.bucket.id)
         }
         guard isReplicated else { return }
@@ -151,7 +151,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
 
     /// A failed precondition means that an earlier attempt was applied.
     private func propose(_ what: String, _ fill: (inout ProtoSystemCommand) -> Void) async {
-        await insist(what) { _ in
+        await retryUntilSuccess(what) { _ in
             let failure = await operatorClient.propose(fill)
             guard failure == ProtoCatalogueFailure.none || failure == .preconditionFailed else {
                 throw ObjectStoreError.slowDown(failure.map { "\($0)" } ?? "no response")

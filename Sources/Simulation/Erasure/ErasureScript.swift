@@ -39,7 +39,7 @@ extension ErasureWorkload {
             // A node may drop its old slots before it gets new ones.
             try expect("a node has exchanged its slot") {
                 try returnWithOldSlots()
-                return world.monitor.fragments.counts[.exchanged] != nil
+                return simulation.monitor.fragments.counts[.exchanged] != nil
             }
         case .diskLoss: try loseDisks()
         case .silentLoss:
@@ -56,7 +56,7 @@ extension ErasureWorkload {
         var nodes: [SimulatedNode] = []
         try expect("the nodes of a chunk are running") {
             let mapped = chunk.flatMap { state?.place(of: $0).nodes } ?? []
-            nodes = world.nodes.filter {
+            nodes = simulation.nodes.filter {
                 $0.process.map { mapped.contains($0.identity.node) } ?? false
             }
             return nodes.count == chunk?.profile?.width
@@ -74,14 +74,14 @@ extension ErasureWorkload {
         }
         try time.perform { try returning.start() }
         try expect("\(returning.name) is back", every: 50) {
-            OperatorDoor(nodes: world.nodes).avoidedNodeProblem == nil
+            OperatorDoor(nodes: simulation.nodes).avoidedNodeProblem == nil
         }
         try drainAndCancel(draining)
     }
 
     /// - Parameter isReplaced: A node with an empty disk and a new identity comes back instead.
     private func drainAndCancel(_ node: SimulatedNode, isReplaced: Bool = false) throws {
-        let needed = world.scenario.settings.storageCountMin
+        let needed = simulation.scenario.settings.storageCountMin
         note("\(node.name) is drained" + (isReplaced ? ", and replaced" : ""))
         try run("\(node.name) is drained") { [administrator] in
             let isDrained = await administrator.drain(
@@ -96,7 +96,7 @@ extension ErasureWorkload {
             }
         }
         try expect("\(node.name) is a member again", every: 50) {
-            OperatorDoor(nodes: world.nodes).avoidedNodeProblem == nil
+            OperatorDoor(nodes: simulation.nodes).avoidedNodeProblem == nil
         }
     }
 
@@ -121,18 +121,18 @@ extension ErasureWorkload {
     }
 
     private func leaveOrphans() throws {
-        world.monitor.fragments.dropsCommits = true
+        simulation.monitor.fragments.dropsCommits = true
         try expect("commits are lost", every: 10) {
             try writeOne()
-            sampler.chunks = world.monitor.fragments.orphans.union(sampler.chunks).sorted()
-            return world.monitor.fragments.orphans.count >= Self.orphanCount
+            sampler.chunks = simulation.monitor.fragments.orphans.union(sampler.chunks).sorted()
+            return simulation.monitor.fragments.orphans.count >= Self.orphanCount
         }
-        world.monitor.fragments.dropsCommits = false
-        for chunk in world.monitor.fragments.orphans.sorted().prefix(Self.orphanCount / 2) {
+        simulation.monitor.fragments.dropsCommits = false
+        for chunk in simulation.monitor.fragments.orphans.sorted().prefix(Self.orphanCount / 2) {
             try removeFragments(of: chunk, count: (chunk.profile?.parityCount ?? 0) + 1)
         }
         // Moves must not wait for a chunk that cannot be reconstructed.
-        try drainAndCancel(replicaNodes(of: world.monitor.fragments.orphans.min())[0])
+        try drainAndCancel(replicaNodes(of: simulation.monitor.fragments.orphans.min())[0])
     }
 
     // MARK: Restore
@@ -146,11 +146,11 @@ extension ErasureWorkload {
                 await converter.recodeArchiveBucket()
                 return true
             }
-            return world.monitor.fragments.counts[.recoded] != nil
+            return simulation.monitor.fragments.counts[.recoded] != nil
         }
         try expect("slots have moved") {
             let nodes = try replicaNodes(of: sampler.chunks.first)
-            let spare = world.nodes.filter { node in
+            let spare = simulation.nodes.filter { node in
                 node.role == .storage && !nodes.contains { $0 === node }
             }
             // Draining the spare node last can leave two nodes with each other's slots.
@@ -158,9 +158,9 @@ extension ErasureWorkload {
                 try drainAndCancel(node)
             }
             time.perform { countMisplaced(by: backup) }
-            return world.monitor.fragments.counts[.misplaced] != nil
+            return simulation.monitor.fragments.counts[.misplaced] != nil
         }
-        if world.seed.isMultiple(of: 2) {
+        if simulation.seed.isMultiple(of: 2) {
             try drainAndCancel(replicaNodes(of: sampler.chunks.first)[0], isReplaced: true)
         }
     }
@@ -170,7 +170,7 @@ extension ErasureWorkload {
             let holdings = sampler.holdings(of: chunk)
             for (slot, node) in map.place(of: chunk).nodes.enumerated()
             where holdings[node]?.slot ?? slot != slot {
-                world.monitor.fragments.count(.misplaced)
+                simulation.monitor.fragments.count(.misplaced)
             }
         }
     }

@@ -15,7 +15,7 @@ final class ErasureWorkload: @unchecked Sendable {
     private static let archiveCount = 12
     private static let archiveWritesMax = 1_000
 
-    unowned let world: ClusterWorld
+    unowned let simulation: ClusterWorld
     let script: ErasureScript
     let archive: DrillClients
     let sampler: FragmentSampler
@@ -24,42 +24,43 @@ final class ErasureWorkload: @unchecked Sendable {
     let note: (String) -> Void
     private var isBusy = false
 
-    var time: SimulatedTime { world.time }
-    var state: ClusterState? { OperatorDoor(nodes: world.nodes).newestState }
+    var time: SimulatedTime { simulation.time }
+    var state: ClusterState? { OperatorDoor(nodes: simulation.nodes).newestState }
 
     /// - Parameter note: Adds a line to the report of a failure.
     /// - Returns: `nil` if the scenario has no erasure coding.
-    init?(_ world: ClusterWorld, note: @escaping (String) -> Void) {
-        guard let script = world.scenario.erasure else { return nil }
-        (self.world, self.script, self.note) = (world, script, note)
-        var settings = world.scenario.clients
+    init?(_ simulation: ClusterWorld, note: @escaping (String) -> Void) {
+        guard let script = simulation.scenario.erasure else { return nil }
+        (self.simulation, self.script, self.note) = (simulation, script, note)
+        var settings = simulation.scenario.clients
         // A last stripe that is short, full, and of one block or less.
         settings.sizes = [131_073, 196_608, 200_000, 270_000]
-        archive = DrillClients(world.time, settings, name: Self.archiveName) {
-            [nodes = world.nodes] in nodes.compactMap { $0.process?.objects }
+        archive = DrillClients(simulation.time, settings, name: Self.archiveName) {
+            [nodes = simulation.nodes] in nodes.compactMap { $0.process?.objects }
         }
-        sampler = FragmentSampler(world)
-        converter = WorldConverter(world.time, world.nodes)
-        administrator = WorldOperator(world.time, world.nodes, world.monitor) { [unowned world] in
-            world.inspect()
+        sampler = FragmentSampler(simulation)
+        converter = WorldConverter(simulation.time, simulation.nodes)
+        administrator = WorldOperator(simulation.time, simulation.nodes, simulation.monitor) {
+            [unowned simulation] in
+            simulation.inspect()
         }
     }
 
     /// Before the clients and the faults begin.
     func prepare() throws {
-        let profile = world.scenario.settings.erasureProfile
+        let profile = simulation.scenario.settings.erasureProfile
         try expect("the erasure policy is in effect") {
-            state?.erasureProfile == profile && world.inspect().isSettled
+            state?.erasureProfile == profile && simulation.inspect().isSettled
         }
         try run("the archive has its buckets") { [archive] in await archive.makeBuckets() }
         // A write may fail, or fall back to copies.
         try expect("the archive is written") {
-            let stored = world.inspect().referenced.count { $0.profile == profile }
+            let stored = simulation.inspect().referenced.count { $0.profile == profile }
             for _ in 0..<max(0, Self.archiveCount - stored) { try writeOne() }
             return stored >= Self.archiveCount
         }
         try expectFullRedundancy()
-        sampler.chunks = world.inspect().referenced.filter { $0.profile != nil }.sorted()
+        sampler.chunks = simulation.inspect().referenced.filter { $0.profile != nil }.sorted()
         time.perform { sampler.start() }
         try beginScript()
     }
@@ -71,7 +72,7 @@ final class ErasureWorkload: @unchecked Sendable {
         converter.stop()
         try expect("conversion has ended") { converter.runningCount == 0 }
         let policy = state?.erasureProfile
-        for (chunk, bytes) in world.inspect().objectChunks.sorted(by: { $0.key < $1.key }) {
+        for (chunk, bytes) in simulation.inspect().objectChunks.sorted(by: { $0.key < $1.key }) {
             let isLarge = policy.map { bytes > ($0.dataCount - 1) * Limits.blockBytes } ?? false
             if chunk.profile != (isLarge ? policy : nil) {
                 throw Broken(text: "chunk \(chunk) of \(bytes) bytes was not converted")
@@ -82,12 +83,12 @@ final class ErasureWorkload: @unchecked Sendable {
     /// Once the cluster has settled.
     ///
     /// - Returns: The counts, for the report.
-    func judge() throws -> String {
+    func verify() throws -> String {
         try readArchive()
         time.perform { sampler.sample() }
-        let last = world.inspect(isDeep: true)
+        let last = simulation.inspect(isDeep: true)
         if let text = last.violations.first ?? last.lostChunks.min() { throw Broken(text: text) }
-        let history = world.monitor.fragments
+        let history = simulation.monitor.fragments
         if let event = script.requiredEvents.first(where: { history.counts[$0] == nil }) {
             throw Broken(text: "coverage: no fragment was \(event); \(history.summary)")
         }
@@ -103,9 +104,9 @@ final class ErasureWorkload: @unchecked Sendable {
             throw Broken(
                 text: "liveness: too few of \(archive.writeCount) writes were erasure-coded")
         }
-        let refusedOneIn = world.network.faults.refusedOneIn
-        world.network.faults.refusedOneIn = 0
-        defer { world.network.faults.refusedOneIn = refusedOneIn }
+        let refusedOneIn = simulation.network.faults.refusedOneIn
+        simulation.network.faults.refusedOneIn = 0
+        defer { simulation.network.faults.refusedOneIn = refusedOneIn }
         try run("a write to the archive has ended") { [archive] in
             await archive.writeOne()
             return true
@@ -119,7 +120,7 @@ final class ErasureWorkload: @unchecked Sendable {
 
     func expectFullRedundancy() throws {
         try expect("every chunk has its full redundancy", every: 2_000) {
-            world.inspect().isProtected
+            simulation.inspect().isProtected
         }
     }
 
@@ -128,7 +129,9 @@ final class ErasureWorkload: @unchecked Sendable {
         isBusy = true
         time.perform {
             _ = Task {
-                if await !body() { self.world.monitor.failed("liveness: gave up before \(what)") }
+                if await !body() {
+                    self.simulation.monitor.failed("liveness: gave up before \(what)")
+                }
                 self.isBusy = false
             }
         }
@@ -146,11 +149,13 @@ final class ErasureWorkload: @unchecked Sendable {
         let end = time.now + SimulatedTime.milliseconds(Self.stepMilliseconds)
         while time.now < end, !time.isSpinning {
             let isDone = try condition()
-            if let text = world.monitor.violation ?? archive.problem { throw Broken(text: text) }
+            if let text = simulation.monitor.violation ?? archive.problem {
+                throw Broken(text: text)
+            }
             if isDone { return }
             time.run(until: time.now + SimulatedTime.milliseconds(pause))
         }
-        let last = world.inspect(isDeep: true)
+        let last = simulation.inspect(isDeep: true)
         let open = (last.violations + last.lostChunks.sorted() + last.unsettled).prefix(8)
         throw Broken(
             text: "liveness: timed out until \(what): "

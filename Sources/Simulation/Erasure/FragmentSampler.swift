@@ -9,20 +9,20 @@ final class FragmentSampler: @unchecked Sendable {
     private static let intervalMilliseconds: UInt64 = 1_000
 
     var chunks: [ChunkID] = []
-    private unowned let world: ClusterWorld
+    private unowned let simulation: ClusterWorld
     private var writtenCounts: [String: UInt64] = [:]
 
-    init(_ world: ClusterWorld) { self.world = world }
+    init(_ simulation: ClusterWorld) { self.simulation = simulation }
 
     /// Goes on until the run ends.
     func start() {
-        world.time.afterDiskJob = { self.sampleAfterRepair() }
+        simulation.time.afterDiskJob = { self.sampleAfterRepair() }
         sampleRepeatedly()
     }
 
     private func sampleAfterRepair() {
-        guard let name = world.time.processor?.node,
-            let storage = world.nodes.first(where: { $0.name == name })?.process?.storage,
+        guard let name = simulation.time.processor?.node,
+            let storage = simulation.nodes.first(where: { $0.name == name })?.process?.storage,
             storage.copiesInFlight > 0, let count = storage.openStore?.counters.chunksWritten
         else { return }
         if writtenCounts.updateValue(count, forKey: name) != count { sample() }
@@ -30,26 +30,27 @@ final class FragmentSampler: @unchecked Sendable {
 
     private func sampleRepeatedly() {
         sample()
-        world.time.after(SimulatedTime.milliseconds(Self.intervalMilliseconds)) {
+        simulation.time.after(SimulatedTime.milliseconds(Self.intervalMilliseconds)) {
             self.sampleRepeatedly()
         }
     }
 
     func sample() {
-        let storageCount = world.scenario.settings.storageCount
+        let storageCount = simulation.scenario.settings.storageCount
         for chunk in chunks {
             let holdings = holdings(of: chunk)
-            guard let slot = world.monitor.fragments.sample(chunk, holdings),
-                holdings.count == storageCount, !world.scenario.losesCopies
+            guard let slot = simulation.monitor.fragments.sample(chunk, holdings),
+                holdings.count == storageCount, !simulation.scenario.losesCopies
             else { continue }
-            world.monitor.failed("the only fragment of slot \(slot) of chunk \(chunk) was removed")
+            simulation.monitor.failed(
+                "the only fragment of slot \(slot) of chunk \(chunk) was removed")
         }
     }
 
     /// No entry for a node that is down, or whose store has failed.
     func holdings(of chunk: ChunkID) -> [NodeID: FragmentHistory.Holding] {
         var holdings: [NodeID: FragmentHistory.Holding] = [:]
-        for node in world.nodes where node.isRunning {
+        for node in simulation.nodes where node.isRunning {
             guard let process = node.process, let store = process.storage?.openStore else {
                 continue
             }

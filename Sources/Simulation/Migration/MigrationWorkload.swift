@@ -38,7 +38,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
 
     func prepare() async {
         for (name, isVersioned) in [("migrated", false), ("migrated-versions", true)] {
-            await insist("opening \(name)") { [self] gateway in
+            await retryUntilSuccess("opening \(name)") { [self] gateway in
                 do {
                     _ = try await gateway.createBucket(name, owner: "migration")
                 } catch {
@@ -72,16 +72,20 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
     func finish() async {
         isLastPass = true
         for client in clients {
-            await insist("the last pass") { try await pass(client, $0) }
-            if reclaims { await insist("the last reclaim") { try await reclaim(client, $0) } }
-            await insist("ending the import") {
+            await retryUntilSuccess("the last pass") { try await pass(client, $0) }
+            if reclaims {
+                await retryUntilSuccess("the last reclaim") { try await reclaim(client, $0) }
+            }
+            await retryUntilSuccess("ending the import") {
                 try await ImportCleanup($0).endImport(client.bucket.id, migration: Self.migration)
             }
         }
     }
 
     func readAll() async {
-        for client in clients { await insist("reading migrated versions", client.readAll) }
+        for client in clients {
+            await retryUntilSuccess("reading migrated versions", client.readAll)
+        }
     }
 
     private func repeatUntilStopped(

@@ -19,14 +19,16 @@ extension RecoveryDrill {
             $0.beginBackup.record.startedMs = now
             $0.beginBackup.record.pinExpiresMs = now + 86_400_000
         }
-        let ranges = (1...world.scenario.settings.rangeCount).map { RangeID(rawValue: UInt32($0)) }
+        let ranges = (1...simulation.scenario.settings.rangeCount).map {
+            RangeID(rawValue: UInt32($0))
+        }
         var files: [RangeID: String] = [:]
         for range in ranges + [.system] {
             let leader = try pinnedLeader(of: range)
-            let path = world.home + "/backup-\(range)"
+            let path = simulation.home + "/backup-\(range)"
             _ = try time.perform { try leader.store(of: range)?.writeSnapshot(to: path) }
             files[range] = path
-            try pass(0...500)
+            try runFor(0...500)
         }
         try propose {
             $0.changeBackup.id = Self.backupID
@@ -84,7 +86,7 @@ extension RecoveryDrill {
         try expect("\(range) is ready for its snapshot") {
             found = old.compactMap { $0.process?.consensus }.first { $0.isLeader(range) }
             guard let host = found, range != .system else { return found != nil }
-            let outcome = world.answer {
+            let outcome = simulation.awaitResult {
                 await host.propose(range, command, deadline: host.now + .seconds(5))
             }
             guard case .done(let result)? = outcome else { return false }
@@ -95,8 +97,8 @@ extension RecoveryDrill {
     }
 
     private func propose(_ fill: @escaping @Sendable (inout ProtoSystemCommand) -> Void) throws {
-        let operatorClient = OperatorDoor(nodes: world.wanted)
-        let outcome = world.answer { await operatorClient.propose(fill) }
+        let operatorClient = OperatorDoor(nodes: simulation.expectedNodes)
+        let outcome = simulation.awaitResult { await operatorClient.propose(fill) }
         guard outcome == .some(.some(.none)) else {
             throw Broken(text: "a backup command failed: \(String(describing: outcome))")
         }

@@ -17,54 +17,55 @@ final class RecoveryDrill {
     /// A survivor that follows closely has every write that is this old.
     private static let replicationNanoseconds = SimulatedTime.milliseconds(1_000)
 
-    let world: ClusterWorld
+    let simulation: ClusterWorld
     let clients: DrillClients
     /// The founders, in random order.
     let old: [SimulatedNode]
     let spare: [SimulatedNode]
-    private(set) var diary: [String] = []
+    private(set) var eventLog: [String] = []
     /// Referenced when the coordinators were lost.
     private var chunks: Set<ChunkID> = []
-    private lazy var erasure = ErasureWorkload(world) { [unowned self] in note($0) }
+    private lazy var erasure = ErasureWorkload(simulation) { [unowned self] in note($0) }
 
-    var time: SimulatedTime { world.time }
+    var time: SimulatedTime { simulation.time }
 
-    init(_ world: ClusterWorld) {
-        self.world = world
-        let coordinators = world.nodes.filter { $0.role == .coordinator }
-        let count = world.scenario.settings.coordinatorCount
-        old = coordinators.prefix(count).shuffled(using: &world.time.random)
+    init(_ simulation: ClusterWorld) {
+        self.simulation = simulation
+        let coordinators = simulation.nodes.filter { $0.role == .coordinator }
+        let count = simulation.scenario.settings.coordinatorCount
+        old = coordinators.prefix(count).shuffled(using: &simulation.time.random)
         spare = Array(coordinators.dropFirst(count))
-        clients = DrillClients(world.time, world.scenario.clients) { [nodes = world.nodes] in
+        clients = DrillClients(simulation.time, simulation.scenario.clients) {
+            [nodes = simulation.nodes] in
             nodes.compactMap(\.process).filter { $0.follower?.isFresh == true }
                 .compactMap(\.objects)
         }
     }
 
     func run(_ procedure: RecoveryProcedure) throws -> WorldReport {
-        try world.startAll()
-        let ready = try expect("the cluster is ready", world.areAllReady)
-        guard world.answer({ [clients] in await clients.makeBuckets() }) == true else {
+        try simulation.startAll()
+        let ready = try expect("the cluster is ready", simulation.areAllReady)
+        guard simulation.awaitResult({ [clients] in await clients.makeBuckets() }) == true else {
             throw Broken(text: "liveness: no bucket could be made")
         }
         try erasure?.prepare()
         time.perform { clients.start() }
-        try pass(3_000...15_000)
+        try runFor(3_000...15_000)
         switch procedure {
         case .copies: try replaceWithCopies()
         case .outvote: try outvoteSurvivor()
         case .restore: try restoreBackup()
         case .recover: try recoverSurvivor()
         }
-        let healed = try expect("the cluster serves again", world.areAllReady)
+        let healed = try expect("the cluster serves again", simulation.areAllReady)
         try erasure?.readArchive()
         if procedure == .restore || procedure == .recover { try returnOldCoordinators() }
         try checkHold()
         let settled = try release()
         try erasure?.drainAfterRestore()
-        let fragments = try erasure?.judge() ?? ""
+        let fragments = try erasure?.verify() ?? ""
         return WorldReport(
-            seed: world.seed, scenario: world.scenario.name, readyMilliseconds: ready,
+            seed: simulation.seed, scenario: simulation.scenario.name, readyMilliseconds: ready,
             healedMilliseconds: healed, settledMilliseconds: settled,
             operationCount: clients.writeCount, operations: clients.summary + fragments,
             disasterCount: 1,
@@ -76,27 +77,27 @@ final class RecoveryDrill {
 
     private func replaceWithCopies() throws {
         let (copies, copiedAt) = (try copy(old), time.now)
-        try pass(5_000...30_000)
+        try runFor(5_000...30_000)
         try lose(old, keepingWritesBefore: copiedAt)
         for (node, copy) in zip(old, copies) {
             try start(node, from: copy)
             // The first two must wait for the third, which might be newer.
-            try pass(0...4_000)
+            try runFor(0...4_000)
         }
     }
 
     private func outvoteSurvivor() throws {
         let (survivor, others) = (old[0], Array(old[1...]))
         let copies = try copy(others)
-        try pass(5_000...30_000)
+        try runFor(5_000...30_000)
         try lose(old, keepingWritesBefore: time.now - Self.replicationNanoseconds)
         for (node, copy) in zip(others, copies) { try start(node, from: copy) }
-        try pass(5_000...30_000)
+        try runFor(5_000...30_000)
         try start(survivor)
         try expect("a coordinator reports the conflict") {
             self.old.contains { $0.process?.failure?.contains("newer catalogue") == true }
         }
-        try pass(0...5_000)
+        try runFor(0...5_000)
         try stop(old)
         try recover(on: survivor)
         try addBlank(spare.prefix(2))
@@ -107,10 +108,10 @@ final class RecoveryDrill {
         let backup = try takeBackup()
         // Without the backup's pin, garbage collection would take these objects' chunks.
         clients.deletesBefore = startedAt
-        try pass(5_000...20_000)
+        try runFor(5_000...20_000)
         clients.deletesBefore = nil
         try erasure?.outdateBackup()
-        try pass(10_000...10_000)
+        try runFor(10_000...10_000)
         try lose(old, keepingWritesBefore: startedAt)
         clients.undoDeletes()
         try restore(backup, on: spare[0])
@@ -125,18 +126,18 @@ final class RecoveryDrill {
 
     /// Cuts the power of coordinators, in half of the runs of all other nodes too.
     private func lose(_ coordinators: [SimulatedNode], keepingWritesBefore kept: UInt64) throws {
-        chunks = world.inspect().referenced
+        chunks = simulation.inspect().referenced
         clients.losable = kept..<time.now + Self.replicationNanoseconds
         try stop(coordinators)
         let restarted = Bool.random(using: &time.random) ? others : []
         try stop(restarted)
         // Wait until the gateways' views are stale, as they are before any real operator acts.
-        try pass(6_000...15_000)
+        try runFor(6_000...15_000)
         for node in restarted { try start(node) }
     }
 
     private func addBlank(_ nodes: ArraySlice<SimulatedNode>) throws {
-        try pass(0...10_000)
+        try runFor(0...10_000)
         for node in nodes { try start(node) }
     }
 
@@ -148,21 +149,21 @@ final class RecoveryDrill {
         try stop(others)
         for node in (returning + others).shuffled(using: &time.random) {
             try start(node)
-            try pass(0...1_500)
+            try runFor(0...1_500)
         }
         for node in returning {
-            world.monitor.lost.insert(node.name)
+            simulation.monitor.lost.insert(node.name)
             try expect("\(node.name) exits as superseded") {
                 node.process?.failure?.contains("superseded") == true
             }
         }
-        try pass(0...10_000)
+        try runFor(0...10_000)
         try stop(returning)
     }
 
     private func checkHold() throws {
-        try pass(Self.holdMilliseconds...Self.holdMilliseconds)
-        let stores = world.wanted.compactMap { $0.process?.storage?.openStore }
+        try runFor(Self.holdMilliseconds...Self.holdMilliseconds)
+        let stores = simulation.expectedNodes.compactMap { $0.process?.storage?.openStore }
         let gone = time.perform {
             chunks.sorted().first { chunk in
                 let slots = stores.compactMap { try? $0.open(chunk) }.map(\.fragment?.slot)
@@ -170,7 +171,7 @@ final class RecoveryDrill {
             }
         }
         if let gone { throw Broken(text: "chunk \(gone) was deleted before any release") }
-        guard OperatorDoor(nodes: world.wanted).newestState?.hold.isSet == true else {
+        guard OperatorDoor(nodes: simulation.expectedNodes).newestState?.hold.isSet == true else {
             throw Broken(text: "the cluster is not on hold")
         }
         try readAll()
@@ -178,20 +179,20 @@ final class RecoveryDrill {
 
     /// - Returns: Milliseconds until the cluster settled.
     private func release() throws -> UInt64 {
-        let operatorClient = OperatorDoor(nodes: world.wanted)
+        let operatorClient = OperatorDoor(nodes: simulation.expectedNodes)
         let timeline = operatorClient.newestState?.timeline ?? 0
-        let outcome = world.answer {
+        let outcome = simulation.awaitResult {
             await operatorClient.propose { $0.releaseHold.timeline = timeline }
         }
         guard outcome == .some(.some(.none)) else { throw Broken(text: "the release failed") }
         note("the hold is released")
         clients.stop()
         try expect("the clients stop") { self.clients.runningCount == 0 }
-        let settled = world.runUntil(atMost: Self.settleMilliseconds, asking: 5_000) {
-            world.inspect().isSettled
+        let settled = simulation.runUntil(atMost: Self.settleMilliseconds, pollingEvery: 5_000) {
+            simulation.inspect().isSettled
         }
         guard let settled else {
-            let last = world.inspect(isDeep: true)
+            let last = simulation.inspect(isDeep: true)
             let open = last.violations + last.lostChunks.sorted() + last.unsettled
             throw Broken(text: "not settled: " + open.prefix(8).joined(separator: "; "))
         }
@@ -206,12 +207,12 @@ final class RecoveryDrill {
 
     // MARK: Steps
 
-    private var others: [SimulatedNode] { world.nodes.filter { $0.role != .coordinator } }
+    private var others: [SimulatedNode] { simulation.nodes.filter { $0.role != .coordinator } }
 
-    func note(_ text: String) { diary.append("\(time.now / 1_000_000) ms: \(text)") }
+    func note(_ text: String) { eventLog.append("\(time.now / 1_000_000) ms: \(text)") }
 
     /// Lets a random number of milliseconds go by.
-    func pass(_ milliseconds: ClosedRange<UInt64>) throws {
+    func runFor(_ milliseconds: ClosedRange<UInt64>) throws {
         let span = UInt64.random(in: milliseconds, using: &time.random)
         time.run(until: time.now + SimulatedTime.milliseconds(span))
         try check()
@@ -220,17 +221,17 @@ final class RecoveryDrill {
     /// - Returns: Milliseconds until the condition held.
     @discardableResult
     func expect(_ what: String, _ condition: () -> Bool) throws -> UInt64 {
-        let took = world.runUntil(atMost: Self.stepMilliseconds, asking: 100, condition)
+        let took = simulation.runUntil(atMost: Self.stepMilliseconds, pollingEvery: 100, condition)
         try check()
         guard let took else {
-            throw Broken(text: "liveness: timed out until \(what): \(world.complaints())")
+            throw Broken(text: "liveness: timed out until \(what): \(simulation.unreadyReasons())")
         }
         note(what)
         return took
     }
 
     private func check() throws {
-        if let text = clients.problem ?? world.monitor.violation { throw Broken(text: text) }
+        if let text = clients.problem ?? simulation.monitor.violation { throw Broken(text: text) }
     }
 
     private func copy(_ nodes: [SimulatedNode]) throws -> [SimulatedNode.DiskCopy] {
@@ -240,7 +241,7 @@ final class RecoveryDrill {
 
     func start(_ node: SimulatedNode, from copy: SimulatedNode.DiskCopy? = nil) throws {
         note("\(node.name) starts" + (copy == nil ? "" : " from its copy"))
-        world.monitor.lost.remove(node.name)
+        simulation.monitor.lost.remove(node.name)
         try time.perform {
             if let copy { try node.replaceDisk(with: copy) }
             try node.start()
@@ -250,7 +251,7 @@ final class RecoveryDrill {
     private func stop(_ nodes: [SimulatedNode]) throws {
         for node in nodes {
             note("\(node.name) loses power")
-            world.monitor.lost.insert(node.name)
+            simulation.monitor.lost.insert(node.name)
             try time.perform { try node.crash(losesPower: true) }
         }
     }

@@ -24,9 +24,9 @@ import Core
         package struct Inconclusive: Error, CustomStringConvertible {
             package let description: String
 
-            init(_ trial: WorldTrial, with mutation: Mutation?, _ text: String) {
+            init(_ run: WorldTrial, with mutation: Mutation?, _ text: String) {
                 description =
-                    "seed \(trial.seed), scenario \(trial.scenario.name), "
+                    "seed \(run.seed), scenario \(run.scenario.name), "
                     + "with \(mutation?.rawValue ?? "no mutation"): \(text)"
             }
         }
@@ -64,20 +64,20 @@ import Core
         /// - Throws: What `runner` throws; ``Inconclusive``, or a component's violation, for a run
         ///   that also fails without the mutation or has no verdict.
         package func run(from first: UInt64, runsMax: Int, runner: Runner) throws -> Detection? {
-            if let component, let world = Self.component(component) {
+            if let component, let simulation = Self.component(component) {
                 return try search(
-                    in: world, named: component, from: first,
+                    in: simulation, named: component, from: first,
                     runsMax: runsMax * Self.componentRunFactor)
             }
             for number in 0..<runsMax {
                 let scenario = scenarios[number % scenarios.count]
                 let seed = first + UInt64(number / scenarios.count)
-                let trial = WorldTrial(seed: seed, scenario)
-                switch try runner(trial, mutation) {
+                let run = WorldTrial(seed: seed, scenario)
+                switch try runner(run, mutation) {
                 case .well: continue
-                case .undecided(let text): throw Inconclusive(trial, with: mutation, text)
+                case .undecided(let text): throw Inconclusive(run, with: mutation, text)
                 case .broken(let text):
-                    try Self.expectPassWithoutMutation(trial, runner: runner)
+                    try Self.expectPassWithoutMutation(run, runner: runner)
                     return Detection(
                         runCount: number + 1, scenario: scenario.name, seed: seed, text: text)
                 }
@@ -86,14 +86,16 @@ import Core
         }
 
         private func search(
-            in world: any CoreWorld.Type, named name: String, from first: UInt64, runsMax: Int
+            in simulation: any CoreWorld.Type, named name: String, from first: UInt64, runsMax: Int
         ) throws -> Detection? {
             for seed in first..<first + UInt64(runsMax) {
                 Mutation.activate(mutation)
-                let violation = world.violation(seed: seed)
+                let violation = simulation.violation(seed: seed)
                 Mutation.activate(nil)
                 guard let violation else { continue }
-                if let baselineViolation = world.violation(seed: seed) { throw baselineViolation }
+                if let baselineViolation = simulation.violation(seed: seed) {
+                    throw baselineViolation
+                }
                 return Detection(
                     runCount: Int(seed - first) + 1, scenario: name, seed: seed,
                     text: violation.text)
@@ -104,12 +106,12 @@ import Core
         /// Runs that have passed without a mutation in this process. Many mutations share one.
         private static let passingRuns = Mutex<Set<String>>([])
 
-        private static func expectPassWithoutMutation(_ trial: WorldTrial, runner: Runner) throws {
-            let name = "\(trial.scenario.name) \(trial.seed)"
+        private static func expectPassWithoutMutation(_ run: WorldTrial, runner: Runner) throws {
+            let name = "\(run.scenario.name) \(run.seed)"
             if passingRuns.withLock({ $0.contains(name) }) { return }
-            switch try runner(trial, nil) {
+            switch try runner(run, nil) {
             case .well: passingRuns.withLock { _ = $0.insert(name) }
-            case .broken(let text), .undecided(let text): throw Inconclusive(trial, with: nil, text)
+            case .broken(let text), .undecided(let text): throw Inconclusive(run, with: nil, text)
             }
         }
     }

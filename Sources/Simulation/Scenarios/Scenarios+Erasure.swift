@@ -29,7 +29,7 @@ extension Scenario {
             .silentLoss, [(.rot, 3), (.loseSegment, 1)], spareNodes: 0...1
         ) {
             $0.requiresReads = true
-            $0.settings.care = .often
+            $0.settings.checkSchedule = .often
         },
         erasure(
             "erasure-sweep", "the sweep deletes the fragments of lost commits, and no others",

@@ -76,7 +76,7 @@ extension Scenario {
             $0.downtimes = 500...8_000
             $0.lateOneIn = nil
             $0.clients.keys = 60
-            $0.settings.care = .often
+            $0.settings.checkSchedule = .often
         },
         Scenario(
             "stuck", "disks that answer nothing, while another node is away",

@@ -8,53 +8,53 @@ package struct TrialShrinking {
     package private(set) var smallest: WorldTrial
     /// The failure of ``smallest``.
     package private(set) var failure: String
-    private let play: (WorldTrial) throws -> String?
+    private let perform: (WorldTrial) throws -> String?
     private var attempts = 0
 
-    /// - Parameter play: Performs a run, and returns its failure or `nil`.
+    /// - Parameter perform: Performs a run, and returns its failure or `nil`.
     package init(
-        _ trial: WorldTrial, failure: String, play: @escaping (WorldTrial) throws -> String?
+        _ run: WorldTrial, failure: String, perform: @escaping (WorldTrial) throws -> String?
     ) {
-        smallest = trial
+        smallest = run
         self.failure = failure
-        self.play = play
+        self.perform = perform
     }
 
-    /// - Throws: What `play` throws.
+    /// - Throws: What `perform` throws.
     package mutating func run() throws {
-        try leaveOutDisasters()
-        try leaveOutTime()
+        try omitFaults()
+        try shortenFaultPhase()
     }
 
-    private mutating func leaveOutDisasters() throws {
+    private mutating func omitFaults() throws {
         var chunk = (smallest.plan.count + 1) / 2
         while attempts < Self.attemptsMax, !smallest.plan.isEmpty {
             let count = smallest.plan.count
             var start = 0
             while start < smallest.plan.count, attempts < Self.attemptsMax {
-                var trial = smallest
-                let kept = trial.plan.prefix(start) + trial.plan.dropFirst(start + chunk)
-                trial.keep(Set(kept.map(\.number)))
-                if try !fails(trial) { start += chunk }
+                var run = smallest
+                let kept = run.plan.prefix(start) + run.plan.dropFirst(start + chunk)
+                run.keep(Set(kept.map(\.number)))
+                if try !fails(run) { start += chunk }
             }
             if chunk == 1, smallest.plan.count == count { return }
             chunk = max(1, chunk / 2)
         }
     }
 
-    private mutating func leaveOutTime() throws {
+    private mutating func shortenFaultPhase() throws {
         let least = (smallest.plan.last?.at ?? 0) / 1_000 + 1
-        var trial = smallest
-        while trial.milliseconds / 1_000 > least {
-            trial.milliseconds = (least + trial.milliseconds / 1_000) / 2 * 1_000
-            if try !fails(trial) { return }
+        var run = smallest
+        while run.milliseconds / 1_000 > least {
+            run.milliseconds = (least + run.milliseconds / 1_000) / 2 * 1_000
+            if try !fails(run) { return }
         }
     }
 
-    private mutating func fails(_ trial: WorldTrial) throws -> Bool {
+    private mutating func fails(_ run: WorldTrial) throws -> Bool {
         attempts += 1
-        guard let found = try play(trial) else { return false }
-        (smallest, failure) = (trial, found)
+        guard let found = try perform(run) else { return false }
+        (smallest, failure) = (run, found)
         return true
     }
 }

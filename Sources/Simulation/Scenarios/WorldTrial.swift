@@ -6,7 +6,7 @@ package struct WorldTrial: Sendable {
     package var scenario: Scenario
     package private(set) var plan: [InjectedFault]
     /// Whether no fault was omitted.
-    package private(set) var isWhole = true
+    package private(set) var hasAllFaults = true
     /// The length of the fault phase.
     package internal(set) var milliseconds: UInt64
 
@@ -21,15 +21,16 @@ package struct WorldTrial: Sendable {
 
     /// Omits all faults but those with these numbers.
     package mutating func keep(_ numbers: Set<Int>) {
-        isWhole = false
+        hasAllFaults = false
         plan.removeAll { !numbers.contains($0.number) }
     }
 
     /// - Parameter directory: Must exist. It holds the run's files until the run ends.
     /// - Throws: ``WorldViolation``, or the error that prevented the run.
-    package func play(in directory: String = ClusterWorld.defaultDirectory) throws -> WorldReport {
-        let world = ClusterWorld(seed: seed, scenario, in: directory)
-        defer { world.end() }
-        return try world.live(plan, troubleFor: milliseconds)
+    package func perform(in directory: String = ClusterWorld.defaultDirectory) throws -> WorldReport
+    {
+        let simulation = ClusterWorld(seed: seed, scenario, in: directory)
+        defer { simulation.tearDown() }
+        return try simulation.run(plan, faultPhaseMilliseconds: milliseconds)
     }
 }

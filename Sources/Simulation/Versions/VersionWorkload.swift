@@ -60,11 +60,11 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     func prepare() async {
         clients = VersionClient.Kind.allCases.map { VersionClient($0, self) }
         for client in clients {
-            await insist("creating \(client.bucket)") { [self] in
+            await retryUntilSuccess("creating \(client.bucket)") { [self] in
                 buckets.append(try await client.createBucket($0))
             }
         }
-        await insist("enabling versioning") {
+        await retryUntilSuccess("enabling versioning") {
             try await $0.setVersioning(enabled: true, of: WorldClients.bucket)
         }
         await resume()
@@ -125,11 +125,11 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     }
 
     private func resume() async {
-        await insist("releasing the hold") { [self] _ in
+        await retryUntilSuccess("releasing the hold") { [self] _ in
             guard await releaseHold() else { throw ObjectStoreError.slowDown("no response") }
         }
         for bucket in buckets {
-            await insist("storing lifecycle rules") { [self] _ in
+            await retryUntilSuccess("storing lifecycle rules") { [self] _ in
                 guard await putRules(of: bucket) else {
                     throw ObjectStoreError.slowDown("no response")
                 }

@@ -4,18 +4,18 @@ import Core
 /// down on request, and have all their data after a restart.
 extension ClusterWorld {
     /// In simulated milliseconds.
-    private enum Patience {
+    private enum Timeout {
         /// Long enough for the waits on unresponsive replica nodes to end.
         static let idle: UInt64 = 300_000
         /// Long enough for an idle node to be mistaken for an unresponsive one.
-        static let silence: UInt64 = 8_000
+        static let heartbeats: UInt64 = 8_000
         /// One second more than `NodeService` allows for a shutdown.
         static let stop: UInt64 = 26_000
         /// Until an unresponsive voter is marked lost and replaced.
         static let voters: UInt64 = 120_000
         static let ready: UInt64 = 60_000
         /// Until gateways have learned the nodes' new addresses.
-        static let heard: UInt64 = 5_000
+        static let addressUpdate: UInt64 = 5_000
     }
 
     /// A Raft group that pins the oldest of more than three segments is checkpointed, which frees
@@ -25,9 +25,9 @@ extension ClusterWorld {
     /// Checks that a gateway refuses uploads for which it has no memory.
     func expectRefusals() throws(Broken) {
         let memory = scenario.settings.gatewayMemoryBytes
-        for node in wanted {
+        for node in expectedNodes {
             guard let process = node.process, let gateway = process.objects else { continue }
-            let refusals = answer {
+            let refusals = awaitResult {
                 await StalledUploads.refusals(
                     by: gateway, memoryBytes: memory, process.clocks)
             }
@@ -40,11 +40,11 @@ extension ClusterWorld {
 
     /// Checks that every request has released its resources, however it ended. A node that leaks a
     /// little each time eventually refuses all requests.
-    func expectIdleness() throws(Broken) {
+    func expectNoLeaks() throws(Broken) {
         // Periodic jobs hold resources briefly, so only what is held at every poll counts.
-        var held = self.held
-        let isIdle = runUntil(atMost: Patience.idle, asking: 50) {
-            let now = self.held
+        var held = self.heldResources
+        let isIdle = runUntil(atMost: Timeout.idle, pollingEvery: 50) {
+            let now = self.heldResources
             held = held.filter { now[$0.key] != nil }
             return held.isEmpty
         }
@@ -55,26 +55,26 @@ extension ClusterWorld {
 
     /// Checks that idle nodes are still considered up, and that Raft logs keep no unneeded
     /// segments.
-    func expectQuiet() throws(Broken) {
-        let operatorClient = OperatorDoor(nodes: wanted)
+    func expectHealthyWhenIdle() throws(Broken) {
+        let operatorClient = OperatorDoor(nodes: expectedNodes)
         var problem: String?
-        _ = runUntil(atMost: Patience.silence, asking: 500) {
+        _ = runUntil(atMost: Timeout.heartbeats, pollingEvery: 500) {
             problem = operatorClient.avoidedNodeProblem
             return problem != nil
         }
         if let problem { throw Broken(text: "nothing happens, and \(problem)") }
-        for node in wanted where node.logSegmentCount > Self.logSegmentsMax {
+        for node in expectedNodes where node.logSegmentCount > Self.logSegmentsMax {
             throw Broken(text: "\(node.name) keeps \(node.logSegmentCount) segments of its log")
         }
         try expectVoters()
-        if scenario.faults.isEmpty { try expectRoom() }
+        if scenario.faults.isEmpty { try expectSpaceFreed() }
     }
 
     /// Checks that the space of deleted chunks is freed. This holds only without faults, since a
     /// power cut during a write can leak some.
-    private func expectRoom() throws(Broken) {
+    private func expectSpaceFreed() throws(Broken) {
         var waste: [String] = []
-        _ = runUntil(atMost: Patience.silence, asking: 500) {
+        _ = runUntil(atMost: Timeout.heartbeats, pollingEvery: 500) {
             waste = nodes.compactMap { node in
                 guard let store = node.process?.storage?.openStore else { return nil }
                 let used = store.usage.usedBytes / SimulatedChunkDisk.pageBytes
@@ -88,22 +88,22 @@ extension ClusterWorld {
 
     /// Checks that every voter is running. Otherwise one more failure could cost the quorum.
     private func expectVoters() throws(Broken) {
-        let running = Set(wanted.compactMap { $0.process?.identity.node })
-        var gone: String?
-        _ = runUntil(atMost: Patience.voters, asking: 1_000) {
-            gone = nil
+        let running = Set(expectedNodes.compactMap { $0.process?.identity.node })
+        var problem: String?
+        _ = runUntil(atMost: Timeout.voters, pollingEvery: 1_000) {
+            problem = nil
             for number in 0...scenario.settings.rangeCount {
                 let range = RangeID(rawValue: UInt32(number))
-                for host in wanted.compactMap({ $0.process?.consensus }) {
-                    guard let state = answer({ await host.state(of: range) }) ?? nil,
+                for host in expectedNodes.compactMap({ $0.process?.consensus }) {
+                    guard let state = awaitResult({ await host.state(of: range) }) ?? nil,
                         state.isLeader, !running.isSuperset(of: state.voters)
                     else { continue }
-                    gone = "\(range) has \(state.voters.count) voters, and not all are there"
+                    problem = "\(range) has \(state.voters.count) voters, and not all are there"
                 }
             }
-            return gone == nil
+            return problem == nil
         }
-        if let gone { throw Broken(text: "liveness: \(gone)") }
+        if let problem { throw Broken(text: "liveness: \(problem)") }
     }
 
     /// Describes the ranges whose replicas have applied different entries; `nil` if there are none.
@@ -111,9 +111,11 @@ extension ClusterWorld {
         var texts: [String] = []
         for number in 0...scenario.settings.rangeCount {
             let range = RangeID(rawValue: UInt32(number))
-            let states = wanted.compactMap { node in
+            let states = expectedNodes.compactMap { node in
                 node.process?.consensus.flatMap { host in
-                    answer { await host.state(of: range) }.flatMap { $0 }.map { (node.name, $0) }
+                    awaitResult { await host.state(of: range) }.flatMap { $0 }.map {
+                        (node.name, $0)
+                    }
                 }
             }
             guard Set(states.map(\.1.appliedIndex)).count > 1 else { continue }
@@ -127,11 +129,14 @@ extension ClusterWorld {
         return texts.isEmpty ? nil : texts.joined(separator: ", ")
     }
 
-    private var held: [String: Int] {
+    private var heldResources: [String: Int] {
         time.perform {
             var held: [String: Int] = [:]
-            for node in wanted {
-                let all = (node.process?.held ?? []) + [("files of snapshots", node.snapshotCount)]
+            for node in expectedNodes {
+                let all =
+                    (node.process?.heldResources ?? []) + [
+                        ("files of snapshots", node.snapshotCount)
+                    ]
                 for (what, count) in all where count != 0 {
                     held["\(node.name) has \(what)"] = count
                 }
@@ -142,22 +147,22 @@ extension ClusterWorld {
 
     /// Cuts the power of all nodes, restarts them and checks every copy. Half of the runs shut down
     /// gracefully first.
-    func startAgain() throws {
+    func restartAfterPowerCut() throws {
         if Bool.random(using: &time.random) {
             for role in [NodeRole.gateway, .storage, .coordinator] { try stop(role) }
         }
         try time.perform {
-            for node in wanted { try node.crash(losesPower: node.role != .gateway) }
-            for node in wanted {
+            for node in expectedNodes { try node.crash(losesPower: node.role != .gateway) }
+            for node in expectedNodes {
                 do { try node.start() } catch {
                     throw Broken(text: "\(node.name) does not start after a power cut: \(error)")
                 }
             }
         }
-        if runUntilReady(atMost: Patience.ready) == nil {
-            throw Broken(text: "liveness: not ready after a power cut: \(complaints())")
+        if runUntilReady(atMost: Timeout.ready) == nil {
+            throw Broken(text: "liveness: not ready after a power cut: \(unreadyReasons())")
         }
-        time.run(until: time.now + SimulatedTime.milliseconds(Patience.heard))
+        time.run(until: time.now + SimulatedTime.milliseconds(Timeout.addressUpdate))
         let inspection = inspect(isDeep: true)
         if let lost = inspection.lostChunks.union(inspection.gaps).min() {
             throw Broken(text: "after a power cut: \(lost)")
@@ -168,9 +173,9 @@ extension ClusterWorld {
     }
 
     private func stop(_ role: NodeRole) throws(Broken) {
-        let nodes = wanted.filter { $0.role == role }
+        let nodes = expectedNodes.filter { $0.role == role }
         time.perform { for node in nodes { node.process?.stop() } }
-        let isStopped = runUntil(atMost: Patience.stop, asking: 100) {
+        let isStopped = runUntil(atMost: Timeout.stop, pollingEvery: 100) {
             nodes.allSatisfy { $0.process?.hasStopped ?? true }
         }
         if isStopped == nil, let node = nodes.first(where: { $0.process?.hasStopped == false }) {
@@ -181,7 +186,7 @@ extension ClusterWorld {
 
 extension SimulatedProcess {
     /// The resources held for work in flight. All counts are zero in an idle process.
-    fileprivate var held: [(what: String, count: Int)] {
+    fileprivate var heldResources: [(what: String, count: Int)] {
         var held = [
             ("bytes of messages that nobody sends", pool.queuedMessageBytes),
             ("received bytes that nobody reads", pool.unconsumedBytes + server.unconsumedBytes),

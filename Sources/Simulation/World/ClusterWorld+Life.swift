@@ -4,7 +4,7 @@ import Core
 /// are healed. Then the cluster must be healthy and the clients' history linearizable.
 extension ClusterWorld {
     /// Liveness deadlines in simulated milliseconds, which apply once no fault is in the way.
-    private enum Patience {
+    private enum Timeout {
         /// Counted from the latest time at which a node may start.
         static let ready: UInt64 = 60_000
         static let healed: UInt64 = 90_000
@@ -12,15 +12,15 @@ extension ClusterWorld {
         static let clients: UInt64 = 300_000
         static let repaired: UInt64 = 30_000
         static let replaced: UInt64 = 300_000
-        static let heard: UInt64 = 3_000
+        static let addressUpdate: UInt64 = 3_000
         /// Covers the repair delay, moves, the garbage grace period and two sweep rounds. A node
         /// without partitions takes eleven minutes to search all 4,096 for strays.
         static let settled: UInt64 = 1_200_000
     }
 
     /// The interval between inspections of all disks in the fault phase, and their maximum number.
-    private static let lookMilliseconds: UInt64 = 2_000
-    private static let looksMax: UInt64 = 60
+    private static let inspectionMilliseconds: UInt64 = 2_000
+    private static let inspectionsMax: UInt64 = 60
     private static let rottenPages = 60
     /// After this many rounds of reading everything, every object must be readable and readers must
     /// find no bad copy.
@@ -28,48 +28,49 @@ extension ClusterWorld {
 
     /// - Parameter plan: The faults to inject.
     /// - Throws: ``WorldViolation``.
-    package func live(_ plan: [InjectedFault], troubleFor milliseconds: UInt64) throws
+    package func run(_ plan: [InjectedFault], faultPhaseMilliseconds milliseconds: UInt64) throws
         -> WorldReport
     {
         if let procedure = scenario.recovery {
             // Without ``FaultInjector``, whose background faults a drill would never heal.
             let drill = RecoveryDrill(self)
-            return try explaining({ try drill.run(procedure) }, by: { drill.diary })
+            return try reportingFailures({ try drill.run(procedure) }, eventLog: { drill.eventLog })
         }
-        let trouble = FaultInjector(
+        let injector = FaultInjector(
             time, network, nodes, scenario, monitor,
             inspect: { [unowned self] in inspect(isDeep: $0) })
-        return try explaining({ try live(plan, trouble, milliseconds) }, by: { trouble.eventLog })
+        return try reportingFailures(
+            { try runPhases(plan, injector, milliseconds) }, eventLog: { injector.eventLog })
     }
 
-    private func explaining(
-        _ run: () throws -> WorldReport, by diary: () -> [String]
+    private func reportingFailures(
+        _ run: () throws -> WorldReport, eventLog: () -> [String]
     ) throws -> WorldReport {
         do {
             return try run()
         } catch let broken as Broken {
             throw WorldViolation(
                 seed: seed, scenario: scenario.name, milliseconds: time.now / 1_000_000,
-                text: broken.text.replacing(home + "/", with: ""), diary: diary())
+                text: broken.text.replacing(home + "/", with: ""), eventLog: eventLog())
         }
     }
 
     struct Broken: Error { var text: String }
     /// A failed check. It is rethrown as a ``WorldViolation``, with the seed and the event log.
 
-    private func live(
-        _ plan: [InjectedFault], _ trouble: FaultInjector, _ milliseconds: UInt64
+    private func runPhases(
+        _ plan: [InjectedFault], _ injector: FaultInjector, _ milliseconds: UInt64
     ) throws -> WorldReport {
-        let late = try startInTurn()
-        let isTroubled = scenario.faultsFormation
-        if isTroubled { try suffer(plan, trouble, milliseconds) }
-        let ready = try becomeReady(atMost: late + Patience.ready)
+        let late = try startStaggered()
+        let faultsFormation = scenario.faultsFormation
+        if faultsFormation { try runFaultPhase(plan, injector, milliseconds) }
+        let ready = try becomeReady(atMost: late + Timeout.ready)
         let clients = WorldClients(
             time, scenario.clients, requiresReads: scenario.requiresReads
         ) { [self] in
             nodes.compactMap { $0.process?.objects }
         }
-        guard answer({ await clients.makeBuckets() }) == true else {
+        guard awaitResult({ await clients.makeBuckets() }) == true else {
             throw Broken(text: "liveness: no bucket could be made")
         }
         let sole = SoleClient(
@@ -77,7 +78,7 @@ extension ClusterWorld {
             graceMilliseconds: scenario.settings.garbageGraceMilliseconds,
             gateways: clients.gateways)
         let keys = WorldKeys(time, nodes)
-        let erasure = ErasureWorkload(self) { trouble.note($0) }
+        let erasure = ErasureWorkload(self) { injector.note($0) }
         try erasure?.prepare()
         let versions = try startWorkload(for: milliseconds)
         time.perform {
@@ -85,20 +86,20 @@ extension ClusterWorld {
             if scenario.clients.hasSole { sole.start() }
             if scenario.clients.changesKeys { keys.start() }
         }
-        if isTroubled {
+        if faultsFormation {
             time.run(until: time.now + SimulatedTime.milliseconds(10_000))
         } else {
-            try suffer(plan, trouble, milliseconds)
+            try runFaultPhase(plan, injector, milliseconds)
         }
-        guard let healed = runUntilReady(atMost: Patience.healed) else {
-            throw Broken(text: "liveness: not well after all was mended: \(complaints())")
+        guard let healed = runUntilReady(atMost: Timeout.healed) else {
+            throw Broken(text: "liveness: not well after all was mended: \(unreadyReasons())")
         }
         try expectWrites(of: clients, after: plan)
         keys.stop()
-        try end(clients, sole)
+        try stopClients(clients, sole)
         try finish(versions)
         try erasure?.finish()
-        try expectIntactFiles(within: Patience.healed)
+        try expectIntactFiles(within: Timeout.healed)
         let settled = try settle(keys)
         if !monitor.corruptedNodes.isEmpty {
             try expectReplacements()
@@ -106,60 +107,61 @@ extension ClusterWorld {
             try reportUntilGood()
         }
         try expectRefusals()
-        try expectIdleness()
-        try expectQuiet()
-        try startAgain()
-        try judge(clients, sole)
-        try judge(versions)
-        let fragments = try erasure?.judge() ?? ""
+        try expectNoLeaks()
+        try expectHealthyWhenIdle()
+        try restartAfterPowerCut()
+        try verify(clients, sole)
+        try verify(versions)
+        let fragments = try erasure?.verify() ?? ""
         return WorldReport(
             seed: seed, scenario: scenario.name, readyMilliseconds: ready,
             healedMilliseconds: healed, settledMilliseconds: settled,
             operationCount: clients.history.operations.count + sole.stepCount,
             operations: "\(clients.history), alone: \(sole.stepCount)"
                 + (versions.map { "; \($0.summary)" } ?? "") + fragments,
-            disasterCount: trouble.injectedCount, simulatedSeconds: time.now / 1_000_000_000,
+            disasterCount: injector.injectedCount, simulatedSeconds: time.now / 1_000_000_000,
             stepCount: time.stepCount, fingerprint: time.random.fingerprint)
     }
 
     /// - Returns: Milliseconds it took.
     private func becomeReady(atMost milliseconds: UInt64) throws(Broken) -> UInt64 {
         let begun = time.now
-        var thinPlace: String?
+        var underassignment: String?
         let isReady = {
-            thinPlace = thinPlace ?? OperatorDoor(nodes: self.wanted).underassignment
+            underassignment =
+                underassignment ?? OperatorDoor(nodes: self.expectedNodes).underassignment
             return self.areAllReady()
         }
-        var took = runUntil(atMost: milliseconds, asking: 100, isReady)
+        var took = runUntil(atMost: milliseconds, pollingEvery: 100, isReady)
         if took == nil, time.lag > 0 {
             // While a leader's disk lags by seconds, all nodes may never be ready at the same time.
             time.lag = 0
-            took = runUntil(atMost: Patience.ready, asking: 100, isReady)
+            took = runUntil(atMost: Timeout.ready, pollingEvery: 100, isReady)
         }
-        if let thinPlace { throw Broken(text: thinPlace) }
-        if took == nil { throw Broken(text: "liveness: not ready: \(complaints())") }
+        if let underassignment { throw Broken(text: underassignment) }
+        if took == nil { throw Broken(text: "liveness: not ready: \(unreadyReasons())") }
         return (time.now - begun) / 1_000_000
     }
 
-    private func suffer(
-        _ plan: [InjectedFault], _ trouble: FaultInjector, _ milliseconds: UInt64
+    private func runFaultPhase(
+        _ plan: [InjectedFault], _ injector: FaultInjector, _ milliseconds: UInt64
     ) throws {
-        time.perform { trouble.begin(plan) }
+        time.perform { injector.begin(plan) }
         let end = time.now + SimulatedTime.milliseconds(milliseconds)
         while time.now < end, !time.isSpinning {
-            let look = max(Self.lookMilliseconds, milliseconds / Self.looksMax)
-            time.run(until: min(end, time.now + SimulatedTime.milliseconds(look)))
-            lookAtCopies()
+            let interval = max(Self.inspectionMilliseconds, milliseconds / Self.inspectionsMax)
+            time.run(until: min(end, time.now + SimulatedTime.milliseconds(interval)))
+            checkCopies()
             if monitor.violation != nil { break }
         }
         try checkLimits()
-        time.perform { trouble.healAll() }
-        if let failure = trouble.failure { throw Broken(text: failure) }
+        time.perform { injector.healAll() }
+        if let failure = injector.failure { throw Broken(text: failure) }
         // With scrub and replica comparison on, nodes must find bad and missing copies themselves.
-        if scenario.settings.care != nil { monitor.corruptedNodes = [] }
+        if scenario.settings.checkSchedule != nil { monitor.corruptedNodes = [] }
     }
 
-    private func lookAtCopies() {
+    private func checkCopies() {
         if scenario.losesCopies, scenario.settings.sweeps { return }
         let inspection = inspect()
         if scenario.forbidsLostNodes, let node = inspection.wronglyLostNodes.min() {
@@ -182,7 +184,7 @@ extension ClusterWorld {
     private func expectWrites(of clients: WorldClients, after plan: [InjectedFault]) throws(Broken)
     {
         waitForFence(after: plan)
-        guard answer({ await clients.writeAll() }) == true else {
+        guard awaitResult({ await clients.writeAll() }) == true else {
             throw Broken(text: "liveness: not everything can be written though all was mended")
         }
     }
@@ -209,35 +211,35 @@ extension ClusterWorld {
         return largest
     }
 
-    private func end(_ clients: WorldClients, _ sole: SoleClient) throws {
+    private func stopClients(_ clients: WorldClients, _ sole: SoleClient) throws {
         clients.stop()
         sole.stop()
-        let end = time.now + SimulatedTime.milliseconds(Patience.clients)
+        let end = time.now + SimulatedTime.milliseconds(Timeout.clients)
         let areAllDone = { clients.runningCount == 0 && !sole.isRunning }
         guard time.run(until: end, isDone: areAllDone) else {
             throw Broken(text: "liveness: a client hangs")
         }
-        try readSoon(clients)
+        try readAllWithRetries(clients)
         try checkLimits()
     }
 
     /// Reads everything. A gateway may learn a node's new address late, which fails a read if there
     /// is no other copy, so with a replication factor of 1 the reads are retried.
-    private func readSoon(_ clients: WorldClients) throws {
-        let isLone = scenario.settings.replicationFactor == 1
-        for _ in 0..<(isLone ? Self.readingRounds : 1) {
+    private func readAllWithRetries(_ clients: WorldClients) throws {
+        let hasSingleCopy = scenario.settings.replicationFactor == 1
+        for _ in 0..<(hasSingleCopy ? Self.readingRounds : 1) {
             clients.finalFailure = nil
-            guard answer({ await clients.readAll() }) != nil else {
+            guard awaitResult({ await clients.readAll() }) != nil else {
                 throw Broken(text: "liveness: reading everything hangs")
             }
             if clients.finalFailure == nil { return }
-            time.run(until: time.now + SimulatedTime.milliseconds(Patience.heard))
+            time.run(until: time.now + SimulatedTime.milliseconds(Timeout.addressUpdate))
         }
     }
 
     /// Checks that a node replaces the corrupt copies that it has found itself, without a report.
     private func expectReplacements() throws {
-        let replaced = runUntil(atMost: Patience.replaced, asking: 1_000) {
+        let replaced = runUntil(atMost: Timeout.replaced, pollingEvery: 1_000) {
             nodes.allSatisfy { $0.process?.storage?.openStore?.corruptChunks.isEmpty ?? true }
         }
         if replaced == nil {
@@ -249,11 +251,11 @@ extension ClusterWorld {
     private func readUntilGood(_ clients: WorldClients) throws {
         for _ in 0..<Self.readingRounds {
             monitor.badCopies = []
-            guard answer({ await clients.readAll() }) != nil else {
+            guard awaitResult({ await clients.readAll() }) != nil else {
                 throw Broken(text: "liveness: reading everything hangs")
             }
             if monitor.badCopies.isEmpty { return }
-            time.run(until: time.now + SimulatedTime.milliseconds(Patience.repaired))
+            time.run(until: time.now + SimulatedTime.milliseconds(Timeout.repaired))
         }
         throw Broken(
             text: "liveness: bad copies stay: \(monitor.badCopies.sorted().joined(separator: ", "))"
@@ -271,7 +273,7 @@ extension ClusterWorld {
                         badCopyOf: copy.chunk, on: copy.node, goodSources: copy.others)
                 }
             }
-            time.run(until: time.now + SimulatedTime.milliseconds(Patience.repaired))
+            time.run(until: time.now + SimulatedTime.milliseconds(Timeout.repaired))
             bad = inspect(isDeep: true).corruptCopies
         }
         if let copy = bad.first {
@@ -279,8 +281,9 @@ extension ClusterWorld {
         }
     }
 
-    private func judge(_ clients: WorldClients, _ sole: SoleClient) throws {
-        guard answer({ await clients.readAll() }) != nil, answer({ await sole.readAll() }) != nil
+    private func verify(_ clients: WorldClients, _ sole: SoleClient) throws {
+        guard awaitResult({ await clients.readAll() }) != nil,
+            awaitResult({ await sole.readAll() }) != nil
         else { throw Broken(text: "liveness: reading everything hangs") }
         let violations: [String]
         do {
@@ -298,7 +301,7 @@ extension ClusterWorld {
     }
 
     private func rot() {
-        let stores = wanted.filter { $0.role == .storage }
+        let stores = expectedNodes.filter { $0.role == .storage }
         stores.randomElement(using: &time.random)?.rot(pages: Self.rottenPages, using: &time.random)
     }
 
@@ -306,16 +309,16 @@ extension ClusterWorld {
     ///
     /// - Returns: Milliseconds it took.
     private func settle(_ keys: WorldKeys) throws -> UInt64 {
-        let operatorClient = OperatorDoor(nodes: wanted)
+        let operatorClient = OperatorDoor(nodes: expectedNodes)
         var last = inspect()
-        let settled = runUntil(atMost: Patience.settled, asking: 5_000) {
+        let settled = runUntil(atMost: Timeout.settled, pollingEvery: 5_000) {
             last = inspect()
             return last.isSettled && keys.difference == nil
                 && operatorClient.avoidedNodeProblem == nil
                 || !last.violations.isEmpty || !last.lostChunks.isEmpty
         }
         try checkLimits()
-        if let interval = scenario.settings.care?.scrubInterval, settled != nil {
+        if let interval = scenario.settings.checkSchedule?.scrubInterval, settled != nil {
             // This check comes only after settling, since an inspection that reads a bad copy
             // triggers its repair.
             let soon = SimulatedTime.milliseconds(3 * interval.wholeMilliseconds)
@@ -324,14 +327,14 @@ extension ClusterWorld {
             rot()
             time.run(until: time.now + soon)
             // Allow for a log entry that is in flight.
-            _ = runUntil(atMost: Patience.heard, asking: 100) { inspect().isSettled }
+            _ = runUntil(atMost: Timeout.addressUpdate, pollingEvery: 100) { inspect().isSettled }
         }
         // The deep inspection also reads every copy.
         last = inspect(isDeep: true)
         if let violation = last.violations.first ?? last.lostChunks.min() {
             throw Broken(text: violation)
         }
-        guard let settled, last.isSettled || scenario.settings.care == nil else {
+        guard let settled, last.isSettled || scenario.settings.checkSchedule == nil else {
             throw Broken(
                 text: "liveness: not settled: "
                     + (last.unsettled.prefix(8)

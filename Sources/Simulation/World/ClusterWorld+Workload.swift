@@ -26,7 +26,7 @@ extension ClusterWorld {
         try run("lifecycle or the last pass", of: workload) { await workload.finish() }
     }
 
-    func judge(_ workload: (any Workload)?) throws {
+    func verify(_ workload: (any Workload)?) throws {
         guard let workload else { return }
         try run("reading all versions", of: workload) { await workload.readAll() }
     }
@@ -36,7 +36,7 @@ extension ClusterWorld {
         _ what: String, of workload: any Workload, _ body: @escaping @Sendable () async -> Void
     ) throws(Broken) {
         time.perform { workload.spawn(body) }
-        let took = runUntil(atMost: Self.phaseMilliseconds, asking: 100) {
+        let took = runUntil(atMost: Self.phaseMilliseconds, pollingEvery: 100) {
             workload.runningCount == 0 || monitor.violation != nil
         }
         if let violation = monitor.violation { throw Broken(text: violation) }

@@ -43,7 +43,7 @@ package final class ClusterWorld: @unchecked Sendable {
         package var isCopyOnWrite: Bool = false
         /// The schedule of the scrub and the replica comparison. With `nil` they never come due, so
         /// the cluster must not depend on them.
-        package var care: StorageNode.Care?
+        package var checkSchedule: StorageNode.Care?
         /// The entries that a range's log retains for coordinators that were down.
         package var keptEntries = RaftHostLimits.entriesKeptMax
         package var capacityBytes = 1 << 30
@@ -142,7 +142,7 @@ package final class ClusterWorld: @unchecked Sendable {
 
     /// Tears the cluster down. Suspended tasks never resume, so their memory is never freed; this
     /// empties the large objects that they reference.
-    package func end() {
+    package func tearDown() {
         for node in nodes { time.perform { node.end() } }
         time.clear()
         network.callListeners = nil
@@ -151,14 +151,14 @@ package final class ClusterWorld: @unchecked Sendable {
     }
 
     package func startAll() throws {
-        try time.perform { for node in wanted { try node.start() } }
+        try time.perform { for node in expectedNodes { try node.start() } }
     }
 
     /// Starts the nodes. In half of the runs, those of one role or all of them start at random
     /// times, as the machines of an instance group do.
     ///
     /// - Returns: Milliseconds by which all nodes will have been started.
-    func startInTurn() throws -> UInt64 {
+    func startStaggered() throws -> UInt64 {
         let choices: [[NodeRole]] = [
             [], [], [], [.storage], [.coordinator], [.coordinator, .storage, .gateway],
         ]
@@ -191,13 +191,13 @@ package final class ClusterWorld: @unchecked Sendable {
     ///
     /// - Returns: The milliseconds that it took; `nil` on a timeout.
     package func runUntilReady(atMost milliseconds: UInt64) -> UInt64? {
-        runUntil(atMost: milliseconds, asking: 100) { self.areAllReady() }
+        runUntil(atMost: milliseconds, pollingEvery: 100) { self.areAllReady() }
     }
 
     /// - Parameter pause: Milliseconds between two polls.
     /// - Returns: Milliseconds until the condition held; `nil` on a timeout.
     func runUntil(
-        atMost milliseconds: UInt64, asking pause: UInt64, _ condition: () -> Bool
+        atMost milliseconds: UInt64, pollingEvery pause: UInt64, _ condition: () -> Bool
     ) -> UInt64? {
         let begun = time.now
         let end = begun + SimulatedTime.milliseconds(milliseconds)
@@ -209,24 +209,24 @@ package final class ClusterWorld: @unchecked Sendable {
     }
 
     /// The nodes that should be running: all but the lost ones and unused spares.
-    var wanted: [SimulatedNode] { nodes.filter { !monitor.lost.contains($0.name) } }
+    var expectedNodes: [SimulatedNode] { nodes.filter { !monitor.lost.contains($0.name) } }
 
     func areAllReady() -> Bool {
-        wanted.allSatisfy { node in
+        expectedNodes.allSatisfy { node in
             guard let process = node.process else { return false }
-            return answer { await process.unreadiness() } == .some(nil)
+            return awaitResult { await process.unreadiness() } == .some(nil)
         }
     }
 
     /// Why nodes are not ready.
-    func complaints() -> String {
-        wanted.compactMap { node in
+    func unreadyReasons() -> String {
+        expectedNodes.compactMap { node in
             guard let process = node.process else { return "\(node.name): down" }
             if let failure = process.failure { return "\(node.name): ended: \(failure)" }
-            guard let answer = answer({ await process.unreadiness() }) else {
+            guard let reason = awaitResult({ await process.unreadiness() }) else {
                 return "\(node.name): does not answer"
             }
-            return answer.map { "\(node.name): \($0)" }
+            return reason.map { "\(node.name): \($0)" }
         }.joined(separator: "; ")
     }
 
@@ -234,7 +234,7 @@ package final class ClusterWorld: @unchecked Sendable {
         time.perform {
             SimulatedFiles.withoutReadFaults {
                 WorldInspection(
-                    wanted, settings, monitor, at: SimulatedClocks.trueWall(at: time),
+                    expectedNodes, settings, monitor, at: SimulatedClocks.trueWall(at: time),
                     isDeep: isDeep)
             }
         }
@@ -243,9 +243,9 @@ package final class ClusterWorld: @unchecked Sendable {
     /// Runs the simulation until an async closure has returned.
     ///
     /// - Returns: `nil` if it does not return within a simulated minute.
-    func answer<Value: Sendable>(_ question: @escaping @Sendable () async -> Value) -> Value? {
+    func awaitResult<Value: Sendable>(_ body: @escaping @Sendable () async -> Value) -> Value? {
         let box = Box<Value>()
-        time.perform { _ = Task { box.value = await question() } }
+        time.perform { _ = Task { box.value = await body() } }
         let end = time.now + SimulatedTime.milliseconds(60_000)
         time.run(until: end, isDone: { box.value != nil })
         return box.value

@@ -56,7 +56,7 @@ extension FaultInjector {
 extension ClusterWorld {
     func expectIntactFiles(within milliseconds: UInt64) throws(Broken) {
         for node in nodes where node.isCorrupted {
-            let took: UInt64? = runUntil(atMost: milliseconds, asking: 1_000) {
+            let took: UInt64? = runUntil(atMost: milliseconds, pollingEvery: 1_000) {
                 guard let host = node.process?.consensus else { return false }
                 return host.ranges.allSatisfy {
                     (try? (host.store(of: $0) as? SQLiteStore)?.check()) != nil

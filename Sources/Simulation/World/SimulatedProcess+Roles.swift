@@ -223,7 +223,7 @@ extension StorageNode.Configuration {
         configuration.simulatedStore = ChunkStore.SimulatedStore(
             disk: disk, segmentBytes: settings.chunkSegmentBytes, tombstoneFileBytes: 64 << 10)
         configuration.settings[.data.sweepAge] = .milliseconds(4 * settings.effectiveSweepAge)
-        configuration.care = settings.care
+        configuration.care = settings.checkSchedule
         configuration.strayGraceMilliseconds = 10_000
         return configuration
     }

@@ -44,7 +44,7 @@ extension Workload {
     }
 
     /// Retries a request that is safe to repeat.
-    func insist(_ what: String, _ request: (ObjectService) async throws -> Void) async {
+    func retryUntilSuccess(_ what: String, _ request: (ObjectService) async throws -> Void) async {
         var last = "no gateway is up"
         for _ in 0..<Self.attemptsMax {
             do {

@@ -33,11 +33,11 @@ package struct WorldViolation: Error, Sendable, CustomStringConvertible {
     package var milliseconds: UInt64
     package var text: String
     /// The faults and other events that preceded it.
-    package var diary: [String]
+    package var eventLog: [String]
 
     package var description: String {
         "seed \(seed), \(scenario), \(milliseconds) ms: \(text)\n"
-            + diary.map { "  \($0)\n" }.joined()
+            + eventLog.map { "  \($0)\n" }.joined()
     }
 }
 

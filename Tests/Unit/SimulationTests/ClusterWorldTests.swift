@@ -6,7 +6,7 @@ import Testing
 
 /// Whole clusters. Many more seeds: `dstnode simulate cluster`.
 @Suite(.serialized) struct ClusterWorldTests {
-    private func trial(_ scenario: String, _ seed: UInt64) throws -> WorldTrial {
+    private func run(_ scenario: String, _ seed: UInt64) throws -> WorldTrial {
         WorldTrial(seed: seed, try #require(Scenario.named(scenario)), milliseconds: 10_000)
     }
 
@@ -14,13 +14,13 @@ import Testing
     func `clients see no violation while a cluster runs under injected faults`(
         scenario: String
     ) throws {
-        let report = try trial(scenario, 3).play()
+        let report = try run(scenario, 3).perform()
         #expect(report.operationCount > 50, "\(report)")
         #expect(report.disasterCount > 1, "\(report)")
     }
 
     @Test func `lifecycle expires versions under faults, and only those that are due`() throws {
-        let report = try trial("versions", 3).play()
+        let report = try run("versions", 3).perform()
         #expect(report.operations.contains("lifecycle actions: "), "\(report)")
         #expect(!report.operations.contains("lifecycle actions: 0"), "\(report)")
         #expect(report.disasterCount > 1, "\(report)")
@@ -28,24 +28,24 @@ import Testing
 
     @Test(arguments: ["mixed", "ambush-moves"])
     func `the same seed reproduces a run to the last step`(scenario: String) throws {
-        let first = try trial(scenario, 5).play()
-        let second = try trial(scenario, 5).play()
+        let first = try run(scenario, 5).perform()
+        let second = try run(scenario, 5).perform()
         #expect("\(first)" == "\(second)")
     }
 
     @Test func `omitting injected faults does not change the remaining ones`() throws {
-        var trial = WorldTrial(
+        var run = WorldTrial(
             seed: 7, try #require(Scenario.named("mixed")), milliseconds: 600_000)
-        let all = trial.plan
+        let all = run.plan
         try #require(all.count > 2)
-        trial.keep([0, 2])
-        #expect(trial.plan.map(\.number) == [0, 2])
-        #expect(trial.plan.map { "\($0)" } == [all[0], all[2]].map { "\($0)" })
+        run.keep([0, 2])
+        #expect(run.plan.map(\.number) == [0, 2])
+        #expect(run.plan.map { "\($0)" } == [all[0], all[2]].map { "\($0)" })
     }
 
     @Test func `each seed of a swarm has its own cluster and faults`() throws {
         func shape(_ seed: UInt64) throws -> String {
-            let scenario = try trial("swarm", seed).scenario
+            let scenario = try run("swarm", seed).scenario
             return "\(scenario.settings) \(scenario.faults)"
         }
         #expect(try Set((0..<20).map(shape)).count == 20)

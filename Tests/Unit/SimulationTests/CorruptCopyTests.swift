@@ -16,28 +16,28 @@ import Testing
         var scenario = try #require(Scenario.named("quiet"))
         scenario.settings.sweeps = false
         change(&scenario.settings)
-        let world = ClusterWorld(seed: 1, scenario)
-        defer { world.end() }
-        try world.startAll()
-        try #require(world.runUntilReady(atMost: 60_000) != nil)
+        let simulation = ClusterWorld(seed: 1, scenario)
+        defer { simulation.tearDown() }
+        try simulation.startAll()
+        try #require(simulation.runUntilReady(atMost: 60_000) != nil)
 
         let partition = try #require(PartitionID(rawValue: 7))
         let born = WallTime(milliseconds: 1_700_000_000_000)
-        let chunk = ChunkID(partition: partition, createdAt: born, using: &world.time.random)
-        let maps = world.nodes.compactMap { $0.process?.follower?.state }
+        let chunk = ChunkID(partition: partition, createdAt: born, using: &simulation.time.random)
+        let maps = simulation.nodes.compactMap { $0.process?.follower?.state }
         let map = try #require(maps.first)
         let replicaNodes = map[partition].nodes.compactMap { id in
-            world.nodes.first { $0.process?.identity.node == id }
+            simulation.nodes.first { $0.process?.identity.node == id }
         }
         try #require(replicaNodes.count == 3)
         for replicaNode in replicaNodes {
             let store = try store(replicaNode)
-            let isWritten = world.answer { [payload] in
+            let isWritten = simulation.awaitResult { [payload] in
                 (try? await store.write(chunk, owner: [], payload: payload)) != nil
             }
             try #require(isWritten == true)
         }
-        try body(world, chunk, replicaNodes)
+        try body(simulation, chunk, replicaNodes)
     }
 
     private func store(_ node: SimulatedNode) throws -> ChunkStore {
@@ -51,62 +51,63 @@ import Testing
         }
     }
 
-    private func isGood(_ chunk: ChunkID, in store: ChunkStore, _ world: ClusterWorld) -> Bool {
-        world.time.perform { (try? store.open(chunk).read(0..<1)) == payload }
+    private func isGood(_ chunk: ChunkID, in store: ChunkStore, _ simulation: ClusterWorld) -> Bool
+    {
+        simulation.time.perform { (try? store.open(chunk).read(0..<1)) == payload }
     }
 
     @Test func `a corrupt copy is removed if another replica node has a tombstone`() throws {
-        try withChunk { world, chunk, replicaNodes in
+        try withChunk { simulation, chunk, replicaNodes in
             let stores = try replicaNodes.map(store)
             spoil(replicaNodes[0])
             #expect(throws: ChunkStoreError.corrupt(chunk)) {
-                try world.time.perform { _ = try stores[0].open(chunk).read(0..<1) }
+                try simulation.time.perform { _ = try stores[0].open(chunk).read(0..<1) }
             }
             #expect(stores[0].corruptChunks == [chunk])
 
-            let isDeleted = world.answer { [store = stores[1]] in
+            let isDeleted = simulation.awaitResult { [store = stores[1]] in
                 (try? await store.delete([chunk])) != nil
             }
             try #require(isDeleted == true)
-            world.time.run(until: world.time.now + SimulatedTime.milliseconds(30_000))
+            simulation.time.run(until: simulation.time.now + SimulatedTime.milliseconds(30_000))
             #expect(stores[0].corruptChunks.isEmpty)
         }
     }
 
     @Test func `a corrupt copy is found and replaced without a client read`() throws {
-        let care = try #require(Scenario.named("neglect")?.settings.care)
-        try withChunk({ $0.care = care }) { world, chunk, replicaNodes in
+        let care = try #require(Scenario.named("neglect")?.settings.checkSchedule)
+        try withChunk({ $0.checkSchedule = care }) { simulation, chunk, replicaNodes in
             let stores = try replicaNodes.map(store)
             spoil(replicaNodes[0])
             // A look would be a read that finds it.
-            world.time.run(until: world.time.now + SimulatedTime.milliseconds(120_000))
+            simulation.time.run(until: simulation.time.now + SimulatedTime.milliseconds(120_000))
             #expect(stores.map { $0.counters.corruptBlocks > 0 } == [true, false, false])
-            for store in stores { #expect(isGood(chunk, in: store, world)) }
+            for store in stores { #expect(isGood(chunk, in: store, simulation)) }
         }
     }
 
     @Test func `a missing copy is rebuilt although its loss was never reported`() throws {
-        let care = try #require(Scenario.named("neglect")?.settings.care)
-        try withChunk({ $0.care = care }) { world, chunk, replicaNodes in
+        let care = try #require(Scenario.named("neglect")?.settings.checkSchedule)
+        try withChunk({ $0.checkSchedule = care }) { simulation, chunk, replicaNodes in
             let stores = try replicaNodes.map(store)
-            let isDropped = world.answer { [store = stores[1]] in
+            let isDropped = simulation.awaitResult { [store = stores[1]] in
                 (try? await store.drop([chunk])) != nil
             }
             try #require(isDropped == true)
-            world.time.run(until: world.time.now + SimulatedTime.milliseconds(120_000))
-            for store in stores { #expect(isGood(chunk, in: store, world)) }
+            simulation.time.run(until: simulation.time.now + SimulatedTime.milliseconds(120_000))
+            for store in stores { #expect(isGood(chunk, in: store, simulation)) }
             #expect(replicaNodes.map { $0.process?.storage?.recoveredChunks } == [0, 1, 0])
         }
     }
 
     @Test func `a locally deleted chunk does not count as missing`() throws {
-        let care = try #require(Scenario.named("neglect")?.settings.care)
-        try withChunk({ $0.care = care }) { world, chunk, replicaNodes in
+        let care = try #require(Scenario.named("neglect")?.settings.checkSchedule)
+        try withChunk({ $0.checkSchedule = care }) { simulation, chunk, replicaNodes in
             let store = try store(replicaNodes[1])
-            let isDeleted = world.answer { (try? await store.delete([chunk])) != nil }
+            let isDeleted = simulation.awaitResult { (try? await store.delete([chunk])) != nil }
             try #require(isDeleted == true)
-            world.time.run(until: world.time.now + SimulatedTime.milliseconds(120_000))
-            #expect(try world.time.perform { try store.isDeleted(chunk) })
+            simulation.time.run(until: simulation.time.now + SimulatedTime.milliseconds(120_000))
+            #expect(try simulation.time.perform { try store.isDeleted(chunk) })
             #expect(replicaNodes[1].process?.storage?.recoveredChunks == 0)
         }
     }

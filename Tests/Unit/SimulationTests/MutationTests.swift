@@ -13,14 +13,14 @@ import Testing
         @Test(arguments: Self.quick)
         func `a mutation is detected`(mutation: Mutation) throws {
             let known = try #require(KnownMutation.all.first { $0.mutation == mutation })
-            #expect(try known.search(runner: playHere) != nil, "\(mutation)")
+            #expect(try known.search(runner: runHere) != nil, "\(mutation)")
         }
 
-        private func playHere(_ trial: WorldTrial, _ mutation: Mutation?) throws -> WorldOutcome {
+        private func runHere(_ run: WorldTrial, _ mutation: Mutation?) throws -> WorldOutcome {
             Mutation.activate(mutation)
             defer { Mutation.activate(nil) }
             do {
-                return .well(try trial.play())
+                return .well(try run.perform())
             } catch let violation as WorldViolation {
                 return .broken(violation.text)
             }

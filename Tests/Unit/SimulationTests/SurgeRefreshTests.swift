@@ -16,12 +16,12 @@ import Testing
         scenario.settings.storageCount = 3
         scenario.settings.gatewayCount = 1
         scenario.settings.rangeCount = 2
-        let world = ClusterWorld(seed: 1, scenario)
-        defer { world.end() }
+        let simulation = ClusterWorld(seed: 1, scenario)
+        defer { simulation.tearDown() }
         let plan = [InjectedFault(number: 0, at: 1_000, kind: .surge(surge))]
-        let report = try world.live(plan, troubleFor: 70_000)
+        let report = try simulation.run(plan, faultPhaseMilliseconds: 70_000)
         #expect(report.disasterCount == 1, "\(report)")
-        let running = world.nodes.filter { $0.role == .coordinator && $0.isUp }.map(\.name)
+        let running = simulation.nodes.filter { $0.role == .coordinator && $0.isUp }.map(\.name)
         #expect(running == ["coordinator-4", "coordinator-5", "coordinator-6"])
     }
 }

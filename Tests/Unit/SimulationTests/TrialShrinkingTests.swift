@@ -32,7 +32,7 @@ import Testing
             tries += 1
             return false
         }
-        #expect(shrunk.smallest.isWhole && shrunk.failure == "first")
+        #expect(shrunk.smallest.hasAllFaults && shrunk.failure == "first")
         #expect(tries <= TrialShrinking.attemptsMax + 1)
     }
 }

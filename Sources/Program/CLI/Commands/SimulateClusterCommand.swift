@@ -42,62 +42,62 @@ struct SimulateClusterCommand: ParsableCommand {
             return
         }
         let begun = ContinuousClock.now
-        var (played, simulated): (UInt64, UInt64) = (0, 0)
+        var (runCount, simulated): (UInt64, UInt64) = (0, 0)
         repeat {
-            simulated += try live(options.trial(seed: options.seed + played))
-            played += 1
-        } while played < seeds && .now - begun < .seconds(atMost ?? .max)
+            simulated += try runSeed(options.makeRun(seed: options.seed + runCount))
+            runCount += 1
+        } while runCount < seeds && .now - begun < .seconds(atMost ?? .max)
         let speed = Int(Double(simulated) / (begun.duration(to: .now) / .seconds(1)))
         // The speed goes to standard error, so that standard output is the same each time.
         Terminal.printError(
-            "ran \(played) of \(seeds) seeds: \(simulated) simulated seconds, \(speed) a second")
+            "ran \(runCount) of \(seeds) seeds: \(simulated) simulated seconds, \(speed) a second")
     }
 
     /// - Returns: Simulated seconds.
-    private func live(_ trial: WorldTrial) throws -> UInt64 {
+    private func runSeed(_ run: WorldTrial) throws -> UInt64 {
         let failure: String
-        switch try WorldProcess.play(trial) {
+        switch try WorldProcess.perform(run) {
         case .well(let report, _):
-            guard let replayEvery, trial.seed.isMultiple(of: replayEvery) else {
+            guard let replayEvery, run.seed.isMultiple(of: replayEvery) else {
                 return report.simulatedSeconds
             }
-            guard let other = try replay(trial, expecting: report) else {
+            guard let other = try replay(run, expecting: report) else {
                 return 2 * report.simulatedSeconds
             }
             failure = "the seed does not replay: the second time, \(other)"
         case .undecided(let text): failure = text
         case .broken(let text):
             failure = text
-            if !noShrink, trial.isWhole { try shrink(trial, failure: text) }
+            if !noShrink, run.hasAllFaults { try shrink(run, failure: text) }
         }
-        SimulateWorldCommand.complain(of: trial, failure)
+        SimulateRunCommand.printFailure(of: run, failure)
         throw ExitCode(1)
     }
 
     /// - Returns: How the second run differed; `nil` if it did not.
-    private func replay(_ trial: WorldTrial, expecting report: WorldReport) throws -> String? {
-        switch try WorldProcess.play(trial, isSilent: true) {
+    private func replay(_ run: WorldTrial, expecting report: WorldReport) throws -> String? {
+        switch try WorldProcess.perform(run, isQuiet: true) {
         case .well(report, _): nil
         case .well(let other, _): "\(other.stepCount) steps instead of \(report.stepCount)"
         case .broken(let text), .undecided(let text): text
         }
     }
 
-    private func shrink(_ trial: WorldTrial, failure: String) throws {
-        Terminal.printError("seed \(trial.seed) fails: shrinking it")
-        var shrinking = TrialShrinking(trial, failure: failure) { smaller in
+    private func shrink(_ run: WorldTrial, failure: String) throws {
+        Terminal.printError("seed \(run.seed) fails: shrinking it")
+        var shrinker = TrialShrinking(run, failure: failure) { smaller in
             Terminal.progress("\(smaller.plan.count) faults in \(smaller.milliseconds) ms")
-            guard case .broken(let text) = try WorldProcess.play(smaller, isSilent: true) else {
+            guard case .broken(let text) = try WorldProcess.perform(smaller, isQuiet: true) else {
                 return nil
             }
             return text
         }
-        try shrinking.run()
+        try shrinker.run()
         Terminal.endProgress()
-        let smallest = shrinking.smallest
+        let smallest = shrinker.smallest
         Terminal.printError(
-            "fails with \(smallest.plan.count) of \(trial.plan.count) faults:\n"
-                + "  \(shrinking.failure)")
+            "fails with \(smallest.plan.count) of \(run.plan.count) faults:\n"
+                + "  \(shrinker.failure)")
         for fault in smallest.plan {
             Terminal.printError("  \(fault.at) ms: [\(fault.number)] \(fault)")
         }

@@ -14,7 +14,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     private static var subcommands: [any ParsableCommand.Type] {
         let always: [any ParsableCommand.Type] = [
-            SimulateClusterCommand.self, SimulateWorldCommand.self, Raft.self, Formation.self,
+            SimulateClusterCommand.self, SimulateRunCommand.self, Raft.self, Formation.self,
             Wire.self,
         ]
         #if DST_MUTATIONS
@@ -33,7 +33,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
         @OptionGroup var options: CoreOptions
 
-        func run() async throws { try await options.play(RaftWorld.self) }
+        func run() async throws { try await options.run(RaftWorld.self) }
     }
 
     struct Formation: AsyncParsableCommand {
@@ -44,7 +44,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
         @OptionGroup var options: CoreOptions
 
-        func run() async throws { try await options.play(FormationWorld.self) }
+        func run() async throws { try await options.run(FormationWorld.self) }
     }
 
     struct Wire: AsyncParsableCommand {
@@ -57,7 +57,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
         func run() async throws {
             try DeterministicProcess.ensure()
-            try await options.play(WireWorld.self)
+            try await options.run(WireWorld.self)
         }
     }
 }
@@ -82,7 +82,7 @@ struct CoreOptions: ParsableArguments {
         }
     }
 
-    func play<World: CoreWorld>(_ world: World.Type) async throws {
+    func run<World: CoreWorld>(_ simulation: World.Type) async throws {
         let end = first + seeds
         var report = CoreReport<World.Counts>()
         try await withThrowingTaskGroup(of: CoreReport<World.Counts>.self) { group in
@@ -90,7 +90,7 @@ struct CoreOptions: ParsableArguments {
             func start() {
                 let range = next..<min(end, next + Self.batch)
                 next = range.upperBound
-                group.addTask { Self.play(world, range) }
+                group.addTask { Self.run(simulation, range) }
             }
             for _ in 0..<threads where next < end { start() }
             while let part = try await group.next() {
@@ -108,13 +108,15 @@ struct CoreOptions: ParsableArguments {
     }
 
     /// Runs the seeds up to the first that fails.
-    private static func play<World: CoreWorld>(
-        _ world: World.Type, _ seeds: Range<UInt64>
+    private static func run<World: CoreWorld>(
+        _ simulation: World.Type, _ seeds: Range<UInt64>
     ) -> CoreReport<World.Counts> {
         var report = CoreReport<World.Counts>()
         for seed in seeds where report.violations.isEmpty {
-            let words = "error: commit \(BuildInfo.commit), seed \(seed): the process crashed"
-            report += LastWords.say(words) { CoreReport(of: world, seeds: seed..<seed + 1) }
+            let crashLine = "error: commit \(BuildInfo.commit), seed \(seed): the process crashed"
+            report += LastWords.say(crashLine) {
+                CoreReport(of: simulation, seeds: seed..<seed + 1)
+            }
         }
         return report
     }

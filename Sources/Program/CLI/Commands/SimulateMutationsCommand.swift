@@ -86,10 +86,10 @@
         private func isDetected(_ bug: Mutation) throws -> Bool {
             // Single-component runs happen in this process, and add to its counter.
             var passes = -Mutation.passCount
-            let found = try search(bug) { trial, enabled in
-                Terminal.progress("\(bug.rawValue): \(trial.scenario.name) \(trial.seed)")
-                let outcome = try WorldProcess.play(
-                    trial, isSilent: true, variables: [Mutation.variable: enabled?.rawValue ?? ""])
+            let found = try search(bug) { run, enabled in
+                Terminal.progress("\(bug.rawValue): \(run.scenario.name) \(run.seed)")
+                let outcome = try WorldProcess.perform(
+                    run, isQuiet: true, variables: [Mutation.variable: enabled?.rawValue ?? ""])
                 if case .well(_, let count) = outcome { passes += count }
                 return outcome
             }

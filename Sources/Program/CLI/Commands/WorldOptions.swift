@@ -33,26 +33,26 @@ struct WorldOptions: ParsableArguments {
         }
     }
 
-    func trial(seed: UInt64) -> WorldTrial {
-        var trial = WorldTrial(
+    func makeRun(seed: UInt64) -> WorldTrial {
+        var run = WorldTrial(
             seed: seed, scenario.flatMap(Scenario.named) ?? .of(seed: seed),
             milliseconds: milliseconds)
-        if verbose { trial.scenario.settings.logLevel = .info }
-        if let numbers = only.flatMap(Self.numbers) { trial.keep(numbers) }
-        return trial
+        if verbose { run.scenario.settings.logLevel = .info }
+        if let numbers = only.flatMap(Self.numbers) { run.keep(numbers) }
+        return run
     }
 
-    /// The arguments from which ``trial(seed:)`` recreates this run.
-    static func arguments(of trial: WorldTrial) -> [String] {
-        var words = [
-            "--seed", "\(trial.seed)", "--scenario", trial.scenario.name,
-            "--ticks", "\(trial.milliseconds / tickMilliseconds)",
+    /// The arguments from which ``makeRun(seed:)`` recreates this run.
+    static func arguments(of run: WorldTrial) -> [String] {
+        var arguments = [
+            "--seed", "\(run.seed)", "--scenario", run.scenario.name,
+            "--ticks", "\(run.milliseconds / tickMilliseconds)",
         ]
-        if !trial.isWhole {
-            let numbers = trial.plan.map { "\($0.number)" }.joined(separator: ",")
-            words += ["--only", numbers.isEmpty ? "none" : numbers]
+        if !run.hasAllFaults {
+            let numbers = run.plan.map { "\($0.number)" }.joined(separator: ",")
+            arguments += ["--only", numbers.isEmpty ? "none" : numbers]
         }
-        return words + (trial.scenario.settings.logLevel == .info ? ["--verbose"] : [])
+        return arguments + (run.scenario.settings.logLevel == .info ? ["--verbose"] : [])
     }
 
     private var milliseconds: UInt64? {

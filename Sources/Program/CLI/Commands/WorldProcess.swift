@@ -11,23 +11,23 @@ struct WorldProcess {
     private var outcomeFile: String { directory + "/outcome.json" }
 
     /// The limit on CPU time. Optimized builds need a hundredth of it, debug builds a tenth.
-    private static func secondsMax(_ trial: WorldTrial) -> UInt64 {
-        900 + trial.milliseconds / 500
+    private static func secondsMax(_ run: WorldTrial) -> UInt64 {
+        900 + run.milliseconds / 500
     }
 
     // MARK: Parent process
 
-    /// - Parameter isSilent: Whether to discard the child's output.
+    /// - Parameter isQuiet: Whether to discard the child's output.
     /// - Parameter variables: Environment variables that override those of this process.
     /// - Throws: If the directory or the process cannot be created.
-    static func play(
-        _ trial: WorldTrial, isSilent: Bool = false, variables: [String: String] = [:]
+    static func perform(
+        _ run: WorldTrial, isQuiet: Bool = false, variables: [String: String] = [:]
     ) throws -> WorldOutcome {
         let world = WorldProcess(directory: "\(ClusterWorld.defaultDirectory)/world-\(UUID())")
         let files = FileManager.default
         try files.createDirectory(atPath: world.directory, withIntermediateDirectories: false)
         defer { try? files.removeItem(atPath: world.directory) }
-        let process = world.process(for: trial, isSilent: isSilent)
+        let process = world.process(for: run, isQuiet: isQuiet)
         process.environment?.merge(variables) { $1 }
         try process.run()
         process.waitUntilExit()
@@ -36,24 +36,24 @@ struct WorldProcess {
             guard status == SIGKILL else { return .broken("the process crashed, signal \(status)") }
             return .undecided(
                 "the process was killed: it ran out of memory, or exceeded "
-                    + "\(secondsMax(trial)) s of CPU time")
+                    + "\(secondsMax(run)) s of CPU time")
         }
-        guard let told = files.contents(atPath: world.outcomeFile) else {
+        guard let outcomeData = files.contents(atPath: world.outcomeFile) else {
             return .undecided(
                 "the simulation could not run: its process exited with code \(status)")
         }
-        return try JSONDecoder().decode(WorldOutcome.self, from: told)
+        return try JSONDecoder().decode(WorldOutcome.self, from: outcomeData)
     }
 
-    private func process(for trial: WorldTrial, isSilent: Bool) -> Process {
+    private func process(for run: WorldTrial, isQuiet: Bool) -> Process {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: DeterministicProcess.executablePath)
         process.arguments =
-            ["simulate", "world", "--directory", directory] + WorldOptions.arguments(of: trial)
+            ["simulate", "world", "--directory", directory] + WorldOptions.arguments(of: run)
         var environment = ProcessInfo.processInfo.environment
         environment[DeterministicProcess.variable] = "1"
         process.standardInput = FileHandle.nullDevice
-        if isSilent {
+        if isQuiet {
             process.standardOutput = FileHandle.nullDevice
             process.standardError = FileHandle.nullDevice
             // A backtrace takes longer than the run.
@@ -66,13 +66,13 @@ struct WorldProcess {
     // MARK: Child process
 
     /// Makes this process exit with its parent, or when it reaches its CPU time limit.
-    func begin(_ trial: WorldTrial) throws {
-        guard dst_limit_life(Self.secondsMax(trial)) == 0 else {
+    func limitLifetime(_ run: WorldTrial) throws {
+        guard dst_limit_life(Self.secondsMax(run)) == 0 else {
             throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EINVAL)
         }
     }
 
-    func tell(_ outcome: WorldOutcome) throws {
+    func writeOutcome(_ outcome: WorldOutcome) throws {
         try JSONEncoder().encode(outcome).write(to: URL(fileURLWithPath: outcomeFile))
     }
 }

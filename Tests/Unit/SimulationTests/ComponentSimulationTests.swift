@@ -1,7 +1,7 @@
 import Simulation
 import Testing
 
-@Suite struct CoreWorldTests {
+@Suite struct ComponentSimulationTests {
     @Test(arguments: 0..<8)
     func `Raft keeps its guarantees under network faults`(block: UInt64) {
         let report = CoreReport(of: RaftWorld.self, seeds: block * 50..<(block + 1) * 50)

@@ -5,7 +5,7 @@ import Telemetry
 
 /// `dstnode simulate world`: one cluster simulation in this process. `simulate cluster` starts it
 /// for each seed.
-struct SimulateWorldCommand: ParsableCommand {
+struct SimulateRunCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "world",
         abstract: "Simulate one cluster in this process, for a debugger or a profiler.")
@@ -17,26 +17,26 @@ struct SimulateWorldCommand: ParsableCommand {
 
     func run() throws {
         try DeterministicProcess.ensure()
-        let trial = options.trial(seed: options.seed)
+        let run = options.makeRun(seed: options.seed)
         let process = directory.map(WorldProcess.init)
-        try process?.begin(trial)
+        try process?.limitLifetime(run)
         do {
-            let report = try trial.play(in: directory ?? ClusterWorld.defaultDirectory)
+            let report = try run.perform(in: directory ?? ClusterWorld.defaultDirectory)
             Terminal.print("\(report)")
-            try process?.tell(.well(report, passCount: passCount))
+            try process?.writeOutcome(.well(report, passCount: passCount))
         } catch let violation as WorldViolation {
             Terminal.printError("\(violation)")
-            try process?.tell(.broken(violation.text))
-            if process == nil { Self.complain(of: trial, violation.text) }
+            try process?.writeOutcome(.broken(violation.text))
+            if process == nil { Self.printFailure(of: run, violation.text) }
             throw ExitCode(1)
         }
     }
 
     /// Prints the last line of a failure, with everything needed to reproduce it.
-    static func complain(of trial: WorldTrial, _ failure: String) {
+    static func printFailure(of run: WorldTrial, _ failure: String) {
         Terminal.printError(
-            "error: commit \(BuildInfo.commit), seed \(trial.seed), "
-                + "scenario \(trial.scenario.name): \(failure)")
+            "error: commit \(BuildInfo.commit), seed \(run.seed), "
+                + "scenario \(run.scenario.name): \(failure)")
     }
 
     private var passCount: Int {
