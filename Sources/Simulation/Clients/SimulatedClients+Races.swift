@@ -3,7 +3,7 @@ import NIOCore
 import ObjectStore
 
 /// Operations that read first and then write conditionally, so that other clients race with them.
-extension WorldClients {
+extension SimulatedClients {
     /// The bucket for the sources of copies. Its keys are not contended.
     static let sourceBucket = "sources"
 

@@ -26,7 +26,7 @@ enum StalledUploads {
     ) async -> Bool {
         do {
             let address = ObjectAddress(
-                bucket: WorldClients.bucket, key: try ObjectKey("stalled-\(number)"))
+                bucket: SimulatedClients.bucket, key: try ObjectKey("stalled-\(number)"))
             _ = try await gateway.put(
                 PutRequest(address, length: ObjectStoreLimits.putStreamBytes),
                 body: Source(clocks: clocks))

@@ -29,7 +29,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     let time: SimulatedTime
     let clocks: SimulatedClocks
     let monitor: ClusterMonitor
-    let operatorClient: OperatorDoor
+    let operatorClient: OperatorClient
     var runningCount = 0
     private let events: SimulatedTarget
     private let site: SimulatedTarget
@@ -41,7 +41,7 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor) {
         (self.time, self.monitor) = (time, monitor)
         clocks = SimulatedClocks(time)
-        operatorClient = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorClient(nodes: nodes)
         let (usual, least) = (
             ChangeLogLimits.queueBytesDefault, ChangeLogLimits.queueBytes.lowerBound
         )

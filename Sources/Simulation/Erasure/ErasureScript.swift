@@ -74,7 +74,7 @@ extension ErasureWorkload {
         }
         try time.perform { try returning.start() }
         try expect("\(returning.name) is back", every: 50) {
-            OperatorDoor(nodes: simulation.nodes).avoidedNodeProblem == nil
+            OperatorClient(nodes: simulation.nodes).avoidedNodeProblem == nil
         }
         try drainAndCancel(draining)
     }
@@ -96,7 +96,7 @@ extension ErasureWorkload {
             }
         }
         try expect("\(node.name) is a member again", every: 50) {
-            OperatorDoor(nodes: simulation.nodes).avoidedNodeProblem == nil
+            OperatorClient(nodes: simulation.nodes).avoidedNodeProblem == nil
         }
     }
 
@@ -140,7 +140,7 @@ extension ErasureWorkload {
     /// Makes the backup's map wrong: it lacks a pool, and names nodes for other slots than they
     /// hold. With an even seed, it also names a node that no longer exists.
     func outdateBackup() throws {
-        guard let backup = state else { throw Broken(text: "no gateway knows the map") }
+        guard let backup = state else { throw CheckFailure(text: "no gateway knows the map") }
         try expect("archived objects are converted") {
             try run("a bucket is converted") { [converter] in
                 await converter.recodeArchiveBucket()

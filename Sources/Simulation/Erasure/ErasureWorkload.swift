@@ -7,7 +7,7 @@ import Placement
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class ErasureWorkload: @unchecked Sendable {
-    typealias Broken = ClusterWorld.Broken
+    typealias CheckFailure = ClusterSimulation.CheckFailure
 
     /// For each step. With the tightest limits, a run transfers only a few KiB a second.
     static let stepMilliseconds: UInt64 = 900_000
@@ -15,21 +15,21 @@ final class ErasureWorkload: @unchecked Sendable {
     private static let archiveCount = 12
     private static let archiveWritesMax = 1_000
 
-    unowned let simulation: ClusterWorld
+    unowned let simulation: ClusterSimulation
     let script: ErasureScript
     let archive: DrillClients
     let sampler: FragmentSampler
-    let converter: WorldConverter
-    let administrator: WorldOperator
+    let converter: SimulatedConverter
+    let administrator: SimulatedOperator
     let note: (String) -> Void
     private var isBusy = false
 
     var time: SimulatedTime { simulation.time }
-    var state: ClusterState? { OperatorDoor(nodes: simulation.nodes).newestState }
+    var state: ClusterState? { OperatorClient(nodes: simulation.nodes).newestState }
 
     /// - Parameter note: Adds a line to the report of a failure.
     /// - Returns: `nil` if the scenario has no erasure coding.
-    init?(_ simulation: ClusterWorld, note: @escaping (String) -> Void) {
+    init?(_ simulation: ClusterSimulation, note: @escaping (String) -> Void) {
         guard let script = simulation.scenario.erasure else { return nil }
         (self.simulation, self.script, self.note) = (simulation, script, note)
         var settings = simulation.scenario.clients
@@ -39,8 +39,8 @@ final class ErasureWorkload: @unchecked Sendable {
             [nodes = simulation.nodes] in nodes.compactMap { $0.process?.objects }
         }
         sampler = FragmentSampler(simulation)
-        converter = WorldConverter(simulation.time, simulation.nodes)
-        administrator = WorldOperator(simulation.time, simulation.nodes, simulation.monitor) {
+        converter = SimulatedConverter(simulation.time, simulation.nodes)
+        administrator = SimulatedOperator(simulation.time, simulation.nodes, simulation.monitor) {
             [unowned simulation] in
             simulation.inspect()
         }
@@ -75,7 +75,7 @@ final class ErasureWorkload: @unchecked Sendable {
         for (chunk, bytes) in simulation.inspect().objectChunks.sorted(by: { $0.key < $1.key }) {
             let isLarge = policy.map { bytes > ($0.dataCount - 1) * Limits.blockBytes } ?? false
             if chunk.profile != (isLarge ? policy : nil) {
-                throw Broken(text: "chunk \(chunk) of \(bytes) bytes was not converted")
+                throw CheckFailure(text: "chunk \(chunk) of \(bytes) bytes was not converted")
             }
         }
     }
@@ -87,10 +87,12 @@ final class ErasureWorkload: @unchecked Sendable {
         try readArchive()
         time.perform { sampler.sample() }
         let last = simulation.inspect(isDeep: true)
-        if let text = last.violations.first ?? last.lostChunks.min() { throw Broken(text: text) }
+        if let text = last.violations.first ?? last.lostChunks.min() {
+            throw CheckFailure(text: text)
+        }
         let history = simulation.monitor.fragments
         if let event = script.requiredEvents.first(where: { history.counts[$0] == nil }) {
-            throw Broken(text: "coverage: no fragment was \(event); \(history.summary)")
+            throw CheckFailure(text: "coverage: no fragment was \(event); \(history.summary)")
         }
         return "; fragments \(history.summary)"
     }
@@ -101,7 +103,7 @@ final class ErasureWorkload: @unchecked Sendable {
     /// refusals nearly every chunk would fall back to copies.
     func writeOne() throws {
         guard archive.writeCount < Self.archiveWritesMax else {
-            throw Broken(
+            throw CheckFailure(
                 text: "liveness: too few of \(archive.writeCount) writes were erasure-coded")
         }
         let refusedOneIn = simulation.network.faults.refusedOneIn
@@ -150,14 +152,14 @@ final class ErasureWorkload: @unchecked Sendable {
         while time.now < end, !time.isSpinning {
             let isDone = try condition()
             if let text = simulation.monitor.violation ?? archive.problem {
-                throw Broken(text: text)
+                throw CheckFailure(text: text)
             }
             if isDone { return }
             time.run(until: time.now + SimulatedTime.milliseconds(pause))
         }
         let last = simulation.inspect(isDeep: true)
         let open = (last.violations + last.lostChunks.sorted() + last.unsettled).prefix(8)
-        throw Broken(
+        throw CheckFailure(
             text: "liveness: timed out until \(what): "
                 + (open + [converter.lastFailure].compactMap { $0 }).joined(separator: "; "))
     }

@@ -9,10 +9,10 @@ final class FragmentSampler: @unchecked Sendable {
     private static let intervalMilliseconds: UInt64 = 1_000
 
     var chunks: [ChunkID] = []
-    private unowned let simulation: ClusterWorld
+    private unowned let simulation: ClusterSimulation
     private var writtenCounts: [String: UInt64] = [:]
 
-    init(_ simulation: ClusterWorld) { self.simulation = simulation }
+    init(_ simulation: ClusterSimulation) { self.simulation = simulation }
 
     /// Goes on until the run ends.
     func start() {

@@ -1,5 +1,5 @@
 /// The counts of events in ``FormationWorld`` runs.
-package struct FormationCounts: CoreCounts {
+package struct FormationCounts: ComponentCounts {
     package var proposals = 0
     package var acceptances = 0
     package var withdrawals = 0

@@ -2,7 +2,7 @@ import Coordinator
 import Core
 
 /// Injects and heals the faults of a formation run.
-extension FormationWorld {
+extension FormationSimulation {
     static func faultRates(using random: inout SeededRandom) -> FaultRates {
         var rates = FaultRates()
         rates.lossPercent = [0, 0, 10, 40].randomElement(using: &random) ?? 0

@@ -12,7 +12,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
     let time: SimulatedTime
     let clocks: SimulatedClocks
     let monitor: ClusterMonitor
-    let operatorClient: OperatorDoor
+    let operatorClient: OperatorClient
     let reclaims: Bool
     var runningCount = 0
     var localChangeCount = 0
@@ -26,7 +26,7 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
         self.reclaims = reclaims
         (self.time, self.monitor) = (time, monitor)
         clocks = SimulatedClocks(time)
-        operatorClient = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorClient(nodes: nodes)
     }
 
     var summary: String {

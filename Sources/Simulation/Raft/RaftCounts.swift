@@ -1,5 +1,5 @@
 /// The counts of events in ``RaftWorld`` runs.
-package struct RaftCounts: CoreCounts {
+package struct RaftCounts: ComponentCounts {
     package var elections = 0
     package var commits = 0
     package var leaseReads = 0

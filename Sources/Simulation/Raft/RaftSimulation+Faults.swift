@@ -2,7 +2,7 @@ import Core
 import Raft
 
 /// The client requests and injected faults of a Raft run.
-extension RaftWorld {
+extension RaftSimulation {
     static func configuration(using random: inout SeededRandom) -> RaftConfiguration {
         var configuration = RaftConfiguration(id: NodeID(high: 0, low: 0))
         let heartbeat: UInt64 = [15, 25, 50].randomElement(using: &random) ?? 50

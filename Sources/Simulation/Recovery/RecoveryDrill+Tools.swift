@@ -92,15 +92,15 @@ extension RecoveryDrill {
             guard case .done(let result)? = outcome else { return false }
             return (try? ProtoRangeResult(serializedBytes: result))?.failure == .some(.none)
         }
-        guard let found else { throw Broken(text: "\(range) has no leader") }
+        guard let found else { throw CheckFailure(text: "\(range) has no leader") }
         return found
     }
 
     private func propose(_ fill: @escaping @Sendable (inout ProtoSystemCommand) -> Void) throws {
-        let operatorClient = OperatorDoor(nodes: simulation.expectedNodes)
+        let operatorClient = OperatorClient(nodes: simulation.expectedNodes)
         let outcome = simulation.awaitResult { await operatorClient.propose(fill) }
         guard outcome == .some(.some(.none)) else {
-            throw Broken(text: "a backup command failed: \(String(describing: outcome))")
+            throw CheckFailure(text: "a backup command failed: \(String(describing: outcome))")
         }
     }
 }

@@ -7,7 +7,7 @@ import Core
 /// - Old coordinators that return exit, also while they could form a quorum.
 /// - After the release, the unreferenced chunks go and the cluster settles.
 final class RecoveryDrill {
-    typealias Broken = ClusterWorld.Broken
+    typealias CheckFailure = ClusterSimulation.CheckFailure
 
     /// For each step. With the tightest limits, a run transfers only a few KiB a second.
     private static let stepMilliseconds: UInt64 = 600_000
@@ -17,7 +17,7 @@ final class RecoveryDrill {
     /// A survivor that follows closely has every write that is this old.
     private static let replicationNanoseconds = SimulatedTime.milliseconds(1_000)
 
-    let simulation: ClusterWorld
+    let simulation: ClusterSimulation
     let clients: DrillClients
     /// The founders, in random order.
     let old: [SimulatedNode]
@@ -29,7 +29,7 @@ final class RecoveryDrill {
 
     var time: SimulatedTime { simulation.time }
 
-    init(_ simulation: ClusterWorld) {
+    init(_ simulation: ClusterSimulation) {
         self.simulation = simulation
         let coordinators = simulation.nodes.filter { $0.role == .coordinator }
         let count = simulation.scenario.settings.coordinatorCount
@@ -42,11 +42,11 @@ final class RecoveryDrill {
         }
     }
 
-    func run(_ procedure: RecoveryProcedure) throws -> WorldReport {
+    func run(_ procedure: RecoveryProcedure) throws -> SimulationReport {
         try simulation.startAll()
         let ready = try expect("the cluster is ready", simulation.areAllReady)
         guard simulation.awaitResult({ [clients] in await clients.makeBuckets() }) == true else {
-            throw Broken(text: "liveness: no bucket could be made")
+            throw CheckFailure(text: "liveness: no bucket could be made")
         }
         try erasure?.prepare()
         time.perform { clients.start() }
@@ -64,7 +64,7 @@ final class RecoveryDrill {
         let settled = try release()
         try erasure?.drainAfterRestore()
         let fragments = try erasure?.verify() ?? ""
-        return WorldReport(
+        return SimulationReport(
             seed: simulation.seed, scenario: simulation.scenario.name, readyMilliseconds: ready,
             healedMilliseconds: healed, settledMilliseconds: settled,
             operationCount: clients.writeCount, operations: clients.summary + fragments,
@@ -170,21 +170,21 @@ final class RecoveryDrill {
                 return Set(slots).count < chunk.profile?.dataCount ?? 1
             }
         }
-        if let gone { throw Broken(text: "chunk \(gone) was deleted before any release") }
-        guard OperatorDoor(nodes: simulation.expectedNodes).newestState?.hold.isSet == true else {
-            throw Broken(text: "the cluster is not on hold")
+        if let gone { throw CheckFailure(text: "chunk \(gone) was deleted before any release") }
+        guard OperatorClient(nodes: simulation.expectedNodes).newestState?.hold.isSet == true else {
+            throw CheckFailure(text: "the cluster is not on hold")
         }
         try readAll()
     }
 
     /// - Returns: Milliseconds until the cluster settled.
     private func release() throws -> UInt64 {
-        let operatorClient = OperatorDoor(nodes: simulation.expectedNodes)
+        let operatorClient = OperatorClient(nodes: simulation.expectedNodes)
         let timeline = operatorClient.newestState?.timeline ?? 0
         let outcome = simulation.awaitResult {
             await operatorClient.propose { $0.releaseHold.timeline = timeline }
         }
-        guard outcome == .some(.some(.none)) else { throw Broken(text: "the release failed") }
+        guard outcome == .some(.some(.none)) else { throw CheckFailure(text: "the release failed") }
         note("the hold is released")
         clients.stop()
         try expect("the clients stop") { self.clients.runningCount == 0 }
@@ -194,7 +194,7 @@ final class RecoveryDrill {
         guard let settled else {
             let last = simulation.inspect(isDeep: true)
             let open = last.violations + last.lostChunks.sorted() + last.unsettled
-            throw Broken(text: "not settled: " + open.prefix(8).joined(separator: "; "))
+            throw CheckFailure(text: "not settled: " + open.prefix(8).joined(separator: "; "))
         }
         try readAll()
         return settled
@@ -224,14 +224,17 @@ final class RecoveryDrill {
         let took = simulation.runUntil(atMost: Self.stepMilliseconds, pollingEvery: 100, condition)
         try check()
         guard let took else {
-            throw Broken(text: "liveness: timed out until \(what): \(simulation.unreadyReasons())")
+            throw CheckFailure(
+                text: "liveness: timed out until \(what): \(simulation.unreadyReasons())")
         }
         note(what)
         return took
     }
 
     private func check() throws {
-        if let text = clients.problem ?? simulation.monitor.violation { throw Broken(text: text) }
+        if let text = clients.problem ?? simulation.monitor.violation {
+            throw CheckFailure(text: text)
+        }
     }
 
     private func copy(_ nodes: [SimulatedNode]) throws -> [SimulatedNode.DiskCopy] {

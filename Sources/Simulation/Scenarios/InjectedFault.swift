@@ -1,7 +1,7 @@
 /// One fault to inject. Faults are planned before the run starts, so that a failing plan can be
 /// replayed with some of them omitted.
 package struct InjectedFault: Sendable, CustomStringConvertible {
-    /// The categories of faults that a scenario lists with weights. ``ScenarioPlan`` turns each
+    /// The categories of faults that a scenario lists with weights. ``FaultPlanner`` turns each
     /// into a ``Kind``.
     package enum Category: Sendable {
         case kill, powerCut, crashAll, cut, heal, clockJump, slowDisk, slowNode, fullDisk

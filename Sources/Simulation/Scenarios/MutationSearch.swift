@@ -24,7 +24,7 @@ import Core
         package struct Inconclusive: Error, CustomStringConvertible {
             package let description: String
 
-            init(_ run: WorldTrial, with mutation: Mutation?, _ text: String) {
+            init(_ run: SimulationRun, with mutation: Mutation?, _ text: String) {
                 description =
                     "seed \(run.seed), scenario \(run.scenario.name), "
                     + "with \(mutation?.rawValue ?? "no mutation"): \(text)"
@@ -32,15 +32,15 @@ import Core
         }
 
         /// Runs a cluster simulation with this mutation, or with none.
-        package typealias Runner = (WorldTrial, Mutation?) throws -> WorldOutcome
+        package typealias Runner = (SimulationRun, Mutation?) throws -> RunOutcome
 
         /// The single-component simulation of this name; `nil` for a cluster scenario. Such runs
         /// are so short that ``componentRunFactor`` of them count as one cluster run.
-        package static func component(_ name: String) -> (any CoreWorld.Type)? {
+        package static func component(_ name: String) -> (any ComponentSimulation.Type)? {
             switch name {
-            case "raft": RaftWorld.self
-            case "formation": FormationWorld.self
-            case "wire": WireWorld.self
+            case "raft": RaftSimulation.self
+            case "formation": FormationSimulation.self
+            case "wire": WireSimulation.self
             default: nil
             }
         }
@@ -72,7 +72,7 @@ import Core
             for number in 0..<runsMax {
                 let scenario = scenarios[number % scenarios.count]
                 let seed = first + UInt64(number / scenarios.count)
-                let run = WorldTrial(seed: seed, scenario)
+                let run = SimulationRun(seed: seed, scenario)
                 switch try runner(run, mutation) {
                 case .well: continue
                 case .undecided(let text): throw Inconclusive(run, with: mutation, text)
@@ -86,7 +86,8 @@ import Core
         }
 
         private func search(
-            in simulation: any CoreWorld.Type, named name: String, from first: UInt64, runsMax: Int
+            in simulation: any ComponentSimulation.Type, named name: String, from first: UInt64,
+            runsMax: Int
         ) throws -> Detection? {
             for seed in first..<first + UInt64(runsMax) {
                 Mutation.activate(mutation)
@@ -106,7 +107,7 @@ import Core
         /// Runs that have passed without a mutation in this process. Many mutations share one.
         private static let passingRuns = Mutex<Set<String>>([])
 
-        private static func expectPassWithoutMutation(_ run: WorldTrial, runner: Runner) throws {
+        private static func expectPassWithoutMutation(_ run: SimulationRun, runner: Runner) throws {
             let name = "\(run.scenario.name) \(run.seed)"
             if passingRuns.withLock({ $0.contains(name) }) { return }
             switch try runner(run, nil) {

@@ -34,7 +34,7 @@ package struct Scenario: Sendable {
     package var seconds: UInt64 = 60
     package var clients = ClientSettings()
     /// The cluster's size and timers.
-    package var settings = ClusterWorld.Settings()
+    package var settings = ClusterSimulation.Settings()
     /// A recovery drill, which runs instead of random faults.
     var recovery: RecoveryProcedure?
     /// `nil` without erasure coding.
@@ -135,7 +135,7 @@ package struct Scenario: Sendable {
     /// one changes none of the others.
     package func plan(seed: UInt64, milliseconds: UInt64) -> [InjectedFault] {
         var random = SeededRandom(seed: seed ^ 0x6469_7361_7374_6572)
-        var plan = ScenarioPlan(self, using: &random)
+        var plan = FaultPlanner(self, using: &random)
         return plan.draw(until: milliseconds, using: &random)
     }
 }

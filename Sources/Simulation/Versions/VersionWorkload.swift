@@ -32,7 +32,7 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     let clocks: SimulatedClocks
     let monitor: ClusterMonitor
     let sizes: [Int]
-    let operatorClient: OperatorDoor
+    let operatorClient: OperatorClient
     private(set) var clients: [VersionClient] = []
     private var buckets: [BucketID] = []
     /// Since when lifecycle is certainly paused, by the hold or because its rules are deleted.
@@ -47,7 +47,7 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor, sizes: [Int]) {
         (self.time, self.monitor, self.sizes) = (time, monitor, sizes)
         clocks = SimulatedClocks(time)
-        operatorClient = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorClient(nodes: nodes)
     }
 
     var now: Int64 { SimulatedClocks.trueWall(at: time).milliseconds }
@@ -56,7 +56,7 @@ final class VersionWorkload: Workload, @unchecked Sendable {
         counts.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ")
     }
 
-    /// Creates the buckets and their rules, and enables versioning in that of ``WorldClients``.
+    /// Creates the buckets and their rules, and enables versioning in that of ``SimulatedClients``.
     func prepare() async {
         clients = VersionClient.Kind.allCases.map { VersionClient($0, self) }
         for client in clients {
@@ -65,7 +65,7 @@ final class VersionWorkload: Workload, @unchecked Sendable {
             }
         }
         await retryUntilSuccess("enabling versioning") {
-            try await $0.setVersioning(enabled: true, of: WorldClients.bucket)
+            try await $0.setVersioning(enabled: true, of: SimulatedClients.bucket)
         }
         await resume()
     }

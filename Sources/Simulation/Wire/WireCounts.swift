@@ -1,5 +1,5 @@
 /// The counts of events in ``WireWorld`` runs.
-package struct WireCounts: CoreCounts {
+package struct WireCounts: ComponentCounts {
     package var answered = 0
     package var refused = 0
     package var interrupted = 0

@@ -41,7 +41,7 @@ final class ClusterMonitor: @unchecked Sendable {
     /// Copies that their own node has reported to a reader as missing or corrupt.
     var confirmedBadCopies: Set<String> = []
 
-    init(_ settings: ClusterWorld.Settings) { quorum = settings.replicationFactorMin / 2 + 1 }
+    init(_ settings: ClusterSimulation.Settings) { quorum = settings.replicationFactorMin / 2 + 1 }
 
     func acknowledged(_ chunk: ChunkID, slot: Int?, by node: NodeID) {
         acknowledged[chunk, default: []].insert(node)
@@ -108,7 +108,7 @@ final class ClusterMonitor: @unchecked Sendable {
     private func note(_ text: String) { violation = violation ?? text }
 }
 
-extension ClusterWorld.Settings {
+extension ClusterSimulation.Settings {
     /// The copies that are guaranteed throughout a run in which the factor changes.
     var replicationFactorMin: Int { min(replicationFactor, raisedReplicationFactor ?? .max) }
 }

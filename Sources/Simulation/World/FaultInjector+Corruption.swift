@@ -53,8 +53,8 @@ extension FaultInjector {
     }
 }
 
-extension ClusterWorld {
-    func expectIntactFiles(within milliseconds: UInt64) throws(Broken) {
+extension ClusterSimulation {
+    func expectIntactFiles(within milliseconds: UInt64) throws(CheckFailure) {
         for node in nodes where node.isCorrupted {
             let took: UInt64? = runUntil(atMost: milliseconds, pollingEvery: 1_000) {
                 guard let host = node.process?.consensus else { return false }
@@ -62,7 +62,7 @@ extension ClusterWorld {
                     (try? (host.store(of: $0) as? SQLiteStore)?.check()) != nil
                 }
             }
-            if took == nil { throw Broken(text: "liveness: \(node.name) is still damaged") }
+            if took == nil { throw CheckFailure(text: "liveness: \(node.name) is still damaged") }
             node.isCorrupted = false
         }
     }

@@ -62,7 +62,7 @@ extension FaultInjector {
     /// Describes work that the cluster could do without the nodes that are down; `nil` if there is
     /// none.
     private func remainingWork(in outage: Outage) -> String? {
-        guard let state = OperatorDoor(nodes: nodes).newestState else {
+        guard let state = OperatorClient(nodes: nodes).newestState else {
             return "no gateway knows the map"
         }
         let running = Set(nodes.filter { $0.role == .storage }.compactMap(\.process?.identity.node))

@@ -9,8 +9,8 @@ final class FaultInjector: @unchecked Sendable {
     private let network: SimulatedNetwork
     let nodes: [SimulatedNode]
     let scenario: Scenario
-    let administrator: WorldOperator
-    let inspect: (_ isDeep: Bool) -> WorldInspection
+    let administrator: SimulatedOperator
+    let inspect: (_ isDeep: Bool) -> ClusterInspection
     private(set) var isOver = false
     private var nextReplaced = 0
     private var nextRefreshed = 0
@@ -33,14 +33,14 @@ final class FaultInjector: @unchecked Sendable {
     init(
         _ time: SimulatedTime, _ network: SimulatedNetwork, _ nodes: [SimulatedNode],
         _ scenario: Scenario, _ monitor: ClusterMonitor,
-        inspect: @escaping (_ isDeep: Bool) -> WorldInspection
+        inspect: @escaping (_ isDeep: Bool) -> ClusterInspection
     ) {
         self.time = time
         self.network = network
         self.nodes = nodes
         self.scenario = scenario
         self.inspect = inspect
-        administrator = WorldOperator(time, nodes, monitor) { inspect(false) }
+        administrator = SimulatedOperator(time, nodes, monitor) { inspect(false) }
         network.faults.splitsPieces = scenario.hasRPCFaults
         if let late = scenario.lateOneIn, Bool.random(using: &time.random) {
             network.faults.lateOneIn = .random(in: late, using: &time.random)

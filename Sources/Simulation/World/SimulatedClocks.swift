@@ -31,7 +31,7 @@ package final class SimulatedClocks: Clocks, @unchecked Sendable {
     }
 
     /// The true time that passes while this clock advances by `duration`.
-    package func worldDuration(_ duration: UInt64) -> UInt64 {
+    package func trueDuration(_ duration: UInt64) -> UInt64 {
         UInt64(max(0, Int64(duration) - Int64(duration) / 1_000_000 * drift))
     }
 
@@ -58,7 +58,7 @@ package final class SimulatedClocks: Clocks, @unchecked Sendable {
                 let nanoseconds =
                     UInt64(max(0, seconds)) * 1_000_000_000
                     + UInt64(max(0, attoseconds)) / 1_000_000_000
-                time.after(worldDuration(nanoseconds), sleeper)
+                time.after(trueDuration(nanoseconds), sleeper)
             }
         } onCancel: {
             sleeper.continuation.take()?.resume(throwing: CancellationError())

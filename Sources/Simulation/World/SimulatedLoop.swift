@@ -95,7 +95,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     /// In nanoseconds of true time, without this node's drift.
     private func delay(until deadline: NIODeadline) -> UInt64 {
         let own = clocks.nanoseconds
-        return clocks.worldDuration(max(deadline.uptimeNanoseconds, own) - own)
+        return clocks.trueDuration(max(deadline.uptimeNanoseconds, own) - own)
     }
 
     package func shutdownGracefully(

@@ -16,7 +16,7 @@ final class SimulatedNode: @unchecked Sendable {
     let time: SimulatedTime
     let network: SimulatedNetwork
     let home: String
-    let settings: ClusterWorld.Settings
+    let settings: ClusterSimulation.Settings
     let monitor: ClusterMonitor
     /// The disk of the Raft log. It outlives the process.
     private(set) var logDisk: SimulatedDisk
@@ -45,12 +45,12 @@ final class SimulatedNode: @unchecked Sendable {
     init(
         _ name: String, _ role: NodeRole, _ time: SimulatedTime,
         _ network: SimulatedNetwork, _ monitor: ClusterMonitor, home: String,
-        settings: ClusterWorld.Settings
+        settings: ClusterSimulation.Settings
     ) {
         self.monitor = monitor
         self.name = name
         self.role = role
-        zone = "zone-\(ClusterWorld.zone(of: name))"
+        zone = "zone-\(ClusterSimulation.zone(of: name))"
         self.time = time
         self.network = network
         self.home = home + "/" + name
@@ -106,7 +106,7 @@ final class SimulatedNode: @unchecked Sendable {
     }
 
     /// A disk on which every third read misses the page cache.
-    private static func emptyDisk(_ settings: ClusterWorld.Settings) -> SimulatedChunkDisk {
+    private static func emptyDisk(_ settings: ClusterSimulation.Settings) -> SimulatedChunkDisk {
         let disk = SimulatedChunkDisk()
         disk.with { $0.uncachedOneIn = 3 }
         disk.with { $0.isCopyOnWrite = settings.isCopyOnWrite }

@@ -201,7 +201,7 @@ extension SimulatedProcess {
     }
 }
 
-extension ClusterWorld.Settings {
+extension ClusterSimulation.Settings {
     fileprivate var ofCoordinator: NodeSettings {
         var settings = NodeSettings()
         settings[.data.garbageGrace] = .milliseconds(garbageGraceMilliseconds)
@@ -216,7 +216,7 @@ extension ClusterWorld.Settings {
 
 extension StorageNode.Configuration {
     fileprivate func simulated(
-        on disk: SimulatedChunkDisk, _ settings: ClusterWorld.Settings, featureVersion: Int
+        on disk: SimulatedChunkDisk, _ settings: ClusterSimulation.Settings, featureVersion: Int
     ) -> Self {
         var configuration = self
         configuration.featureVersion = featureVersion

@@ -6,7 +6,7 @@ protocol Workload: AnyObject, Sendable {
     var time: SimulatedTime { get }
     var clocks: SimulatedClocks { get }
     var monitor: ClusterMonitor { get }
-    var operatorClient: OperatorDoor { get }
+    var operatorClient: OperatorClient { get }
     var runningCount: Int { get set }
     /// For the report.
     var summary: String { get }

@@ -10,13 +10,13 @@ import Testing
 
     /// A cluster, a chunk that its three holders have, and who they are.
     private func withChunk(
-        _ change: (inout ClusterWorld.Settings) -> Void = { _ in },
-        _ body: (ClusterWorld, ChunkID, [SimulatedNode]) throws -> Void
+        _ change: (inout ClusterSimulation.Settings) -> Void = { _ in },
+        _ body: (ClusterSimulation, ChunkID, [SimulatedNode]) throws -> Void
     ) throws {
         var scenario = try #require(Scenario.named("quiet"))
         scenario.settings.sweeps = false
         change(&scenario.settings)
-        let simulation = ClusterWorld(seed: 1, scenario)
+        let simulation = ClusterSimulation(seed: 1, scenario)
         defer { simulation.tearDown() }
         try simulation.startAll()
         try #require(simulation.runUntilReady(atMost: 60_000) != nil)
@@ -51,7 +51,8 @@ import Testing
         }
     }
 
-    private func isGood(_ chunk: ChunkID, in store: ChunkStore, _ simulation: ClusterWorld) -> Bool
+    private func isGood(_ chunk: ChunkID, in store: ChunkStore, _ simulation: ClusterSimulation)
+        -> Bool
     {
         simulation.time.perform { (try? store.open(chunk).read(0..<1)) == payload }
     }

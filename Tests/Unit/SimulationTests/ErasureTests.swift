@@ -11,13 +11,13 @@ import Testing
     @Test(arguments: ["moves", "loss", "sweep", "convert", "restore"])
     func `fragments survive the erasure-coding fault scenarios`(scenario: String) throws {
         let scenario = try #require(Scenario.named("erasure-\(scenario)"))
-        let report = try WorldTrial(seed: 1, scenario, milliseconds: 15_000).perform()
+        let report = try SimulationRun(seed: 1, scenario, milliseconds: 15_000).perform()
         #expect(report.operations.contains("fragments written: "), "\(report)")
     }
 
     @Test func `the archive is erasure-coded although many calls are refused`() throws {
         let scenario = try #require(Scenario.named("erasure-sweep"))
-        let report = try WorldTrial(seed: 8_800_123, scenario, milliseconds: 1_000).perform()
+        let report = try SimulationRun(seed: 8_800_123, scenario, milliseconds: 1_000).perform()
         #expect(report.operations.contains("fragments written: "), "\(report)")
     }
 

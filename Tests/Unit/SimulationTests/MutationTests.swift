@@ -16,18 +16,18 @@ import Testing
             #expect(try known.search(runner: runHere) != nil, "\(mutation)")
         }
 
-        private func runHere(_ run: WorldTrial, _ mutation: Mutation?) throws -> WorldOutcome {
+        private func runHere(_ run: SimulationRun, _ mutation: Mutation?) throws -> RunOutcome {
             Mutation.activate(mutation)
             defer { Mutation.activate(nil) }
             do {
                 return .well(try run.perform())
-            } catch let violation as WorldViolation {
+            } catch let violation as InvariantViolation {
                 return .broken(violation.text)
             }
         }
 
-        @Test(arguments: [WorldOutcome.broken("with and without the bug"), .undecided("killed")])
-        func `a run that also fails without the mutation is no detection`(outcome: WorldOutcome) {
+        @Test(arguments: [RunOutcome.broken("with and without the bug"), .undecided("killed")])
+        func `a run that also fails without the mutation is no detection`(outcome: RunOutcome) {
             let hunt = MutationSearch(.skipIfMatch, scenarios: ["calm"])
             #expect(throws: MutationSearch.Inconclusive.self) {
                 try hunt.run(from: 1 << 40, runsMax: 1) { _, _ in outcome }

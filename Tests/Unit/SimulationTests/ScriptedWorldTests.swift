@@ -14,7 +14,8 @@ import Testing
         _ script: KeyValuePairs<UInt64, InjectedFault.Kind>
     ) throws {
         let plan = script.enumerated().map { InjectedFault(number: $0, at: $1.key, kind: $1.value) }
-        let simulation = ClusterWorld(seed: 1, scenario, in: ClusterWorld.defaultDirectory)
+        let simulation = ClusterSimulation(
+            seed: 1, scenario, in: ClusterSimulation.defaultDirectory)
         defer { simulation.tearDown() }
         let report = try simulation.run(plan, faultPhaseMilliseconds: seconds * 1_000)
         #expect(report.disasterCount == plan.count - spared, "\(report)")

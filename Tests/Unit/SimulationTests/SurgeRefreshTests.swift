@@ -16,7 +16,7 @@ import Testing
         scenario.settings.storageCount = 3
         scenario.settings.gatewayCount = 1
         scenario.settings.rangeCount = 2
-        let simulation = ClusterWorld(seed: 1, scenario)
+        let simulation = ClusterSimulation(seed: 1, scenario)
         defer { simulation.tearDown() }
         let plan = [InjectedFault(number: 0, at: 1_000, kind: .surge(surge))]
         let report = try simulation.run(plan, faultPhaseMilliseconds: 70_000)

@@ -12,7 +12,7 @@ struct SimulateClusterCommand: ParsableCommand {
             "A seed replays exactly: --seed SEED. Exits with code 1 at the first failing seed, after "
             + "shrinking it to the fewest faults and seconds that still fail.")
 
-    @OptionGroup var options: WorldOptions
+    @OptionGroup var options: SimulationOptions
     @Option(help: "Number of simulation runs, one after another.")
     var seeds: UInt64 = 1
     @Option(help: "Stop after this many seconds of real time.")
@@ -54,9 +54,9 @@ struct SimulateClusterCommand: ParsableCommand {
     }
 
     /// - Returns: Simulated seconds.
-    private func runSeed(_ run: WorldTrial) throws -> UInt64 {
+    private func runSeed(_ run: SimulationRun) throws -> UInt64 {
         let failure: String
-        switch try WorldProcess.perform(run) {
+        switch try SimulationProcess.perform(run) {
         case .well(let report, _):
             guard let replayEvery, run.seed.isMultiple(of: replayEvery) else {
                 return report.simulatedSeconds
@@ -75,19 +75,21 @@ struct SimulateClusterCommand: ParsableCommand {
     }
 
     /// - Returns: How the second run differed; `nil` if it did not.
-    private func replay(_ run: WorldTrial, expecting report: WorldReport) throws -> String? {
-        switch try WorldProcess.perform(run, isQuiet: true) {
+    private func replay(_ run: SimulationRun, expecting report: SimulationReport) throws -> String?
+    {
+        switch try SimulationProcess.perform(run, isQuiet: true) {
         case .well(report, _): nil
         case .well(let other, _): "\(other.stepCount) steps instead of \(report.stepCount)"
         case .broken(let text), .undecided(let text): text
         }
     }
 
-    private func shrink(_ run: WorldTrial, failure: String) throws {
+    private func shrink(_ run: SimulationRun, failure: String) throws {
         Terminal.printError("seed \(run.seed) fails: shrinking it")
-        var shrinker = TrialShrinking(run, failure: failure) { smaller in
+        var shrinker = RunShrinker(run, failure: failure) { smaller in
             Terminal.progress("\(smaller.plan.count) faults in \(smaller.milliseconds) ms")
-            guard case .broken(let text) = try WorldProcess.perform(smaller, isQuiet: true) else {
+            guard case .broken(let text) = try SimulationProcess.perform(smaller, isQuiet: true)
+            else {
                 return nil
             }
             return text
@@ -102,6 +104,7 @@ struct SimulateClusterCommand: ParsableCommand {
             Terminal.printError("  \(fault.at) ms: [\(fault.number)] \(fault)")
         }
         Terminal.printError(
-            "dstnode simulate world " + WorldOptions.arguments(of: smallest).joined(separator: " "))
+            "dstnode simulate world "
+                + SimulationOptions.arguments(of: smallest).joined(separator: " "))
     }
 }

@@ -29,41 +29,41 @@ struct SimulateCommand: AsyncParsableCommand {
             commandName: "raft",
             abstract:
                 "Simulate Raft groups with lost messages, network partitions, crashes and torn writes.",
-            discussion: CoreOptions.discussion)
+            discussion: ComponentOptions.discussion)
 
-        @OptionGroup var options: CoreOptions
+        @OptionGroup var options: ComponentOptions
 
-        func run() async throws { try await options.run(RaftWorld.self) }
+        func run() async throws { try await options.run(RaftSimulation.self) }
     }
 
     struct Formation: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "formation",
             abstract: "Simulate cluster formation on an unreliable network.",
-            discussion: CoreOptions.discussion)
+            discussion: ComponentOptions.discussion)
 
-        @OptionGroup var options: CoreOptions
+        @OptionGroup var options: ComponentOptions
 
-        func run() async throws { try await options.run(FormationWorld.self) }
+        func run() async throws { try await options.run(FormationSimulation.self) }
     }
 
     struct Wire: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "wire",
             abstract: "Simulate RPCs between nodes while connections break and processes crash.",
-            discussion: CoreOptions.discussion)
+            discussion: ComponentOptions.discussion)
 
-        @OptionGroup var options: CoreOptions
+        @OptionGroup var options: ComponentOptions
 
         func run() async throws {
             try DeterministicProcess.ensure()
-            try await options.run(WireWorld.self)
+            try await options.run(WireSimulation.self)
         }
     }
 }
 
 /// The options and the runner that the single-component simulations share.
-struct CoreOptions: ParsableArguments {
+struct ComponentOptions: ParsableArguments {
     static let discussion = "A seed replays exactly: --first SEED --seeds 1."
 
     /// The seeds that one task runs. Small, so that progress is reported often.
@@ -82,10 +82,10 @@ struct CoreOptions: ParsableArguments {
         }
     }
 
-    func run<World: CoreWorld>(_ simulation: World.Type) async throws {
+    func run<Component: ComponentSimulation>(_ simulation: Component.Type) async throws {
         let end = first + seeds
-        var report = CoreReport<World.Counts>()
-        try await withThrowingTaskGroup(of: CoreReport<World.Counts>.self) { group in
+        var report = ComponentReport<Component.Counts>()
+        try await withThrowingTaskGroup(of: ComponentReport<Component.Counts>.self) { group in
             var next = first
             func start() {
                 let range = next..<min(end, next + Self.batch)
@@ -108,14 +108,14 @@ struct CoreOptions: ParsableArguments {
     }
 
     /// Runs the seeds up to the first that fails.
-    private static func run<World: CoreWorld>(
-        _ simulation: World.Type, _ seeds: Range<UInt64>
-    ) -> CoreReport<World.Counts> {
-        var report = CoreReport<World.Counts>()
+    private static func run<Component: ComponentSimulation>(
+        _ simulation: Component.Type, _ seeds: Range<UInt64>
+    ) -> ComponentReport<Component.Counts> {
+        var report = ComponentReport<Component.Counts>()
         for seed in seeds where report.violations.isEmpty {
             let crashLine = "error: commit \(BuildInfo.commit), seed \(seed): the process crashed"
-            report += LastWords.say(crashLine) {
-                CoreReport(of: simulation, seeds: seed..<seed + 1)
+            report += CrashMessage.write(crashLine) {
+                ComponentReport(of: simulation, seeds: seed..<seed + 1)
             }
         }
         return report

@@ -88,7 +88,7 @@
             var passes = -Mutation.passCount
             let found = try search(bug) { run, enabled in
                 Terminal.progress("\(bug.rawValue): \(run.scenario.name) \(run.seed)")
-                let outcome = try WorldProcess.perform(
+                let outcome = try SimulationProcess.perform(
                     run, isQuiet: true, variables: [Mutation.variable: enabled?.rawValue ?? ""])
                 if case .well(_, let count) = outcome { passes += count }
                 return outcome

@@ -10,21 +10,21 @@ struct SimulateRunCommand: ParsableCommand {
         commandName: "world",
         abstract: "Simulate one cluster in this process, for a debugger or a profiler.")
 
-    @OptionGroup var options: WorldOptions
-    /// The directory of the ``WorldProcess``, if a parent process has started this one.
+    @OptionGroup var options: SimulationOptions
+    /// The directory of the ``SimulationProcess``, if a parent process has started this one.
     @Option(help: .private)
     var directory: String?
 
     func run() throws {
         try DeterministicProcess.ensure()
         let run = options.makeRun(seed: options.seed)
-        let process = directory.map(WorldProcess.init)
+        let process = directory.map(SimulationProcess.init)
         try process?.limitLifetime(run)
         do {
-            let report = try run.perform(in: directory ?? ClusterWorld.defaultDirectory)
+            let report = try run.perform(in: directory ?? ClusterSimulation.defaultDirectory)
             Terminal.print("\(report)")
             try process?.writeOutcome(.well(report, passCount: passCount))
-        } catch let violation as WorldViolation {
+        } catch let violation as InvariantViolation {
             Terminal.printError("\(violation)")
             try process?.writeOutcome(.broken(violation.text))
             if process == nil { Self.printFailure(of: run, violation.text) }
@@ -33,7 +33,7 @@ struct SimulateRunCommand: ParsableCommand {
     }
 
     /// Prints the last line of a failure, with everything needed to reproduce it.
-    static func printFailure(of run: WorldTrial, _ failure: String) {
+    static func printFailure(of run: SimulationRun, _ failure: String) {
         Terminal.printError(
             "error: commit \(BuildInfo.commit), seed \(run.seed), "
                 + "scenario \(run.scenario.name): \(failure)")

@@ -11,7 +11,7 @@ import StorageNode
 /// gateways without their HTTP layer.
 ///
 /// `@unchecked Sendable`: confined to the thread that created it.
-package final class ClusterWorld: @unchecked Sendable {
+package final class ClusterSimulation: @unchecked Sendable {
     /// The cluster's size and configuration.
     package struct Settings: Sendable {
         package var coordinatorCount = 3
@@ -230,10 +230,10 @@ package final class ClusterWorld: @unchecked Sendable {
         }.joined(separator: "; ")
     }
 
-    func inspect(isDeep: Bool = false) -> WorldInspection {
+    func inspect(isDeep: Bool = false) -> ClusterInspection {
         time.perform {
             SimulatedFiles.withoutReadFaults {
-                WorldInspection(
+                ClusterInspection(
                     expectedNodes, settings, monitor, at: SimulatedClocks.trueWall(at: time),
                     isDeep: isDeep)
             }

@@ -11,7 +11,7 @@ import Wire
 /// may be held.
 ///
 /// `@unchecked Sendable`: confined to the thread that created it.
-package final class WireWorld: CoreWorld, @unchecked Sendable {
+package final class WireSimulation: ComponentSimulation, @unchecked Sendable {
     private enum Timeout {
         static let faultPhase: UInt64 = 20_000
         /// For calls to end and release their resources.
@@ -66,7 +66,7 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
         return settings
     }
 
-    package func run() throws(CoreViolation) {
+    package func run() throws(ComponentViolation) {
         defer { end() }
         time.perform {
             for peer in peers { start(peer) }
@@ -90,10 +90,10 @@ package final class WireWorld: CoreWorld, @unchecked Sendable {
 
     private func expect(
         _ what: String, within milliseconds: UInt64, _ condition: () -> Bool
-    ) throws(CoreViolation) {
+    ) throws(ComponentViolation) {
         run(atMost: milliseconds, condition)
         guard let text = ledger.problem ?? (condition() ? nil : what) else { return }
-        throw CoreViolation(seed: seed, milliseconds: time.now / 1_000_000, text: text)
+        throw ComponentViolation(seed: seed, milliseconds: time.now / 1_000_000, text: text)
     }
 
     private var isIdle: Bool {

@@ -1,19 +1,19 @@
-/// The combined result of running a ``CoreWorld`` with many seeds.
-package struct CoreReport<Counts: CoreCounts>: Sendable, CustomStringConvertible {
+/// The combined result of running a ``ComponentSimulation`` with many seeds.
+package struct ComponentReport<Counts: ComponentCounts>: Sendable, CustomStringConvertible {
     package private(set) var seeds = 0
     package private(set) var counts = Counts()
-    package private(set) var violations: [CoreViolation] = []
+    package private(set) var violations: [ComponentViolation] = []
 
     package init() {}
 
     /// Runs each seed, up to the first that fails.
-    package init<World: CoreWorld>(
-        of _: World.Type, seeds range: Range<UInt64>
-    ) where World.Counts == Counts {
+    package init<Component: ComponentSimulation>(
+        of _: Component.Type, seeds range: Range<UInt64>
+    ) where Component.Counts == Counts {
         for seed in range where violations.isEmpty {
-            var simulation = World(seed: seed)
+            var simulation = Component(seed: seed)
             seeds += 1
-            do throws(CoreViolation) {
+            do throws(ComponentViolation) {
                 try simulation.run()
             } catch {
                 violations.append(error)

@@ -5,9 +5,9 @@ import Testing
 @testable import Simulation
 
 /// Whole clusters. Many more seeds: `dstnode simulate cluster`.
-@Suite(.serialized) struct ClusterWorldTests {
-    private func run(_ scenario: String, _ seed: UInt64) throws -> WorldTrial {
-        WorldTrial(seed: seed, try #require(Scenario.named(scenario)), milliseconds: 10_000)
+@Suite(.serialized) struct ClusterSimulationTests {
+    private func run(_ scenario: String, _ seed: UInt64) throws -> SimulationRun {
+        SimulationRun(seed: seed, try #require(Scenario.named(scenario)), milliseconds: 10_000)
     }
 
     @Test(arguments: ["mixed", "power", "ambush"])
@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test func `omitting injected faults does not change the remaining ones`() throws {
-        var run = WorldTrial(
+        var run = SimulationRun(
             seed: 7, try #require(Scenario.named("mixed")), milliseconds: 600_000)
         let all = run.plan
         try #require(all.count > 2)

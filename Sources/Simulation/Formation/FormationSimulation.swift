@@ -4,7 +4,7 @@ import Core
 /// Simulates cluster formation with `FormationCore` alone. Coordinators start one by one, reach
 /// only some peers, crash, pause, and restart with their saved state. At most one cluster may ever
 /// form, and after the faults are healed all must belong to it.
-package struct FormationWorld: CoreWorld {
+package struct FormationSimulation: ComponentSimulation {
     enum Event {
         /// The node probes its peers and ticks its core.
         case round(Int, life: Int)
@@ -81,7 +81,7 @@ package struct FormationWorld: CoreWorld {
                 repairDelayMilliseconds: 1_000))
     }
 
-    package mutating func run() throws(CoreViolation) {
+    package mutating func run() throws(ComponentViolation) {
         while time < Self.faultPhaseMilliseconds, !isFormed { try advance() }
         heal()
         while !isFormed {
@@ -95,7 +95,7 @@ package struct FormationWorld: CoreWorld {
     /// Whether all nodes belong to a cluster. Once true, it stays true.
     private var isFormed: Bool { founders.allSatisfy(\.isFormed) }
 
-    private mutating func advance() throws(CoreViolation) {
+    private mutating func advance() throws(ComponentViolation) {
         guard let (time, event) = queue.removeFirst() else { return }
         self.time = time
         switch event {
@@ -117,8 +117,8 @@ package struct FormationWorld: CoreWorld {
         return true
     }
 
-    private func violation(_ text: String) -> CoreViolation {
-        CoreViolation(seed: seed, milliseconds: time, text: text)
+    private func violation(_ text: String) -> ComponentViolation {
+        ComponentViolation(seed: seed, milliseconds: time, text: text)
     }
 
     private var stateSummary: String {

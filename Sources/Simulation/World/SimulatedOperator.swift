@@ -7,14 +7,14 @@ import StorageNode
 /// and checks that a node reported as removable holds no needed copy.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
-final class WorldOperator: @unchecked Sendable {
+final class SimulatedOperator: @unchecked Sendable {
     private static let attemptsMax = 200
     private static let pollsMax = 10
 
     private let clocks: SimulatedClocks
-    private let operatorClient: OperatorDoor
+    private let operatorClient: OperatorClient
     private let monitor: ClusterMonitor
-    private let inspect: () -> WorldInspection
+    private let inspect: () -> ClusterInspection
     /// The nodes reported as removable, by name. It must be safe to remove all of them at once.
     private var removable: [String: NodeID] = [:]
     /// How often each node's drain was cancelled. A change ends the wait for that drain, whatever a
@@ -23,10 +23,10 @@ final class WorldOperator: @unchecked Sendable {
 
     init(
         _ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor,
-        inspect: @escaping () -> WorldInspection
+        inspect: @escaping () -> ClusterInspection
     ) {
         clocks = SimulatedClocks(time)
-        operatorClient = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorClient(nodes: nodes)
         self.monitor = monitor
         self.inspect = inspect
     }

@@ -1,19 +1,19 @@
 /// Searches for the smallest run that still fails. It omits halves, quarters and so on of the
 /// faults while the failure persists (delta debugging, Zeller and Hildebrandt 2002), and then
 /// shortens the time after the last fault.
-package struct TrialShrinking {
+package struct RunShrinker {
     /// Limits the attempts with fewer faults. Those with less time end when it cannot be halved.
     static let attemptsMax = 60
 
-    package private(set) var smallest: WorldTrial
+    package private(set) var smallest: SimulationRun
     /// The failure of ``smallest``.
     package private(set) var failure: String
-    private let perform: (WorldTrial) throws -> String?
+    private let perform: (SimulationRun) throws -> String?
     private var attempts = 0
 
     /// - Parameter perform: Performs a run, and returns its failure or `nil`.
     package init(
-        _ run: WorldTrial, failure: String, perform: @escaping (WorldTrial) throws -> String?
+        _ run: SimulationRun, failure: String, perform: @escaping (SimulationRun) throws -> String?
     ) {
         smallest = run
         self.failure = failure
@@ -51,7 +51,7 @@ package struct TrialShrinking {
         }
     }
 
-    private mutating func fails(_ run: WorldTrial) throws -> Bool {
+    private mutating func fails(_ run: SimulationRun) throws -> Bool {
         attempts += 1
         guard let found = try perform(run) else { return false }
         (smallest, failure) = (run, found)

@@ -2,7 +2,7 @@ import Core
 
 /// The last checks of a run, on an idle cluster: nodes hold no resources for finished work, shut
 /// down on request, and have all their data after a restart.
-extension ClusterWorld {
+extension ClusterSimulation {
     /// In simulated milliseconds.
     private enum Timeout {
         /// Long enough for the waits on unresponsive replica nodes to end.
@@ -23,7 +23,7 @@ extension ClusterWorld {
     private static let logSegmentsMax = 4
 
     /// Checks that a gateway refuses uploads for which it has no memory.
-    func expectRefusals() throws(Broken) {
+    func expectRefusals() throws(CheckFailure) {
         let memory = scenario.settings.gatewayMemoryBytes
         for node in expectedNodes {
             guard let process = node.process, let gateway = process.objects else { continue }
@@ -31,16 +31,18 @@ extension ClusterWorld {
                 await StalledUploads.refusals(
                     by: gateway, memoryBytes: memory, process.clocks)
             }
-            guard let refusals else { throw Broken(text: "liveness: stalled uploads never end") }
+            guard let refusals else {
+                throw CheckFailure(text: "liveness: stalled uploads never end")
+            }
             if refusals == 0 {
-                throw Broken(text: "\(node.name) takes more uploads than it has memory for")
+                throw CheckFailure(text: "\(node.name) takes more uploads than it has memory for")
             }
         }
     }
 
     /// Checks that every request has released its resources, however it ended. A node that leaks a
     /// little each time eventually refuses all requests.
-    func expectNoLeaks() throws(Broken) {
+    func expectNoLeaks() throws(CheckFailure) {
         // Periodic jobs hold resources briefly, so only what is held at every poll counts.
         var held = self.heldResources
         let isIdle = runUntil(atMost: Timeout.idle, pollingEvery: 50) {
@@ -49,22 +51,23 @@ extension ClusterWorld {
             return held.isEmpty
         }
         if isIdle == nil, let (what, count) = held.min(by: { $0.key < $1.key }) {
-            throw Broken(text: "nobody asks anything, and \(what): \(count)")
+            throw CheckFailure(text: "nobody asks anything, and \(what): \(count)")
         }
     }
 
     /// Checks that idle nodes are still considered up, and that Raft logs keep no unneeded
     /// segments.
-    func expectHealthyWhenIdle() throws(Broken) {
-        let operatorClient = OperatorDoor(nodes: expectedNodes)
+    func expectHealthyWhenIdle() throws(CheckFailure) {
+        let operatorClient = OperatorClient(nodes: expectedNodes)
         var problem: String?
         _ = runUntil(atMost: Timeout.heartbeats, pollingEvery: 500) {
             problem = operatorClient.avoidedNodeProblem
             return problem != nil
         }
-        if let problem { throw Broken(text: "nothing happens, and \(problem)") }
+        if let problem { throw CheckFailure(text: "nothing happens, and \(problem)") }
         for node in expectedNodes where node.logSegmentCount > Self.logSegmentsMax {
-            throw Broken(text: "\(node.name) keeps \(node.logSegmentCount) segments of its log")
+            throw CheckFailure(
+                text: "\(node.name) keeps \(node.logSegmentCount) segments of its log")
         }
         try expectVoters()
         if scenario.faults.isEmpty { try expectSpaceFreed() }
@@ -72,7 +75,7 @@ extension ClusterWorld {
 
     /// Checks that the space of deleted chunks is freed. This holds only without faults, since a
     /// power cut during a write can leak some.
-    private func expectSpaceFreed() throws(Broken) {
+    private func expectSpaceFreed() throws(CheckFailure) {
         var waste: [String] = []
         _ = runUntil(atMost: Timeout.heartbeats, pollingEvery: 500) {
             waste = nodes.compactMap { node in
@@ -83,11 +86,11 @@ extension ClusterWorld {
             }
             return waste.isEmpty
         }
-        if let waste = waste.first { throw Broken(text: "nothing happens, and \(waste)") }
+        if let waste = waste.first { throw CheckFailure(text: "nothing happens, and \(waste)") }
     }
 
     /// Checks that every voter is running. Otherwise one more failure could cost the quorum.
-    private func expectVoters() throws(Broken) {
+    private func expectVoters() throws(CheckFailure) {
         let running = Set(expectedNodes.compactMap { $0.process?.identity.node })
         var problem: String?
         _ = runUntil(atMost: Timeout.voters, pollingEvery: 1_000) {
@@ -103,7 +106,7 @@ extension ClusterWorld {
             }
             return problem == nil
         }
-        if let problem { throw Broken(text: "liveness: \(problem)") }
+        if let problem { throw CheckFailure(text: "liveness: \(problem)") }
     }
 
     /// Describes the ranges whose replicas have applied different entries; `nil` if there are none.
@@ -155,31 +158,32 @@ extension ClusterWorld {
             for node in expectedNodes { try node.crash(losesPower: node.role != .gateway) }
             for node in expectedNodes {
                 do { try node.start() } catch {
-                    throw Broken(text: "\(node.name) does not start after a power cut: \(error)")
+                    throw CheckFailure(
+                        text: "\(node.name) does not start after a power cut: \(error)")
                 }
             }
         }
         if runUntilReady(atMost: Timeout.ready) == nil {
-            throw Broken(text: "liveness: not ready after a power cut: \(unreadyReasons())")
+            throw CheckFailure(text: "liveness: not ready after a power cut: \(unreadyReasons())")
         }
         time.run(until: time.now + SimulatedTime.milliseconds(Timeout.addressUpdate))
         let inspection = inspect(isDeep: true)
         if let lost = inspection.lostChunks.union(inspection.gaps).min() {
-            throw Broken(text: "after a power cut: \(lost)")
+            throw CheckFailure(text: "after a power cut: \(lost)")
         }
         if let violation = inspection.violations.first {
-            throw Broken(text: "after a power cut: \(violation)")
+            throw CheckFailure(text: "after a power cut: \(violation)")
         }
     }
 
-    private func stop(_ role: NodeRole) throws(Broken) {
+    private func stop(_ role: NodeRole) throws(CheckFailure) {
         let nodes = expectedNodes.filter { $0.role == role }
         time.perform { for node in nodes { node.process?.stop() } }
         let isStopped = runUntil(atMost: Timeout.stop, pollingEvery: 100) {
             nodes.allSatisfy { $0.process?.hasStopped ?? true }
         }
         if isStopped == nil, let node = nodes.first(where: { $0.process?.hasStopped == false }) {
-            throw Broken(text: "liveness: \(node.name) was told to stop, and does not")
+            throw CheckFailure(text: "liveness: \(node.name) was told to stop, and does not")
         }
     }
 }

@@ -2,11 +2,11 @@ import Testing
 
 @testable import Simulation
 
-@Suite struct TrialShrinkingTests {
-    private let whole = WorldTrial(seed: 7, .of(seed: 0), milliseconds: 120_000)
+@Suite struct RunShrinkerTests {
+    private let whole = SimulationRun(seed: 7, .of(seed: 0), milliseconds: 120_000)
 
-    private func shrink(failing fails: @escaping (WorldTrial) -> Bool) throws -> TrialShrinking {
-        var shrinking = TrialShrinking(whole, failure: "first") { fails($0) ? "again" : nil }
+    private func shrink(failing fails: @escaping (SimulationRun) -> Bool) throws -> RunShrinker {
+        var shrinking = RunShrinker(whole, failure: "first") { fails($0) ? "again" : nil }
         try shrinking.run()
         return shrinking
     }
@@ -33,6 +33,6 @@ import Testing
             return false
         }
         #expect(shrunk.smallest.hasAllFaults && shrunk.failure == "first")
-        #expect(tries <= TrialShrinking.attemptsMax + 1)
+        #expect(tries <= RunShrinker.attemptsMax + 1)
     }
 }

@@ -1,7 +1,7 @@
 import Core
 
 /// Everything that determines one cluster simulation: a seed, a scenario and the faults to inject.
-package struct WorldTrial: Sendable {
+package struct SimulationRun: Sendable {
     package let seed: UInt64
     package var scenario: Scenario
     package private(set) var plan: [InjectedFault]
@@ -26,10 +26,11 @@ package struct WorldTrial: Sendable {
     }
 
     /// - Parameter directory: Must exist. It holds the run's files until the run ends.
-    /// - Throws: ``WorldViolation``, or the error that prevented the run.
-    package func perform(in directory: String = ClusterWorld.defaultDirectory) throws -> WorldReport
+    /// - Throws: ``InvariantViolation``, or the error that prevented the run.
+    package func perform(in directory: String = ClusterSimulation.defaultDirectory) throws
+        -> SimulationReport
     {
-        let simulation = ClusterWorld(seed: seed, scenario, in: directory)
+        let simulation = ClusterSimulation(seed: seed, scenario, in: directory)
         defer { simulation.tearDown() }
         return try simulation.run(plan, faultPhaseMilliseconds: milliseconds)
     }

@@ -3,7 +3,7 @@ import Core
 
 /// Stands in for `Formation`, the I/O shell around the core: it sends probes, delivers messages and
 /// performs the core's actions.
-extension FormationWorld {
+extension FormationSimulation {
     /// A peer that has not responded for this long counts as unreachable.
     private static let peerTimeoutMilliseconds: UInt64 = 2_250
 

@@ -1,7 +1,7 @@
 import Core
 
 /// Draws the faults of one run from its scenario's weights.
-struct ScenarioPlan {
+struct FaultPlanner {
     private let scenario: Scenario
     private let names: [NodeRole: [String]]
     private let pauseMax: UInt64
@@ -260,7 +260,7 @@ struct ScenarioPlan {
     private func zone(using random: inout SeededRandom) -> [String] {
         let zone = Int.random(in: 0..<3, using: &random)
         return [NodeRole.coordinator, .storage, .gateway].flatMap { names[$0] ?? [] }
-            .filter { ClusterWorld.zone(of: $0) == zone }
+            .filter { ClusterSimulation.zone(of: $0) == zone }
     }
 
     /// A node, a zone, or a random half of all is cut off; sometimes one way only.

@@ -3,7 +3,7 @@ import Raft
 
 /// A deterministic simulation of one Raft group in one thread, with network, disk, process and
 /// clock faults. ``RaftChecker`` checks safety after each step.
-package struct RaftWorld: CoreWorld {
+package struct RaftSimulation: ComponentSimulation {
     enum Event {
         case tick(Int, generation: Int)
         case arrive(Int, SimulatedMember.Arrival)
@@ -75,7 +75,7 @@ package struct RaftWorld: CoreWorld {
         queue.add(.fault, at: 300)
     }
 
-    package mutating func run() throws(CoreViolation) {
+    package mutating func run() throws(ComponentViolation) {
         do throws(RaftChecker.Failure) {
             while time < Self.faultPhaseMilliseconds { try advance() }
             heal()
@@ -87,7 +87,7 @@ package struct RaftWorld: CoreWorld {
             }
             counts.commits = Int(checker.commit.rawValue)
         } catch {
-            throw CoreViolation(seed: seed, milliseconds: time, text: error.text)
+            throw ComponentViolation(seed: seed, milliseconds: time, text: error.text)
         }
     }
 

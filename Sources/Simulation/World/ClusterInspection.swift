@@ -5,7 +5,7 @@ import ClusterView
 /// Inspects all disks of a simulated cluster at one instant, which no node can do. It checks that
 /// the catalogue replicas agree, that every referenced chunk is where the map says, and that no
 /// other chunk is stored.
-struct WorldInspection {
+struct ClusterInspection {
     /// Broken invariants, which no work in flight can explain.
     private(set) var violations: [String] = []
     /// Differences from the settled state, which must disappear once the faults are healed.
@@ -30,7 +30,7 @@ struct WorldInspection {
     private(set) var objectChunks: [ChunkID: Int] = [:]
     /// The latest sweep fence of any range, in seconds since 1970.
     private(set) var sweepFence: Int64 = 0
-    private let settings: ClusterWorld.Settings
+    private let settings: ClusterSimulation.Settings
     private let monitor: ClusterMonitor
     private let now: WallTime
     /// Chunks that are queued for removal.
@@ -52,7 +52,7 @@ struct WorldInspection {
     ///   - nodes: Those that should be running.
     ///   - isDeep: Whether to read every copy and verify its checksums.
     init(
-        _ nodes: [SimulatedNode], _ settings: ClusterWorld.Settings, _ monitor: ClusterMonitor,
+        _ nodes: [SimulatedNode], _ settings: ClusterSimulation.Settings, _ monitor: ClusterMonitor,
         at now: WallTime, isDeep: Bool = false
     ) {
         (self.settings, self.monitor, self.now) = (settings, monitor, now)

@@ -2,11 +2,11 @@ import CTasks
 
 /// Prints a line if the process crashes, so that a failed precondition in a run still reports its
 /// seed.
-package enum LastWords {
+package enum CrashMessage {
     /// If `body` crashes, writes `line` to standard error before the backtrace. Calls must not
     /// nest.
-    package static func say<Value>(
-        _ line: String, ifFatal body: () throws -> Value
+    package static func write<Value>(
+        _ line: String, ifCrashing body: () throws -> Value
     ) rethrows -> Value {
         try (line + "\n").withCString { line in
             dst_last_words(line)

@@ -7,7 +7,7 @@ import Messages
 /// gateway that is up.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
-struct OperatorDoor: @unchecked Sendable {
+struct OperatorClient: @unchecked Sendable {
     private static let attemptMilliseconds: UInt64 = 5_000
 
     let nodes: [SimulatedNode]

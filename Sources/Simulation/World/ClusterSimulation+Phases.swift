@@ -2,7 +2,7 @@ import Core
 
 /// The phases of one run: the cluster forms, clients work while faults are injected, and the faults
 /// are healed. Then the cluster must be healthy and the clients' history linearizable.
-extension ClusterWorld {
+extension ClusterSimulation {
     /// Liveness deadlines in simulated milliseconds, which apply once no fault is in the way.
     private enum Timeout {
         /// Counted from the latest time at which a node may start.
@@ -27,9 +27,9 @@ extension ClusterWorld {
     private static let readingRounds = 3
 
     /// - Parameter plan: The faults to inject.
-    /// - Throws: ``WorldViolation``.
+    /// - Throws: ``InvariantViolation``.
     package func run(_ plan: [InjectedFault], faultPhaseMilliseconds milliseconds: UInt64) throws
-        -> WorldReport
+        -> SimulationReport
     {
         if let procedure = scenario.recovery {
             // Without ``FaultInjector``, whose background faults a drill would never heal.
@@ -44,40 +44,40 @@ extension ClusterWorld {
     }
 
     private func reportingFailures(
-        _ run: () throws -> WorldReport, eventLog: () -> [String]
-    ) throws -> WorldReport {
+        _ run: () throws -> SimulationReport, eventLog: () -> [String]
+    ) throws -> SimulationReport {
         do {
             return try run()
-        } catch let broken as Broken {
-            throw WorldViolation(
+        } catch let failure as CheckFailure {
+            throw InvariantViolation(
                 seed: seed, scenario: scenario.name, milliseconds: time.now / 1_000_000,
-                text: broken.text.replacing(home + "/", with: ""), eventLog: eventLog())
+                text: failure.text.replacing(home + "/", with: ""), eventLog: eventLog())
         }
     }
 
-    struct Broken: Error { var text: String }
-    /// A failed check. It is rethrown as a ``WorldViolation``, with the seed and the event log.
+    struct CheckFailure: Error { var text: String }
+    /// A failed check. It is rethrown as a ``InvariantViolation``, with the seed and the event log.
 
     private func runPhases(
         _ plan: [InjectedFault], _ injector: FaultInjector, _ milliseconds: UInt64
-    ) throws -> WorldReport {
+    ) throws -> SimulationReport {
         let late = try startStaggered()
         let faultsFormation = scenario.faultsFormation
         if faultsFormation { try runFaultPhase(plan, injector, milliseconds) }
         let ready = try becomeReady(atMost: late + Timeout.ready)
-        let clients = WorldClients(
+        let clients = SimulatedClients(
             time, scenario.clients, requiresReads: scenario.requiresReads
         ) { [self] in
             nodes.compactMap { $0.process?.objects }
         }
         guard awaitResult({ await clients.makeBuckets() }) == true else {
-            throw Broken(text: "liveness: no bucket could be made")
+            throw CheckFailure(text: "liveness: no bucket could be made")
         }
         let sole = SoleClient(
             time, scenario.clients,
             graceMilliseconds: scenario.settings.garbageGraceMilliseconds,
             gateways: clients.gateways)
-        let keys = WorldKeys(time, nodes)
+        let keys = AccessKeyWorkload(time, nodes)
         let erasure = ErasureWorkload(self) { injector.note($0) }
         try erasure?.prepare()
         let versions = try startWorkload(for: milliseconds)
@@ -92,7 +92,7 @@ extension ClusterWorld {
             try runFaultPhase(plan, injector, milliseconds)
         }
         guard let healed = runUntilReady(atMost: Timeout.healed) else {
-            throw Broken(text: "liveness: not well after all was mended: \(unreadyReasons())")
+            throw CheckFailure(text: "liveness: not well after all was mended: \(unreadyReasons())")
         }
         try expectWrites(of: clients, after: plan)
         keys.stop()
@@ -113,7 +113,7 @@ extension ClusterWorld {
         try verify(clients, sole)
         try verify(versions)
         let fragments = try erasure?.verify() ?? ""
-        return WorldReport(
+        return SimulationReport(
             seed: seed, scenario: scenario.name, readyMilliseconds: ready,
             healedMilliseconds: healed, settledMilliseconds: settled,
             operationCount: clients.history.operations.count + sole.stepCount,
@@ -124,12 +124,12 @@ extension ClusterWorld {
     }
 
     /// - Returns: Milliseconds it took.
-    private func becomeReady(atMost milliseconds: UInt64) throws(Broken) -> UInt64 {
+    private func becomeReady(atMost milliseconds: UInt64) throws(CheckFailure) -> UInt64 {
         let begun = time.now
         var underassignment: String?
         let isReady = {
             underassignment =
-                underassignment ?? OperatorDoor(nodes: self.expectedNodes).underassignment
+                underassignment ?? OperatorClient(nodes: self.expectedNodes).underassignment
             return self.areAllReady()
         }
         var took = runUntil(atMost: milliseconds, pollingEvery: 100, isReady)
@@ -138,8 +138,8 @@ extension ClusterWorld {
             time.lag = 0
             took = runUntil(atMost: Timeout.ready, pollingEvery: 100, isReady)
         }
-        if let underassignment { throw Broken(text: underassignment) }
-        if took == nil { throw Broken(text: "liveness: not ready: \(unreadyReasons())") }
+        if let underassignment { throw CheckFailure(text: underassignment) }
+        if took == nil { throw CheckFailure(text: "liveness: not ready: \(unreadyReasons())") }
         return (time.now - begun) / 1_000_000
     }
 
@@ -156,7 +156,7 @@ extension ClusterWorld {
         }
         try checkLimits()
         time.perform { injector.healAll() }
-        if let failure = injector.failure { throw Broken(text: failure) }
+        if let failure = injector.failure { throw CheckFailure(text: failure) }
         // With scrub and replica comparison on, nodes must find bad and missing copies themselves.
         if scenario.settings.checkSchedule != nil { monitor.corruptedNodes = [] }
     }
@@ -176,16 +176,18 @@ extension ClusterWorld {
     }
 
     private func checkLimits() throws {
-        if let violation = monitor.violation { throw Broken(text: violation) }
-        if time.isSpinning { throw Broken(text: "a task spins: time stands still") }
-        if time.isOverfull { throw Broken(text: "work piles up without a limit") }
+        if let violation = monitor.violation { throw CheckFailure(text: violation) }
+        if time.isSpinning { throw CheckFailure(text: "a task spins: time stands still") }
+        if time.isOverfull { throw CheckFailure(text: "work piles up without a limit") }
     }
 
-    private func expectWrites(of clients: WorldClients, after plan: [InjectedFault]) throws(Broken)
+    private func expectWrites(of clients: SimulatedClients, after plan: [InjectedFault])
+        throws(CheckFailure)
     {
         waitForFence(after: plan)
         guard awaitResult({ await clients.writeAll() }) == true else {
-            throw Broken(text: "liveness: not everything can be written though all was mended")
+            throw CheckFailure(
+                text: "liveness: not everything can be written though all was mended")
         }
     }
 
@@ -211,13 +213,13 @@ extension ClusterWorld {
         return largest
     }
 
-    private func stopClients(_ clients: WorldClients, _ sole: SoleClient) throws {
+    private func stopClients(_ clients: SimulatedClients, _ sole: SoleClient) throws {
         clients.stop()
         sole.stop()
         let end = time.now + SimulatedTime.milliseconds(Timeout.clients)
         let areAllDone = { clients.runningCount == 0 && !sole.isRunning }
         guard time.run(until: end, isDone: areAllDone) else {
-            throw Broken(text: "liveness: a client hangs")
+            throw CheckFailure(text: "liveness: a client hangs")
         }
         try readAllWithRetries(clients)
         try checkLimits()
@@ -225,12 +227,12 @@ extension ClusterWorld {
 
     /// Reads everything. A gateway may learn a node's new address late, which fails a read if there
     /// is no other copy, so with a replication factor of 1 the reads are retried.
-    private func readAllWithRetries(_ clients: WorldClients) throws {
+    private func readAllWithRetries(_ clients: SimulatedClients) throws {
         let hasSingleCopy = scenario.settings.replicationFactor == 1
         for _ in 0..<(hasSingleCopy ? Self.readingRounds : 1) {
             clients.finalFailure = nil
             guard awaitResult({ await clients.readAll() }) != nil else {
-                throw Broken(text: "liveness: reading everything hangs")
+                throw CheckFailure(text: "liveness: reading everything hangs")
             }
             if clients.finalFailure == nil { return }
             time.run(until: time.now + SimulatedTime.milliseconds(Timeout.addressUpdate))
@@ -243,21 +245,22 @@ extension ClusterWorld {
             nodes.allSatisfy { $0.process?.storage?.openStore?.corruptChunks.isEmpty ?? true }
         }
         if replaced == nil {
-            throw Broken(text: "liveness: a node knows that a copy is bad, and does not replace it")
+            throw CheckFailure(
+                text: "liveness: a node knows that a copy is bad, and does not replace it")
         }
     }
 
     /// Checks that the bad copies that readers find are replaced.
-    private func readUntilGood(_ clients: WorldClients) throws {
+    private func readUntilGood(_ clients: SimulatedClients) throws {
         for _ in 0..<Self.readingRounds {
             monitor.badCopies = []
             guard awaitResult({ await clients.readAll() }) != nil else {
-                throw Broken(text: "liveness: reading everything hangs")
+                throw CheckFailure(text: "liveness: reading everything hangs")
             }
             if monitor.badCopies.isEmpty { return }
             time.run(until: time.now + SimulatedTime.milliseconds(Timeout.repaired))
         }
-        throw Broken(
+        throw CheckFailure(
             text: "liveness: bad copies stay: \(monitor.badCopies.sorted().joined(separator: ", "))"
         )
     }
@@ -277,25 +280,26 @@ extension ClusterWorld {
             bad = inspect(isDeep: true).corruptCopies
         }
         if let copy = bad.first {
-            throw Broken(text: "liveness: a bad copy stays: chunk \(copy.chunk) on \(copy.node)")
+            throw CheckFailure(
+                text: "liveness: a bad copy stays: chunk \(copy.chunk) on \(copy.node)")
         }
     }
 
-    private func verify(_ clients: WorldClients, _ sole: SoleClient) throws {
+    private func verify(_ clients: SimulatedClients, _ sole: SoleClient) throws {
         guard awaitResult({ await clients.readAll() }) != nil,
             awaitResult({ await sole.readAll() }) != nil
-        else { throw Broken(text: "liveness: reading everything hangs") }
+        else { throw CheckFailure(text: "liveness: reading everything hangs") }
         let violations: [String]
         do {
             violations = try LinearizabilityChecker().check(clients.history).map { "\($0)" }
         } catch {
-            throw Broken(text: "no verdict: \(error)")
+            throw CheckFailure(text: "no verdict: \(error)")
         }
         if let problem = (clients.problems + sole.problems + violations).first {
-            throw Broken(text: problem)
+            throw CheckFailure(text: problem)
         }
         if let failed = clients.finalFailure ?? sole.finalFailure {
-            throw Broken(text: "liveness: \(failed)")
+            throw CheckFailure(text: "liveness: \(failed)")
         }
         try checkLimits()
     }
@@ -308,8 +312,8 @@ extension ClusterWorld {
     /// Runs until every copy is on its replica nodes, and no stray or unreferenced chunk remains.
     ///
     /// - Returns: Milliseconds it took.
-    private func settle(_ keys: WorldKeys) throws -> UInt64 {
-        let operatorClient = OperatorDoor(nodes: expectedNodes)
+    private func settle(_ keys: AccessKeyWorkload) throws -> UInt64 {
+        let operatorClient = OperatorClient(nodes: expectedNodes)
         var last = inspect()
         let settled = runUntil(atMost: Timeout.settled, pollingEvery: 5_000) {
             last = inspect()
@@ -332,10 +336,10 @@ extension ClusterWorld {
         // The deep inspection also reads every copy.
         last = inspect(isDeep: true)
         if let violation = last.violations.first ?? last.lostChunks.min() {
-            throw Broken(text: violation)
+            throw CheckFailure(text: violation)
         }
         guard let settled, last.isSettled || scenario.settings.checkSchedule == nil else {
-            throw Broken(
+            throw CheckFailure(
                 text: "liveness: not settled: "
                     + (last.unsettled.prefix(8)
                     + [keys.difference, operatorClient.avoidedNodeProblem, laggards].compactMap {

@@ -8,12 +8,12 @@ import ObjectStore
 /// takes no lease, and does not wait for a healthy cluster: safety must not depend on either.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
-final class WorldConverter: @unchecked Sendable {
+final class SimulatedConverter: @unchecked Sendable {
     private static let profiles = ["2+1", "3+2"].map { ErasureProfile($0) }
 
     private let time: SimulatedTime
     private let clocks: SimulatedClocks
-    private let operatorClient: OperatorDoor
+    private let operatorClient: OperatorClient
     private var isStopped = false
     private(set) var hasFinishedPolicies = false
     private(set) var runningCount = 0
@@ -22,7 +22,7 @@ final class WorldConverter: @unchecked Sendable {
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode]) {
         self.time = time
         clocks = SimulatedClocks(time)
-        operatorClient = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorClient(nodes: nodes)
     }
 
     /// Its loops have no limit: ``ErasureWorkload`` fails a run in which they do not end.

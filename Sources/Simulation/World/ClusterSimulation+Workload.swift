@@ -1,5 +1,5 @@
 /// The phases of a ``Workload`` in a run.
-extension ClusterWorld {
+extension ClusterSimulation {
     /// For each phase. With the tightest limits, a run transfers only a few KiB a second.
     private static let phaseMilliseconds: UInt64 = 900_000
 
@@ -34,12 +34,12 @@ extension ClusterWorld {
     /// Runs until `body` and all other tasks of the workload have ended.
     private func run(
         _ what: String, of workload: any Workload, _ body: @escaping @Sendable () async -> Void
-    ) throws(Broken) {
+    ) throws(CheckFailure) {
         time.perform { workload.spawn(body) }
         let took = runUntil(atMost: Self.phaseMilliseconds, pollingEvery: 100) {
             workload.runningCount == 0 || monitor.violation != nil
         }
-        if let violation = monitor.violation { throw Broken(text: violation) }
-        if took == nil { throw Broken(text: "liveness: \(what) hangs") }
+        if let violation = monitor.violation { throw CheckFailure(text: violation) }
+        if took == nil { throw CheckFailure(text: "liveness: \(what) hangs") }
     }
 }

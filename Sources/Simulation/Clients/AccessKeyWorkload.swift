@@ -7,7 +7,7 @@ import Messages
 /// eventually know each acknowledged change.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
-final class WorldKeys: @unchecked Sendable {
+final class AccessKeyWorkload: @unchecked Sendable {
     private static let pauseMilliseconds = 6_000
     private static let slotCount = 4
 
@@ -17,7 +17,7 @@ final class WorldKeys: @unchecked Sendable {
 
     private let time: SimulatedTime
     private let clocks: SimulatedClocks
-    private let operatorClient: OperatorDoor
+    private let operatorClient: OperatorClient
     private var known: [String: Status] = [:]
     /// The number of keys that each slot has had.
     private var generations = [Int](repeating: 0, count: slotCount)
@@ -26,7 +26,7 @@ final class WorldKeys: @unchecked Sendable {
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode]) {
         self.time = time
         clocks = SimulatedClocks(time)
-        operatorClient = OperatorDoor(nodes: nodes)
+        operatorClient = OperatorClient(nodes: nodes)
     }
 
     func start() {

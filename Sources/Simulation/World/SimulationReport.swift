@@ -1,7 +1,7 @@
 import Core
 
 /// The statistics of a simulation run that passed.
-package struct WorldReport: Codable, Equatable, Sendable, CustomStringConvertible {
+package struct SimulationReport: Codable, Equatable, Sendable, CustomStringConvertible {
     package var seed: UInt64
     package var scenario: String
     package var readyMilliseconds: UInt64
@@ -27,7 +27,7 @@ package struct WorldReport: Codable, Equatable, Sendable, CustomStringConvertibl
 }
 
 /// An invariant that a simulation run violated, with what is needed to replay it.
-package struct WorldViolation: Error, Sendable, CustomStringConvertible {
+package struct InvariantViolation: Error, Sendable, CustomStringConvertible {
     package var seed: UInt64
     package var scenario: String
     package var milliseconds: UInt64

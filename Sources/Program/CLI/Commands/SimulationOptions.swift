@@ -2,7 +2,7 @@ import ArgumentParser
 import Simulation
 
 /// The command-line options that define a cluster simulation run.
-struct WorldOptions: ParsableArguments {
+struct SimulationOptions: ParsableArguments {
     private static let tickMilliseconds: UInt64 = 100
 
     @Option(help: "The seed, or the first of them.")
@@ -33,8 +33,8 @@ struct WorldOptions: ParsableArguments {
         }
     }
 
-    func makeRun(seed: UInt64) -> WorldTrial {
-        var run = WorldTrial(
+    func makeRun(seed: UInt64) -> SimulationRun {
+        var run = SimulationRun(
             seed: seed, scenario.flatMap(Scenario.named) ?? .of(seed: seed),
             milliseconds: milliseconds)
         if verbose { run.scenario.settings.logLevel = .info }
@@ -43,7 +43,7 @@ struct WorldOptions: ParsableArguments {
     }
 
     /// The arguments from which ``makeRun(seed:)`` recreates this run.
-    static func arguments(of run: WorldTrial) -> [String] {
+    static func arguments(of run: SimulationRun) -> [String] {
         var arguments = [
             "--seed", "\(run.seed)", "--scenario", run.scenario.name,
             "--ticks", "\(run.milliseconds / tickMilliseconds)",

@@ -3,7 +3,7 @@ import Raft
 
 /// The I/O shell around the Raft core: network, disk and state machine, with the duties that the
 /// module page of `Raft` lists.
-extension RaftWorld {
+extension RaftSimulation {
     /// Performs all work that the core has ready.
     mutating func pump(_ slot: Int) throws(RaftChecker.Failure) {
         let now = clock(slot)

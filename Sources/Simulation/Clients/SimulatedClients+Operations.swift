@@ -4,7 +4,7 @@ import NIOCore
 import ObjectStore
 
 /// The clients' S3 operations, which record themselves in the history.
-extension WorldClients {
+extension SimulatedClients {
     func address(_ key: String) throws(ObjectStoreError) -> ObjectAddress {
         ObjectAddress(bucket: Self.bucket, key: try ObjectKey(key.utf8))
     }

@@ -6,7 +6,7 @@ import ObjectStore
 /// compared with what was written.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
-final class WorldClients: @unchecked Sendable {
+final class SimulatedClients: @unchecked Sendable {
     static let bucket = "simulated"
     private static let lastWrites = 8
     private static let lastAttemptsMax = 20
