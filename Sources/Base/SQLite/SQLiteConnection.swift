@@ -75,14 +75,14 @@ package final class SQLiteConnection: @unchecked Sendable {
             found.reset()
             return found
         }
-        let made = try SQLiteStatement(sql.description, on: handle, isKept: true)
-        statements[sql.utf8Start] = made
-        return made
+        let prepared = try SQLiteStatement(sql.description, on: handle, isPersistent: true)
+        statements[sql.utf8Start] = prepared
+        return prepared
     }
 
     /// A statement used once.
     package func prepare(_ sql: String) throws(SQLiteError) -> SQLiteStatement {
-        try SQLiteStatement(sql, on: handle, isKept: false)
+        try SQLiteStatement(sql, on: handle, isPersistent: false)
     }
 
     /// The first column of the first row; `nil` without a row.
@@ -160,7 +160,7 @@ package final class SQLiteConnection: @unchecked Sendable {
     /// Replaces SQLite's automatic checkpoints, which would sync the disk in the middle of an
     /// apply, with a count of the write-ahead log's pages. The caller must then run the
     /// checkpoints.
-    package func ownCheckpoints() {
+    package func disableAutoCheckpoints() {
         sqlite3_wal_hook(
             handle,
             { context, _, _, pages in

@@ -6,9 +6,9 @@ package final class SQLiteStatement {
     package let handle: OpaquePointer
     private let connection: OpaquePointer
 
-    init(_ sql: String, on connection: OpaquePointer, isKept: Bool) throws(SQLiteError) {
+    init(_ sql: String, on connection: OpaquePointer, isPersistent: Bool) throws(SQLiteError) {
         var handle: OpaquePointer?
-        let flags = isKept ? UInt32(SQLITE_PREPARE_PERSISTENT) : 0
+        let flags = isPersistent ? UInt32(SQLITE_PREPARE_PERSISTENT) : 0
         let code = sqlite3_prepare_v3(connection, sql, -1, flags, &handle, nil)
         guard code == SQLITE_OK, let handle else {
             let message = String(cString: sqlite3_errmsg(connection))
@@ -89,7 +89,7 @@ package final class SQLiteStatement {
     }
 
     @discardableResult
-    package func bindNothing(_ index: Int32) -> Self {
+    package func bindNull(_ index: Int32) -> Self {
         sqlite3_bind_null(handle, index)
         return self
     }
@@ -120,7 +120,7 @@ package final class SQLiteStatement {
         return value
     }
 
-    package func isNothing(_ column: Int32) -> Bool {
+    package func isNull(_ column: Int32) -> Bool {
         sqlite3_column_type(handle, column) == SQLITE_NULL
     }
 

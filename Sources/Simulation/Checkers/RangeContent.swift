@@ -193,7 +193,7 @@ struct RangeContent {
 
     private func blobs(_ query: String, _ db: SQLiteConnection) throws -> [Data] {
         try db.prepare(query).rows { row in
-            guard !row.isNothing(0) else { throw SQLiteError.damage("NULL in \(query)") }
+            guard !row.isNull(0) else { throw SQLiteError.damage("NULL in \(query)") }
             return row.data(0)
         }
     }

@@ -45,7 +45,7 @@ enum VersionInvariants {
             let state = try ProtoHeadState(serializedBytes: row.data(3))
             let address = Address(
                 bucket: row.integer(0), key: row.data(1),
-                id: row.isNothing(2) ? state.version : row.data(2))
+                id: row.isNull(2) ? state.version : row.data(2))
             if tagCounts.updateValue(Int(state.tagCount), forKey: address) != nil {
                 problems.append("two versions of a key have the same id")
             }

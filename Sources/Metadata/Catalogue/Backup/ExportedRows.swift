@@ -95,7 +95,7 @@ package final class ExportedRows {
     private static func change(in found: SQLiteStatement) -> ProtoRestoredRow {
         var change = ProtoRestoredChange()
         change.overridesAll = found.integer(1) == ImportTables.Scope.all.column
-        if !found.isNothing(2) { change.overridden = found.data(2) }
+        if !found.isNull(2) { change.overridden = found.data(2) }
         return .with { ($0.key, $0.change) = (found.data(0), change) }
     }
 

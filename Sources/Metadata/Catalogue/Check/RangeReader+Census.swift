@@ -77,7 +77,7 @@ extension RangeReader {
             "SELECT address FROM repair_index WHERE chunk = ?1 AND node = ?2")
         row.bind(1, repair.chunk).bind(2, repair.node)
         defer { row.reset() }
-        guard try row.step(), !row.isNothing(0) else { return false }
+        guard try row.step(), !row.isNull(0) else { return false }
         var address = try decode(ProtoBodyAddress.self, row.bytes(0))
         if try address.part(containing: repair.chunk, on: connection) != nil { return false }
         if address.upload.isEmpty { return true }

@@ -111,7 +111,7 @@ struct ReferenceCheck {
         if isMarker { return }
         objects = (objects.count + 1, objects.bytes &+ row.integer(0))
         bodyBalance &-= row.integer(6)
-        if method == .sums, row.integer(1) == RangeBodyKind.inline.rawValue, row.isNothing(2) {
+        if method == .sums, row.integer(1) == RangeBodyKind.inline.rawValue, row.isNull(2) {
             inlineBalance &+= Self.hash(UInt64(bitPattern: row.integer(6)))
         } else {
             try add(body: row)

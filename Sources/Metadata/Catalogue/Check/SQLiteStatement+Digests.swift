@@ -40,7 +40,7 @@ extension SQLiteStatement {
         case .integer(let value): bind(index, value)
         case .real(let value): sqlite3_bind_double(handle, index, value)
         case .blob(let bytes): bind(index, bytes)
-        case nil: bindNothing(index)
+        case nil: bindNull(index)
         case .text(let bytes):
             // Not through String, which would repair invalid UTF-8.
             let text = bytes.map { CChar(truncatingIfNeeded: $0) } + [0]

@@ -115,7 +115,7 @@ extension RangeChange {
             """)
         row.bind(1, RangeSchema.column(bucket))
         defer { row.reset() }
-        return try row.step() && !row.isNothing(0) ? RangeSchema.bucket(row.integer(0)) : nil
+        return try row.step() && !row.isNull(0) ? RangeSchema.bucket(row.integer(0)) : nil
     }
 
     func advance(_ command: ProtoAdvanceConversion) throws(SQLiteError) -> RangeResult {

@@ -162,9 +162,9 @@ struct BucketChange {
         insert.bind(3, Int64(head.size)).bind(4, head.modifiedMs).bind(5, head.etag)
             .bind(6, checksum).bind(7, kind.rawValue).bind(9, stored)
         if isShort {
-            insert.bindNothing(8).bind(10, bytes)
+            insert.bindNull(8).bind(10, bytes)
         } else {
-            insert.bind(8, writer.registers.next(.lastBody)).bindNothing(10)
+            insert.bind(8, writer.registers.next(.lastBody)).bindNull(10)
         }
         try insert.run()
         if !isShort {

@@ -178,7 +178,7 @@ extension RangeReader {
             var row = ProtoGarbageRow()
             row.row = try rows.unsigned(0)
             row.queuedMs = rows.integer(1)
-            if rows.isNothing(3) {
+            if rows.isNull(3) {
                 row.chunks = Self.chunks(rows.bytes(2))
                 row.isLastBatch = true
             } else {

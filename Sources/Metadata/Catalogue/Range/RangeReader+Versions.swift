@@ -29,7 +29,7 @@ extension RangeReader {
         guard try row.step() else { return nil }
         try row.checkAddress(query.bucket, query.key, from: 4)
         var response = row.withBytes(1) { head in
-            row.withBytes(row.isNothing(2) ? 3 : 2) { body in
+            row.withBytes(row.isNull(2) ? 3 : 2) { body in
                 let size =
                     ProtoWriter.size(field: 1, count: head.count)
                     + ProtoWriter.size(field: 5, count: query.key.count)
@@ -43,7 +43,7 @@ extension RangeReader {
                 return found
             }
         }
-        if !row.isNothing(0) {
+        if !row.isNull(0) {
             let settings = try decode(ProtoBucketSettings.self, row.bytes(0))
             if settings.mayHaveStaleStatus { return nil }
             Self.append(settings, to: &response)

@@ -68,8 +68,8 @@ extension StoredVersion {
             bucket: bucket, key: key, position: row.integer(0), noncurrentMs: row.integer(1),
             size: row.integer(2), modifiedMs: row.integer(3), etag: row.text(4),
             kind: RangeBodyKind(rawValue: row.integer(5)) ?? .inline,
-            bodyRow: row.isNothing(6) ? nil : row.integer(6), head: head,
-            body: row.isNothing(8) ? nil : row.bytes(8),
+            bodyRow: row.isNull(6) ? nil : row.integer(6), head: head,
+            body: row.isNull(8) ? nil : row.bytes(8),
             state: decodesState ? try decodeFields(ProtoHeadState.self, head) : ProtoHeadState())
     }
 }

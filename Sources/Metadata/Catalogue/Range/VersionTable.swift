@@ -70,7 +70,7 @@ struct VersionTable {
             """)
         row.bind(1, RangeSchema.column(bucket)).bind(2, key)
         defer { row.reset() }
-        return try row.step() && !row.isNothing(0) ? row.data(0) : nil
+        return try row.step() && !row.isNull(0) ? row.data(0) : nil
     }
 
     /// The row of `versions` with this id.

@@ -133,7 +133,7 @@ struct RowRescue {
     private static func insert(_ row: Row, into table: Table) throws {
         for (slot, value) in zip(Int32(1)..., row.values) {
             switch value {
-            case .null: table.insert.bindNothing(slot)
+            case .null: table.insert.bindNull(slot)
             case .integer(let number): table.insert.bind(slot, number)
             case .text(let bytes): table.insert.bind(slot, String(decoding: bytes, as: UTF8.self))
             case .blob(let bytes): table.insert.bind(slot, bytes)

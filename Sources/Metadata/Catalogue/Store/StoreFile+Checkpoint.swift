@@ -80,7 +80,7 @@ extension StoreFile {
         let connection = try SQLiteConnection(
             path: path, mode: .readWrite, cacheKiB: CatalogueLimits.readerCacheKiB)
         try connection.execute("PRAGMA synchronous = NORMAL")
-        connection.ownCheckpoints()
+        connection.disableAutoCheckpoints()
         return connection
     }
 }

@@ -29,7 +29,7 @@ extension StoreFile {
                     path: path, detail: "no write-ahead log on this file system (\(mode ?? ""))")
             }
             try connection.execute("PRAGMA synchronous = NORMAL")
-            connection.ownCheckpoints()
+            connection.disableAutoCheckpoints()
             if isNew {
                 try StoreSchema.create(on: connection, machine: machine, identity: identity)
             } else {

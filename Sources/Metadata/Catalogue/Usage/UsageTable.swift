@@ -32,14 +32,14 @@ struct UsageTable {
             uploadBytes: row.integer(3), noncurrent: row.integer(8),
             noncurrentBytes: row.integer(9), markers: row.integer(10))
         usage.lastSequence = row.integer(11)
-        if !row.isNothing(12) {
+        if !row.isNull(12) {
             usage.settings = try decode(ProtoBucketSettings.self, row.bytes(12))
         }
-        usage.bytesMax = row.isNothing(4) ? nil : row.integer(4)
-        usage.objectsMax = row.isNothing(5) ? nil : row.integer(5)
-        if !row.isNothing(6) {
+        usage.bytesMax = row.isNull(4) ? nil : row.integer(4)
+        usage.objectsMax = row.isNull(5) ? nil : row.integer(5)
+        if !row.isNull(6) {
             usage.cursor =
-                row.isNothing(7)
+                row.isNull(7)
                 ? .objects(after: row.data(6))
                 : .uploads(afterKey: row.data(6), afterUpload: row.data(7))
         }
@@ -63,15 +63,15 @@ struct UsageTable {
         if usage.settings.versioning == .never, usage.settings.migration == 0,
             !usage.settings.hasConsumers_p, !usage.settings.hasPastMigration
         {
-            row.bindNothing(14)
+            row.bindNull(14)
         } else {
             row.bind(14, encode(usage.settings))
         }
-        if let bytes = usage.bytesMax { row.bind(6, bytes) } else { row.bindNothing(6) }
-        if let objects = usage.objectsMax { row.bind(7, objects) } else { row.bindNothing(7) }
+        if let bytes = usage.bytesMax { row.bind(6, bytes) } else { row.bindNull(6) }
+        if let objects = usage.objectsMax { row.bind(7, objects) } else { row.bindNull(7) }
         switch usage.cursor {
-        case nil: row.bindNothing(8).bindNothing(9)
-        case .objects(let key): row.bind(8, key).bindNothing(9)
+        case nil: row.bindNull(8).bindNull(9)
+        case .objects(let key): row.bind(8, key).bindNull(9)
         case .uploads(let key, let upload): row.bind(8, key).bind(9, upload)
         }
         try row.run()
@@ -123,7 +123,7 @@ struct UsageTable {
         let row = try connection.statement(sql)
         row.bind(1, RangeSchema.column(start))
         defer { row.reset() }
-        return try row.step() && !row.isNothing(0) ? RangeSchema.bucket(row.integer(0)) : nil
+        return try row.step() && !row.isNull(0) ? RangeSchema.bucket(row.integer(0)) : nil
     }
 
     /// Moves the cursor on by `limit` rows, or to the end. All parts of an upload are read at once,

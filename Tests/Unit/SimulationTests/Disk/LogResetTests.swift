@@ -15,7 +15,7 @@ extension DiskTests {
             let path = directory.path + "/file"
             let writer = try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 64)
             try writer.execute("PRAGMA journal_mode = WAL; CREATE TABLE t (value)")
-            writer.ownCheckpoints()
+            writer.disableAutoCheckpoints()
             let copier = try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 64)
             #expect(try copier.integer("SELECT count(*) FROM t") == 0)
             func insert(_ count: Int) throws {
