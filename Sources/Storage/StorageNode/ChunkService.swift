@@ -53,20 +53,20 @@ package struct ChunkService: WireService {
 
     private var copyStatus: ProtoCopyStatus {
         let usage = store.usage
-        let figures = puller.budget.figures
+        let statistics = puller.budget.statistics
         let me = puller.pool.identity.node
         let assigned = gate.map.allPlaces.count { $0.nodes.contains(me) }
         return .with {
             $0.storedChunks = UInt64(usage.chunkCount)
             $0.storedBytes = UInt64(usage.usedBytes)
             $0.storedPartitions = UInt64(max(assigned, store.partitions.count))
-            $0.pulls = UInt64(figures.pulls)
-            $0.pullChunks = UInt64(figures.pullChunks)
-            $0.ownChunks = UInt64(figures.ownChunks)
-            $0.ownBytes = UInt64(figures.ownBytes)
-            $0.receivedBytesPerS = figures.receivedBytesPerSecond
-            $0.limitBytesPerS = UInt64(figures.limitBytesPerSecond)
-            $0.allowedBytesPerS = UInt64(figures.allowedBytesPerSecond)
+            $0.pulls = UInt64(statistics.pulls)
+            $0.pullChunks = UInt64(statistics.pullChunks)
+            $0.ownChunks = UInt64(statistics.ownChunks)
+            $0.ownBytes = UInt64(statistics.ownBytes)
+            $0.receivedBytesPerS = statistics.receivedBytesPerSecond
+            $0.limitBytesPerS = UInt64(statistics.limitBytesPerSecond)
+            $0.allowedBytesPerS = UInt64(statistics.allowedBytesPerSecond)
         }
     }
 

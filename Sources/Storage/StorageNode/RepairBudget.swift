@@ -5,7 +5,7 @@ import Synchronization
 /// together, and keeps the statistics of that traffic. It adds locking, the clock and sleeping to
 /// ``RepairPacer``, which computes the schedule.
 package final class RepairBudget: Sendable {
-    package struct Figures: Sendable, Equatable {
+    package struct Statistics: Sendable, Equatable {
         package var receivedBytes: UInt64 = 0
         package var receivedChunks: UInt64 = 0
         /// The received chunks that were reconstructed from other fragments.
@@ -38,7 +38,7 @@ package final class RepairBudget: Sendable {
     }
 
     private struct State {
-        var figures = Figures()
+        var statistics = Statistics()
         /// Bytes received, by second.
         var recent: [UInt64: UInt64] = [:]
     }
@@ -94,12 +94,12 @@ package final class RepairBudget: Sendable {
 
     // MARK: Accounting
 
-    func count(_ change: (inout Figures) -> Void) { state.withLock { change(&$0.figures) } }
+    func count(_ change: (inout Statistics) -> Void) { state.withLock { change(&$0.statistics) } }
 
     func noteReceived(bytes: Int) {
         let second = clocks.monotonic.milliseconds / 1000
         state.withLock { state in
-            state.figures.receivedBytes += UInt64(bytes)
+            state.statistics.receivedBytes += UInt64(bytes)
             if state.recent[second] == nil {
                 state.recent = state.recent.filter { $0.key + CopyLimits.rateSeconds >= second }
             }
@@ -115,20 +115,20 @@ package final class RepairBudget: Sendable {
         }
     }
 
-    package var figures: Figures {
+    package var statistics: Statistics {
         let now = now
         let second = clocks.monotonic.milliseconds / 1000
         let pacer = rate.pacer.withLock { $0 }
         return state.withLock { state in
-            var figures = state.figures
+            var statistics = state.statistics
             let whole = state.recent.filter {
                 $0.key < second && $0.key + CopyLimits.rateSeconds >= second
             }
-            figures.receivedBytesPerSecond = whole.values.reduce(0, +) / CopyLimits.rateSeconds
-            figures.limitBytesPerSecond = pacer.bytesPerSecond
-            figures.allowedBytesPerSecond = Int(
+            statistics.receivedBytesPerSecond = whole.values.reduce(0, +) / CopyLimits.rateSeconds
+            statistics.limitBytesPerSecond = pacer.bytesPerSecond
+            statistics.allowedBytesPerSecond = Int(
                 min(pacer.allowedRate(.other, now: now), 0x1p62))
-            return figures
+            return statistics
         }
     }
 }

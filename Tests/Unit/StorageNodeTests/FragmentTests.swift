@@ -72,7 +72,7 @@ import Wire
                 }
                 #expect(cluster.slots(chunk) == complete)
             }
-            #expect(cluster.nodes[0].budget.figures.reconstructedFragments == 3)
+            #expect(cluster.nodes[0].budget.statistics.reconstructedFragments == 3)
             // Each fragment is longer than a stream's window.
             let long = try await cluster.put([nil, 1, 2, 3, 4], blocks: 55)
             try cluster.corrupt(long, on: 1)
@@ -100,7 +100,7 @@ import Wire
             #expect(reply.failed.isEmpty && reply.unreachable.isEmpty)
             let chunks = [live, aborted, elsewhere, misplaced]
             #expect(chunks.map { cluster.slots($0)[5] } == [0, 0, nil, 2])
-            #expect(cluster.nodes[1].budget.figures.sentBytes == 0)
+            #expect(cluster.nodes[1].budget.statistics.sentBytes == 0)
 
             cluster.setMap([5, 1, 2, 3, 4], down: [2, 3, 4])
             #expect(await !cluster.clearStrays(on: 0))

@@ -150,14 +150,14 @@ struct FsckRun {
     /// A bar on a terminal; a line every ten seconds elsewhere.
     private mutating func show(_ step: String, _ done: UInt64, of total: UInt64, _ unit: String) {
         if timeLeft.step != step { timeLeft = (step, TimeLeft()) }
-        let figures =
+        let counts =
             "\(min(done, total)) of \(total) \(unit)"
             + timeLeft.estimate.text(for: total - min(done, total))
         if isTerminal {
-            Terminal.progress("\(step) \(CensusText.bar(done, of: total)) \(figures)")
+            Terminal.progress("\(step) \(CensusText.bar(done, of: total)) \(counts)")
         } else if lastShown.duration(to: .now) >= .seconds(10) {
             lastShown = .now
-            Terminal.printError("\(step): \(figures)")
+            Terminal.printError("\(step): \(counts)")
         }
     }
 

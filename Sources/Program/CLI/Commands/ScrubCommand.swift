@@ -58,7 +58,7 @@ enum ScrubText {
         var table = TextTable(
             ["NODE", "STATE", "CHUNKS", "READ", "CORRUPT", "REPAIRED", "LAST COMPLETE"])
         for node in report.nodes {
-            table.append([node.label, state(of: node)] + figures(of: node))
+            table.append([node.label, state(of: node)] + columns(of: node))
         }
         let notes = report.nodes.compactMap { node -> String? in
             if let error = node.error { return "\(node.label): \(error)".printable }
@@ -75,7 +75,7 @@ enum ScrubText {
     }
 
     /// Of the running round, or else of the last one.
-    private static func figures(of node: ScrubReport.Node) -> [String] {
+    private static func columns(of node: ScrubReport.Node) -> [String] {
         let finished = node.last?.finishedMilliseconds.map {
             Date(timeIntervalSince1970: Double($0 / 1000)).formatted(.iso8601)
         }

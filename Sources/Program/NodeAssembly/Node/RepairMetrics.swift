@@ -7,20 +7,20 @@ enum RepairMetrics {
     private typealias Sample = MetricRegistry.Sample
 
     static func samples(of budget: RepairBudget) -> [MetricRegistry.Sample] {
-        let figures = budget.figures
+        let statistics = budget.statistics
         return [
-            Sample("repair.received.bytes", [], figures.receivedBytes, isCounter: true),
-            Sample("repair.received.chunks", [], figures.receivedChunks, isCounter: true),
+            Sample("repair.received.bytes", [], statistics.receivedBytes, isCounter: true),
+            Sample("repair.received.chunks", [], statistics.receivedChunks, isCounter: true),
             Sample(
-                "repair.reconstructed.fragments", [], figures.reconstructedFragments,
+                "repair.reconstructed.fragments", [], statistics.reconstructedFragments,
                 isCounter: true),
-            Sample("repair.sent.bytes", [], figures.sentBytes, isCounter: true),
-            Sample("repair.uncopied.chunks", [], figures.uncopiedChunks, isCounter: true),
+            Sample("repair.sent.bytes", [], statistics.sentBytes, isCounter: true),
+            Sample("repair.uncopied.chunks", [], statistics.uncopiedChunks, isCounter: true),
             Sample(
-                "repair.throttled.seconds", [], Double(figures.throttledMilliseconds) / 1000,
+                "repair.throttled.seconds", [], Double(statistics.throttledMilliseconds) / 1000,
                 isCounter: true),
-            Sample("repair.allowed.bytes.per.second", [], figures.allowedBytesPerSecond),
-            Sample("repair.pending.chunks", [], figures.pullChunks + figures.ownChunks),
+            Sample("repair.allowed.bytes.per.second", [], statistics.allowedBytesPerSecond),
+            Sample("repair.pending.chunks", [], statistics.pullChunks + statistics.ownChunks),
         ]
     }
 
