@@ -312,14 +312,14 @@ extension Scenario {
     package static func of(seed: UInt64) -> Scenario { all[Int(seed % UInt64(all.count))] }
 }
 
-extension StorageNode.Care {
+extension StorageNode.CheckSchedule {
     /// A schedule that runs as many checks as a real node does in years.
     static var often: Self {
-        var care = Self()
-        care.scrubInterval = .seconds(30)
-        care.firstComparison = .seconds(10)
-        care.comparison = .seconds(30)
-        care.youth = .seconds(5)
-        return care
+        var checkSchedule = Self()
+        checkSchedule.scrubInterval = .seconds(30)
+        checkSchedule.firstComparisonDelay = .seconds(10)
+        checkSchedule.comparisonInterval = .seconds(30)
+        checkSchedule.chunkAgeMin = .seconds(5)
+        return checkSchedule
     }
 }

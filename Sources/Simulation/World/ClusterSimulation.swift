@@ -43,7 +43,7 @@ package final class ClusterSimulation: @unchecked Sendable {
         package var isCopyOnWrite: Bool = false
         /// The schedule of the scrub and the replica comparison. With `nil` they never come due, so
         /// the cluster must not depend on them.
-        package var checkSchedule: StorageNode.Care?
+        package var checkSchedule: StorageNode.CheckSchedule?
         /// The entries that a range's log retains for coordinators that were down.
         package var keptEntries = RaftHostLimits.entriesKeptMax
         package var capacityBytes = 1 << 30

@@ -117,7 +117,7 @@ extension SimulatedProcess {
                 capacityBytes: settings.capacityBytes
             ).simulated(
                 on: node.chunkDisk, settings, featureVersion: node.supportedVersions.newest),
-            on: StorageNode.Foundation(
+            on: StorageNode.Dependencies(
                 pool: dependencies.pool, server: server, addresses: dependencies.addresses,
                 clocks: dependencies.clocks,
                 logger: dependencies.logger, seeds: { [network = node.network] in network.seeds },
@@ -223,7 +223,7 @@ extension StorageNode.Configuration {
         configuration.simulatedStore = ChunkStore.SimulatedStore(
             disk: disk, segmentBytes: settings.chunkSegmentBytes, tombstoneFileBytes: 64 << 10)
         configuration.settings[.data.sweepAge] = .milliseconds(4 * settings.effectiveSweepAge)
-        configuration.care = settings.checkSchedule
+        configuration.checkSchedule = settings.checkSchedule
         configuration.strayGraceMilliseconds = 10_000
         return configuration
     }

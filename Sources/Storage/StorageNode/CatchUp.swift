@@ -25,7 +25,7 @@ package final class CatchUp: Sendable {
     package init(_ node: StorageNode) { self.node = node }
 
     private var me: NodeID { node.configuration.node }
-    private var clocks: any Clocks { node.base.clocks }
+    private var clocks: any Clocks { node.dependencies.clocks }
 
     /// Returns what a ready node is still waiting for, or `nil` once it has caught up.
     package func blocker() -> String? {
@@ -41,7 +41,7 @@ package final class CatchUp: Sendable {
         for await _ in requests.stream { break }
         try await wait { $0.rejoinBlocker(of: me) }
         try await clocks.sleep(for: Self.reconnectPause)
-        try await wait { $0.rebuildBlocker(of: me, startedBlank: node.base.cluster == nil) }
+        try await wait { $0.rebuildBlocker(of: me, startedBlank: node.dependencies.cluster == nil) }
         try await fetchMissingCopies()
         try await waitForRepairQueues()
         report(nil)
@@ -63,7 +63,7 @@ package final class CatchUp: Sendable {
         var backoff = Backoff(
             from: StorageNodeLimits.comparisonRetryMin, to: StorageNodeLimits.repairRetryMax)
         while true {
-            if let store = node.openStore, node.isCurrent {
+            if let store = node.openStore, node.isAcceptedAndFresh {
                 let outcome = await pass(on: store).run(over: partitions) {
                     report("fetching the copies that this node missed: \($0) partitions left")
                 }
@@ -80,7 +80,7 @@ package final class CatchUp: Sendable {
             }
             try await clocks.sleep(for: backoff.next())
         }
-        node.base.logger.log(
+        node.dependencies.logger.log(
             level: skipped == 0 ? .info : .warning,
             skipped == 0
                 ? "caught up with the other replica nodes"
@@ -92,8 +92,8 @@ package final class CatchUp: Sendable {
         CatchUpPass(
             me: me,
             puller: ChunkPuller(
-                store: store, gate: node.gate, pool: node.base.pool, slots: node.copySlots,
-                budget: node.repairBudget, clocks: clocks, logger: node.base.logger))
+                store: store, gate: node.gate, pool: node.dependencies.pool, slots: node.copySlots,
+                budget: node.repairBudget, clocks: clocks, logger: node.dependencies.logger))
     }
 
     /// The copies are here, but `dstnode status` counts them as missing until the coordinators have
@@ -113,7 +113,7 @@ package final class CatchUp: Sendable {
 
     private func areQueuesEmpty() async -> Bool {
         let state = node.follower.state
-        let pool = node.base.pool
+        let pool = node.dependencies.pool
         var ranges = Set(state.ranges.map(\.range.rawValue))
         for peer in state.nodes(of: .coordinator) where state.liveness[peer.id]?.state == .up {
             // The ranges of a leader that does not respond count as not empty.

@@ -61,7 +61,7 @@ enum ChunkReceiver {
         case .stopping: refuse(call, .stopping, gate)
         case .behind:
             call.run { call in
-                _ = await gate.reached(announced.epoch, atMost: StorageNodeLimits.mapWait)
+                _ = await gate.waitForEpoch(announced.epoch, atMost: StorageNodeLimits.mapWait)
                 switch gate.begin(partition, slot: slot, writerEpoch: announced.epoch) {
                 case .admitted: startWrite(announced, call, store, gate)
                 case .stopping: refuse(call, .stopping, gate)

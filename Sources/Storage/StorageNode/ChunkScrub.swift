@@ -12,9 +12,9 @@ import SQLite
 struct ChunkScrub: Sendable {
     let store: ChunkStore
     let corrupt: CorruptChunks
-    let care: StorageNode.Care
+    let schedule: StorageNode.CheckSchedule
     let progress: ScrubProgress
-    let read: ChunkCount
+    let verifiedCount: ChunkCount
     let clocks: any Clocks
     let logger: Logger
 
@@ -29,8 +29,8 @@ struct ChunkScrub: Sendable {
         while true {
             try await clocks.tick(every: StorageNodeLimits.scrubPauseMin)
             let round = progress.change { state -> ProtoScrubRound? in
-                state.beginIfDue(at: clocks.wall, interval: care.scrubInterval)
-                return state.isRunning(interval: care.scrubInterval) ? state.current : nil
+                state.beginIfDue(at: clocks.wall, interval: schedule.scrubInterval)
+                return state.isRunning(interval: schedule.scrubInterval) ? state.current : nil
             }
             guard let round else { continue }
             do {
@@ -44,8 +44,8 @@ struct ChunkScrub: Sendable {
     /// Returns when the round is complete, or when a requested one has replaced it.
     private func resume(_ round: ProtoScrubRound) async throws {
         var pace = Pace(
-            interval: round.isRequested ? nil : care.scrubInterval,
-            bytesPerSecond: care.scrubBytesPerSecond)
+            interval: round.isRequested ? nil : schedule.scrubInterval,
+            bytesPerSecond: schedule.scrubBytesPerSecond)
         var pause: Duration?
         let position = ChunkID(bytes: round.position)
         if position == nil { try await verifyIndex() }
@@ -53,7 +53,8 @@ struct ChunkScrub: Sendable {
             var after = start
             repeat {
                 let last = after
-                let (chunks, isTruncated) = try await whenFree { store throws(ChunkStoreError) in
+                let (chunks, isTruncated) = try await onRepairThreadWithRetry {
+                    store throws(ChunkStoreError) in
                     try store.list(partition, after: last, limit: StorageNodeLimits.sweepBatch)
                 }
                 after = isTruncated ? chunks.last : nil
@@ -84,9 +85,10 @@ struct ChunkScrub: Sendable {
 
     private func verifyIndex() async throws {
         let step = StorageNodeLimits.indexPagesPerStep
-        let pause = Duration.seconds(step * SQLiteConnection.pageBytes) / care.scrubBytesPerSecond
+        let pause =
+            Duration.seconds(step * SQLiteConnection.pageBytes) / schedule.scrubBytesPerSecond
         for first in stride(from: 1, to: .max, by: step) {
-            let hasMore = try await whenFree { store throws(ChunkStoreError) in
+            let hasMore = try await onRepairThreadWithRetry { store throws(ChunkStoreError) in
                 try store.verifyIndexPages(first..<first + step)
             }
             guard hasMore else { return }
@@ -116,7 +118,7 @@ struct ChunkScrub: Sendable {
         var bytes = Limits.encryptedBlockBytes
         var replacement: CorruptChunks.Outcome?
         do {
-            let reader = try await whenFree { store throws(ChunkStoreError) in
+            let reader = try await onRepairThreadWithRetry { store throws(ChunkStoreError) in
                 try store.open(chunk)
             }
             bytes = reader.bytes
@@ -143,14 +145,16 @@ struct ChunkScrub: Sendable {
         let size = StorageNodeLimits.blocksPerPiece
         for first in stride(from: 0, to: reader.blockCount, by: size) {
             let blocks = first..<min(first + size, reader.blockCount)
-            _ = try await whenFree { _ throws(ChunkStoreError) in try reader.read(blocks).count }
+            _ = try await onRepairThreadWithRetry { _ throws(ChunkStoreError) in
+                try reader.read(blocks).count
+            }
         }
         store.noteGood(reader.chunk)
-        read.add(1)
+        verifiedCount.add(1)
     }
 
     /// Runs `body` on a repair thread, and retries for a while if its queue is full.
-    private func whenFree<Value: Sendable>(
+    private func onRepairThreadWithRetry<Value: Sendable>(
         _ body: @escaping @Sendable (ChunkStore) throws(ChunkStoreError) -> Value
     ) async throws -> Value {
         let store = self.store

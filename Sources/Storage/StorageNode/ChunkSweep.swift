@@ -55,7 +55,7 @@ struct ChunkSweep: Sendable {
     /// Runs rounds until cancelled.
     func run() async throws {
         while !Task.isCancelled {
-            try await clocks.sleep(for: pause * StorageNode.Care.jitter())
+            try await clocks.sleep(for: pause * StorageNode.CheckSchedule.jitter())
             do {
                 try await round()
             } catch let error as CancellationError {

@@ -12,7 +12,7 @@ final class DiskMark: Sendable {
         var synced: UInt64 = 0
         /// The highest mark that the cluster remembers. `nil` before the first heartbeat response;
         /// until then the mark must not rise.
-        var known: UInt64?
+        var clusterMark: UInt64?
         /// The value of `known` for which damage was recorded.
         var recorded: UInt64 = 0
         /// The store's count of written chunks that `synced` covers; `nil` after a reopening.
@@ -41,14 +41,16 @@ final class DiskMark: Sendable {
     /// files.
     func noteReopened() { state.withLock { $0.written = nil } }
 
-    func noteReply(_ known: UInt64) { state.withLock { $0.known = max($0.known ?? 0, known) } }
+    func noteReply(_ known: UInt64) {
+        state.withLock { $0.clusterMark = max($0.clusterMark ?? 0, known) }
+    }
 
     /// Records damage in `store` if the disk is an older copy, which starts a repair.
     ///
     /// - Returns: Whether this call detected a new rollback.
     func detectRollback(in store: ChunkStore) async -> Bool {
         let known = state.withLock { state in
-            state.known.flatMap { $0 > max(state.synced, state.recorded) ? $0 : nil }
+            state.clusterMark.flatMap { $0 > max(state.synced, state.recorded) ? $0 : nil }
         }
         guard let known else { return false }
         await store.noteDamage("the disk is an older copy")
@@ -65,7 +67,7 @@ final class DiskMark: Sendable {
         try await files.run { [self] in
             let now = state.withLock { $0 }
             let written = store.counters.chunksWritten
-            guard let known = now.known else { return false }
+            guard let known = now.clusterMark else { return false }
             if known > now.synced {
                 guard now.recorded >= known, store.damage?.isDurable != false else { return false }
             } else if written == now.written {

@@ -46,7 +46,7 @@ final class KeyRingCopy: Sendable {
 
     deinit { thread.stop() }
 
-    func take(_ cluster: ClusterState) {
+    func update(_ cluster: ClusterState) {
         guard cluster.cluster != nil else { return }
         let ring = cluster.keyRing
         state.withLock { state in

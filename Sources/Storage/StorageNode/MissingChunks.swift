@@ -26,7 +26,7 @@ struct MissingChunks: Sendable {
     }
 
     /// The result of comparing one partition.
-    private struct Compared {
+    private struct PartitionResult {
         let partition: PartitionID
         var isComplete = true
         var unresponsive: [NodeID] = []
@@ -36,12 +36,12 @@ struct MissingChunks: Sendable {
     let store: ChunkStore
     let gate: WriteGate
     let puller: ChunkPuller
-    let care: StorageNode.Care
+    let schedule: StorageNode.CheckSchedule
     let census: CensusRequests
     /// Whether the leader has accepted this process and confirmed its map within the last seconds.
-    let isCurrent: @Sendable () -> Bool
+    let isAcceptedAndFresh: @Sendable () -> Bool
     /// Counts the copies that were fetched.
-    let found: ChunkCount
+    let recovered: ChunkCount
     let clocks: any Clocks
     let logger: Logger
 
@@ -52,15 +52,17 @@ struct MissingChunks: Sendable {
         // covers everything written before startup. The extra second allows for chunk ids, which
         // give their time in whole seconds.
         var started: Int64? = clocks.wall.milliseconds + 1_000
-        var pause = care.firstComparison
-        if store.usage.segmentCount == 0 { pause = max(pause, care.youth) }
+        var pause = schedule.firstComparisonDelay
+        if store.usage.segmentCount == 0 { pause = max(pause, schedule.chunkAgeMin) }
         while true {
-            if store.damage == nil { try await sleep(pause * StorageNode.Care.jitter(), nil) }
+            if store.damage == nil {
+                try await sleep(pause * StorageNode.CheckSchedule.jitter(), nil)
+            }
             let begun = clocks.monotonic.milliseconds
             if let damage = store.damage {
                 try await repair(damage)
             } else {
-                let old = clocks.wall.milliseconds - Int64(care.youth.wholeMilliseconds)
+                let old = clocks.wall.milliseconds - Int64(schedule.chunkAgeMin.wholeMilliseconds)
                 let step =
                     started == nil
                     ? StorageNodeLimits.comparisonPause : StorageNodeLimits.firstComparisonPause
@@ -69,12 +71,12 @@ struct MissingChunks: Sendable {
             }
             let took = Duration.milliseconds(Int64(clocks.monotonic.milliseconds - begun))
             started = nil
-            pause = max(care.comparison - took, care.comparison / 8)
+            pause = max(schedule.comparisonInterval - took, schedule.comparisonInterval / 8)
         }
     }
 
     private func repair(_ damage: StoreDamage) async throws {
-        let before = found.chunks
+        let before = recovered.chunks
         try await complete(Round(damage: damage, bornBefore: .max, pause: .zero))
         puller.budget.setLocalBacklog(chunks: 0, bytes: 0)
         while store.damage == damage, !census.isSettled(featureVersion: gate.map.featureVersion) {
@@ -86,7 +88,7 @@ struct MissingChunks: Sendable {
         }
         logger.notice(
             "disk damage repaired: this node has every copy that the other replica nodes have",
-            metadata: ["copied": "\(found.chunks - before)"])
+            metadata: ["copied": "\(recovered.chunks - before)"])
     }
 
     /// Returns early once the store's damage differs from `damage`.
@@ -101,17 +103,18 @@ struct MissingChunks: Sendable {
     /// or new damage requires a new round. A scheduled round is abandoned after one interval.
     private func complete(_ round: Round) async throws {
         // Wait for a current map, which determines the pools and so the partitions to compare.
-        while !isCurrent(), store.damage == round.damage {
+        while !isAcceptedAndFresh(), store.damage == round.damage {
             try await sleep(StorageNodeLimits.comparisonRetryMin, round.damage)
         }
         var pending = gate.map.allPartitions
         var backoff = Backoff(
             from: StorageNodeLimits.comparisonRetryMin,
-            to: round.damage == nil ? care.comparison / 8 : StorageNodeLimits.repairRetryMax)
-        let end = clocks.monotonic.milliseconds + care.comparison.wholeMilliseconds
-        let before = found.chunks
+            to: round.damage == nil
+                ? schedule.comparisonInterval / 8 : StorageNodeLimits.repairRetryMax)
+        let end = clocks.monotonic.milliseconds + schedule.comparisonInterval.wholeMilliseconds
+        let before = recovered.chunks
         while !pending.isEmpty, store.damage == round.damage {
-            guard isCurrent() else {
+            guard isAcceptedAndFresh() else {
                 try await sleep(StorageNodeLimits.comparisonRetryMin, round.damage)
                 continue
             }
@@ -131,7 +134,7 @@ struct MissingChunks: Sendable {
         var rest = partitions[...]
         var left: [PartitionID] = []
         let width = round.damage == nil ? 1 : StorageNodeLimits.repairPartitionsAtOnce
-        try await withThrowingTaskGroup(of: Compared.self) { group in
+        try await withThrowingTaskGroup(of: PartitionResult.self) { group in
             func addNext() {
                 // Stop on new damage, or if the store has failed or lacks space for the missing
                 // copies.
@@ -148,7 +151,8 @@ struct MissingChunks: Sendable {
                 if !compared.isComplete { left.append(compared.partition) }
                 unresponsive.formUnion(compared.unresponsive)
                 if round.damage != nil {
-                    let backlog = Int(store.counters.lostChunks) - Int(found.chunks - foundBefore)
+                    let backlog =
+                        Int(store.counters.lostChunks) - Int(recovered.chunks - foundBefore)
                     puller.budget.setLocalBacklog(chunks: max(0, backlog), bytes: 0)
                 }
                 addNext()
@@ -159,9 +163,9 @@ struct MissingChunks: Sendable {
 
     private func compare(
         _ partition: PartitionID, _ round: Round, skipping unresponsive: Set<NodeID>
-    ) async throws -> Compared {
+    ) async throws -> PartitionResult {
         try Task.checkCancellation()
-        var result = Compared(partition: partition)
+        var result = PartitionResult(partition: partition)
         let place = gate.map[partition]
         guard place.nodes.contains(me) || place.next.contains(me) else { return result }
         // The move copies the partition, but may have done so before the damage. Compare it again
@@ -204,7 +208,7 @@ struct MissingChunks: Sendable {
         let copied = outcomes.values.count { $0 == .settled || $0 == .present }
         // A node whose copy turns out to be corrupt reports that itself.
         let isDone = copied + outcomes.values.count { $0 == .failed } == wanted
-        found.add(copied)
+        recovered.add(copied)
         logger.log(
             level: copied == wanted ? .debug : .warning,
             copied == wanted

@@ -45,7 +45,7 @@ final class NodeFiles: Sendable {
 
     /// Records damage in `store` if this node had a different store before. The new identity is
     /// saved only once that record is durable.
-    func recognize(_ store: ChunkStore) async throws {
+    func checkStoreIdentity(_ store: ChunkStore) async throws {
         let file = storeIdentity
         let identity = store.identity.bytes
         let former = try await run { file.read() }

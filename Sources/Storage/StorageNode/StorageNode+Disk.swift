@@ -47,15 +47,18 @@ extension StorageNode {
 
     /// Why this disk may not send heartbeats yet; `nil` if it may.
     var admissionBlocker: String? {
-        base.disk?.admission(activeFeatureVersion, follower.state.nodes[configuration.node] != nil)
+        dependencies.disk?.admission(
+            activeFeatureVersion, follower.state.nodes[configuration.node] != nil)
     }
 
     func waitForAdmission() async throws {
-        while admissionBlocker != nil { try await base.clocks.tick(every: Self.admissionPause) }
+        while admissionBlocker != nil {
+            try await dependencies.clocks.tick(every: Self.admissionPause)
+        }
     }
 }
 
-extension StorageNode.Foundation {
+extension StorageNode.Dependencies {
     /// Divides the buffer limits: by the number of disks or by the process's memory limit,
     /// whichever allows less.
     var memoryDivisor: Int { max(disk?.memoryDivisor ?? 1, ProcessMemory.current.storageDivisor) }

@@ -17,14 +17,14 @@ extension StorageNode {
             directory: configuration.directory + "/chunks",
             capacityBytes: configuration.capacityBytes, keptFreeBytes: configuration.keptFreeBytes,
             name: configuration.nodeName,
-            clocks: base.clocks, simulated: configuration.simulatedStore)
-        store.divideMemory(by: base.memoryDivisor)
+            clocks: dependencies.clocks, simulated: configuration.simulatedStore)
+        store.divideMemory(by: dependencies.memoryDivisor)
         if let fileDamage { await store.noteDamage(fileDamage) }
         do {
-            try await files.recognize(store)
+            try await files.checkStoreIdentity(store)
         } catch {
             // A full disk must not keep the node from serving; the next start tries again.
-            base.logger.warning(
+            dependencies.logger.warning(
                 "cannot record the chunk store's identity", metadata: ["error": "\(error)"])
         }
         do {
@@ -33,7 +33,7 @@ extension StorageNode {
             await store.close()
             throw error
         }
-        for problem in store.problems { base.logger.warning("\(problem)") }
+        for problem in store.problems { dependencies.logger.warning("\(problem)") }
         self.store.withLock { $0 = store }
         if store.damage != nil { noteDamageFound() }
         return store
@@ -47,20 +47,22 @@ extension StorageNode {
     /// Serves requests from `store` from now on.
     func setRoutes(for store: ChunkStore) -> ChunkPuller {
         let puller = ChunkPuller(
-            store: store, gate: gate, pool: base.pool, slots: copySlots, budget: repairBudget,
-            clocks: base.clocks, logger: base.logger)
+            store: store, gate: gate, pool: dependencies.pool, slots: copySlots,
+            budget: repairBudget,
+            clocks: dependencies.clocks, logger: dependencies.logger)
         var routes = WireRoutes()
         routes.on(
             ChunkService.methods,
             ChunkService(
-                store: store, gate: gate, puller: puller, logger: base.logger,
-                direct: configuration.settings[.data.directReads] ? base.server.directSessions : nil
+                store: store, gate: gate, puller: puller, logger: dependencies.logger,
+                direct: configuration.settings[.data.directReads]
+                    ? dependencies.server.directSessions : nil
             ))
         routes.on(.scrub) { [weak self] call in
             guard let self else { return call.fail(WireFailure(.unavailable)) }
-            call.respond { try await self.answerScrub(try $0.decode()) }
+            call.respond { try await self.handleScrub(try $0.decode()) }
         }
-        base.server.setRoutes(routes)
+        dependencies.server.setRoutes(routes)
         return puller
     }
 
@@ -68,24 +70,24 @@ extension StorageNode {
     /// damaged.
     ///
     /// - Throws: ``FailedDisk`` if the disk fails, or if the store needs reopening too often.
-    func keep(_ first: ChunkPuller) async throws {
+    func runStoreJobs(_ first: ChunkPuller) async throws {
         var puller = first
         var reopened: [UInt64] = []
         while true {
-            let reason = try await work(with: puller)
-            let now = base.clocks.monotonic.milliseconds
+            let reason = try await runJobsUntilDamage(with: puller)
+            let now = dependencies.clocks.monotonic.milliseconds
             reopened.removeAll { $0 + StorageNodeLimits.reopenWindowMilliseconds <= now }
             reopened.append(now)
             guard reopened.count <= StorageNodeLimits.reopensMax else {
                 throw FailedDisk(reason: reason)
             }
-            base.logger.error(
+            dependencies.logger.error(
                 "a file of the chunk store was changed from outside: opening the store again",
                 metadata: ["damage": "\(reason)"])
             reopening.withLock { $0 = (reason, puller.store.usage) }
             store.withLock { $0 = nil }
             await puller.store.close()
-            try await base.clocks.sleep(for: StorageNodeLimits.reopenPause)
+            try await dependencies.clocks.sleep(for: StorageNodeLimits.reopenPause)
             try await files.checkDirectory()
             diskMark.noteReopened()
             puller = setRoutes(for: try await open(after: reason))
@@ -96,13 +98,14 @@ extension StorageNode {
     /// Runs the background jobs of one store.
     ///
     /// - Returns: The damage that ended them.
-    private func work(with puller: ChunkPuller) async throws -> String {
+    private func runJobsUntilDamage(with puller: ChunkPuller) async throws -> String {
         let store = puller.store
         let me = configuration.node
-        let clocks = base.clocks
-        let logger = base.logger
+        let clocks = dependencies.clocks
+        let logger = dependencies.logger
         let strays = StrayChunks(
-            me: me, store: store, gate: gate, pool: base.pool, clocks: clocks, logger: logger,
+            me: me, store: store, gate: gate, pool: dependencies.pool, clocks: clocks,
+            logger: logger,
             graceMilliseconds: configuration.strayGraceMilliseconds)
         let corrupt = CorruptChunks(
             me: me, store: store, gate: gate, puller: puller, census: census,
@@ -110,7 +113,7 @@ extension StorageNode {
         let sweep = sweep(of: store)
         let conversion = IndexConversion(
             store: store, featureVersion: { self.follower.state.featureVersion },
-            raiseDirectoryFormat: base.raiseDirectoryFormat,
+            raiseDirectoryFormat: dependencies.raiseDirectoryFormat,
             report: { note in self.indexNote.withLock { $0 = note } }, clocks: clocks,
             logger: logger)
         async let _: Void = conversion.run()
@@ -119,13 +122,16 @@ extension StorageNode {
             group.addTask { try await strays.run() }
             group.addTask { try await sweep.run() }
             group.addTask { try await corrupt.run() }
-            if let care = configuration.care {
+            if let checkSchedule = configuration.checkSchedule {
                 let scrub = ChunkScrub(
-                    store: store, corrupt: corrupt, care: care, progress: scrubProgress,
-                    read: scrubbed, clocks: clocks, logger: logger)
+                    store: store, corrupt: corrupt, schedule: checkSchedule,
+                    progress: scrubProgress,
+                    verifiedCount: scrubbed, clocks: clocks, logger: logger)
                 let missing = MissingChunks(
-                    me: me, store: store, gate: gate, puller: puller, care: care, census: census,
-                    isCurrent: { self.isCurrent }, found: recovered, clocks: clocks, logger: logger)
+                    me: me, store: store, gate: gate, puller: puller, schedule: checkSchedule,
+                    census: census,
+                    isAcceptedAndFresh: { self.isAcceptedAndFresh }, recovered: recovered,
+                    clocks: clocks, logger: logger)
                 group.addTask { try await scrub.run() }
                 group.addTask { try await missing.run() }
             }
@@ -140,7 +146,7 @@ extension StorageNode {
     /// Does the periodic housekeeping. Returns when the store has found damage to its files.
     private func maintain(_ store: ChunkStore) async throws {
         while true {
-            try await base.clocks.tick(every: StorageNodeLimits.maintenancePause)
+            try await dependencies.clocks.tick(every: StorageNodeLimits.maintenancePause)
             try await files.checkDirectory()
             await store.maintain()
             if store.fileDamage != nil { return }
@@ -148,7 +154,7 @@ extension StorageNode {
             // that fails too, the node sends no heartbeats and its copies are rebuilt elsewhere.
             if let failure = store.failure { throw FailedDisk(reason: failure) }
             if await diskMark.detectRollback(in: store) {
-                base.logger.error("the disk is an older copy: repairing from other nodes")
+                dependencies.logger.error("the disk is an older copy: repairing from other nodes")
                 noteDamageFound()
             }
             await saveState(of: store, isFinal: false)
@@ -171,34 +177,38 @@ extension StorageNode {
             return last == nil
         }
         guard isNew, let failure else { return }
-        base.logger.warning("cannot save the node's state files", metadata: ["error": "\(failure)"])
+        dependencies.logger.warning(
+            "cannot save the node's state files", metadata: ["error": "\(failure)"])
     }
 
     private func sweep(of store: ChunkStore) -> ChunkSweep {
         ChunkSweep(
             me: configuration.node, store: store,
-            sweepClient: SweepClient(client: follower.client(), clocks: base.clocks),
-            probe: TombstoneProbe(pool: base.pool, logger: base.logger),
+            sweepClient: SweepClient(client: follower.client(), clocks: dependencies.clocks),
+            probe: TombstoneProbe(pool: dependencies.pool, logger: dependencies.logger),
             map: { [follower] in follower.state }, isFresh: { [follower] in follower.isFresh },
             pause: ChunkSweep.pause(age: configuration.settings[.data.sweepAge]), swept: swept,
-            lastCount: lastSweep, clocks: base.clocks, logger: base.logger, examined: sweepExamined)
+            lastCount: lastSweep, clocks: dependencies.clocks, logger: dependencies.logger,
+            examined: sweepExamined)
     }
 
     /// The scrub's progress and settings; `nil` while the store is not open.
     package var scrubStatus: ProtoScrubReply? {
-        guard let store = openStore, let care = configuration.care else { return nil }
+        guard let store = openStore, let checkSchedule = configuration.checkSchedule else {
+            return nil
+        }
         return .with {
             $0.state = scrubProgress.value
-            $0.isRunning = $0.state.isRunning(interval: care.scrubInterval)
+            $0.isRunning = $0.state.isRunning(interval: checkSchedule.scrubInterval)
             $0.storedChunks = UInt64(store.usage.chunkCount)
             $0.corruptChunks = UInt64(store.corruptChunks.count)
-            $0.intervalMs = Int64(care.scrubInterval?.wholeMilliseconds ?? 0)
-            $0.bytesPerSecond = UInt64(care.scrubBytesPerSecond)
+            $0.intervalMs = Int64(checkSchedule.scrubInterval?.wholeMilliseconds ?? 0)
+            $0.bytesPerSecond = UInt64(checkSchedule.scrubBytesPerSecond)
         }
     }
 
-    private func answerScrub(_ request: ProtoScrubRequest) async throws -> ProtoScrubReply {
-        if request.start { scrubProgress.change { $0.request(at: base.clocks.wall) } }
+    private func handleScrub(_ request: ProtoScrubRequest) async throws -> ProtoScrubReply {
+        if request.start { scrubProgress.change { $0.request(at: dependencies.clocks.wall) } }
         guard let status = scrubStatus else {
             throw WireFailure(.unavailable, "the chunk store is being opened")
         }

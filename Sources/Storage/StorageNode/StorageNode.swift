@@ -35,7 +35,7 @@ package final class StorageNode: Service {
         package var settings: NodeSettings
         /// `nil` turns the scrub and the replica comparison off, for simulations that check that
         /// the cluster is correct without them.
-        package var care: Care?
+        package var checkSchedule: CheckSchedule?
         /// The newest feature version that this binary supports. Simulations override it to act as
         /// another release.
         package var featureVersion = FeatureVersion.current
@@ -54,13 +54,13 @@ package final class StorageNode: Service {
             self.directory = directory
             self.capacityBytes = capacityBytes
             self.settings = settings
-            care = Care(settings)
+            checkSchedule = CheckSchedule(settings)
         }
     }
 
     /// The services that the process provides to the node: networking, clocks, discovery and
     /// callbacks.
-    package struct Foundation: Sendable {
+    package struct Dependencies: Sendable {
         package var pool: WirePool
         package var server: WireServer
         package var addresses: AddressBook
@@ -97,7 +97,7 @@ package final class StorageNode: Service {
     }
 
     let configuration: Configuration
-    let base: Foundation
+    let dependencies: Dependencies
     let follower: ClusterFollower
     let gate: WriteGate
     package let repairBudget: RepairBudget
@@ -132,10 +132,10 @@ package final class StorageNode: Service {
     /// Why the cluster refused this node's heartbeats, if it did.
     private let refusal = Mutex<String?>(nil)
 
-    package init(_ configuration: Configuration, on base: Foundation) {
+    package init(_ configuration: Configuration, on base: Dependencies) {
         StorageNodeLimits.check()
         self.configuration = configuration
-        self.base = base
+        self.dependencies = base
         gate = WriteGate(me: configuration.node, clocks: base.clocks)
         repairBudget = RepairBudget(
             bytesPerSecond: configuration.settings[.data.repairRate], clocks: base.clocks,
@@ -159,13 +159,15 @@ package final class StorageNode: Service {
     /// and it is in contact with the leader.
     package func isReady() async -> Bool {
         problem == nil && !isStopping.load(ordering: .relaxed)
-            && store.withLock { $0 != nil } && isCurrent
+            && store.withLock { $0 != nil } && isAcceptedAndFresh
             && follower.state.nodes[configuration.node] != nil
     }
 
     /// Whether the node is in contact with the leader, and the leader has accepted a heartbeat of
     /// this process. Acceptance shows that the process is not a clone of another node.
-    var isCurrent: Bool { follower.isFresh && heartbeats.withLock { $0 }?.isAccepted == true }
+    var isAcceptedAndFresh: Bool {
+        follower.isFresh && heartbeats.withLock { $0 }?.isAccepted == true
+    }
 
     /// Whether the store is open, which is the part of startup that needs no other node.
     package var isOpen: Bool { store.withLock { $0 != nil } }
@@ -201,7 +203,9 @@ package final class StorageNode: Service {
         let heartbeats = heartbeats.withLock { $0 }
         // Record only a drain that this node starts, so that a restart does not undo an operator's
         // drain.
-        if heartbeats?.lastStatus.membership == .member { departureMarker.write(base.logger) }
+        if heartbeats?.lastStatus.membership == .member {
+            departureMarker.write(dependencies.logger)
+        }
         heartbeats?.drain()
     }
 
@@ -234,7 +238,7 @@ package final class StorageNode: Service {
     package var copiesInFlight: Int { copySlots.takenCount }
 
     /// The store's usage and counters; `nil` while it is not open.
-    package var figures: (usage: ChunkStoreUsage, counters: ChunkStoreCounters)? {
+    package var storeStatistics: (usage: ChunkStoreUsage, counters: ChunkStoreCounters)? {
         store.withLock { $0 }.map { ($0.usage, $0.counters) }
     }
 
@@ -258,9 +262,10 @@ package final class StorageNode: Service {
             let store = try await open(after: nil)
             try DiskSpaceCheck.check(
                 store.usage, path: configuration.directory,
-                isAutomatic: configuration.capacityBytes == nil, isMember: base.cluster != nil)
+                isAutomatic: configuration.capacityBytes == nil,
+                isMember: dependencies.cluster != nil)
             if let problem = DiskSpaceCheck.problem(store.usage) {
-                base.logger.warning("\(problem)")
+                dependencies.logger.warning("\(problem)")
             }
             try await diskMark.load()
             try await scrubProgress.load()
@@ -275,7 +280,7 @@ package final class StorageNode: Service {
 
     /// Closes the store's files after ``run()``, so that its disk can be unmounted.
     package func releaseFiles() {
-        base.server.setRoutes(WireRoutes())
+        dependencies.server.setRoutes(WireRoutes())
         heartbeats.withLock { $0 = nil }
         // Closing can block, so it happens outside the lock.
         withExtendedLifetime(store.withLock { $0.take() }) {}
@@ -283,21 +288,23 @@ package final class StorageNode: Service {
 
     /// On a new node, waits until discovery has found the cluster.
     private func join() async throws {
-        if base.cluster != nil { return }
+        if dependencies.cluster != nil { return }
         let finder = ClusterFinder(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds,
+            pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
+            logger: dependencies.logger,
+            seeds: dependencies.seeds,
             onWaiting: follower.setWaitReason)
         let cluster = try await cancelWhenGracefulShutdown { try await finder.findCluster() }
-        try base.clusterIsKnown(cluster)
+        try dependencies.clusterIsKnown(cluster)
     }
 
     /// Follows the cluster map, sends heartbeats and serves requests until shutdown or a fatal
     /// error.
     private func serve(_ store: ChunkStore) async throws {
         let heartbeats = Heartbeats(
-            node: .of(configuration, base.disk), pool: base.pool, follower: follower,
-            logger: base.logger,
+            node: .of(configuration, dependencies.disk), pool: dependencies.pool,
+            follower: follower,
+            logger: dependencies.logger,
             report: { [self] in report() }, onAccepted: { [gate] in gate.noteHeartbeatAck($0) },
             onReply: { [diskMark, census] request, reply in
                 diskMark.noteReply(reply.diskMark)
@@ -305,12 +312,12 @@ package final class StorageNode: Service {
             })
         self.heartbeats.withLock { $0 = heartbeats }
         if departureReason.withLock({ $0 }) != nil { heartbeats.drain() }
-        follower.observe { [gate, server = base.server, pool = base.pool] state in
+        follower.observe { [gate, server = dependencies.server, pool = dependencies.pool] state in
             server.incarnation.raise(to: pool.incarnation.value)
-            gate.take(state)
+            gate.updateMap(state)
             server.setExpelled(state.removedNodes)
         }
-        follower.observe { [keyRing] in keyRing.take($0) }
+        follower.observe { [keyRing] in keyRing.update($0) }
         follower.observeConfirmations { [gate] in gate.noteMapConfirmed($0) }
         let puller = setRoutes(for: store)
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -324,7 +331,7 @@ package final class StorageNode: Service {
                     throw error
                 }
             }
-            group.addTask { try await self.keep(puller) }
+            group.addTask { try await self.runStoreJobs(puller) }
             group.addTask {
                 try? await gracefulShutdown()
                 await self.stop(heartbeats)
@@ -344,9 +351,9 @@ package final class StorageNode: Service {
         isStopping.store(true, ordering: .relaxed)
         gate.stop()
         await heartbeats.sendShutdownNotice()
-        let isDrained = await gate.drained(atMost: StorageNodeLimits.stopWait)
+        let isDrained = await gate.waitForWrites(atMost: StorageNodeLimits.stopWait)
         if !isDrained {
-            base.logger.warning("writes were still in flight when the node stopped")
+            dependencies.logger.warning("writes were still in flight when the node stopped")
         }
         guard let store = openStore else { return }
         let reported = diskMark.value
@@ -371,7 +378,7 @@ package final class StorageNode: Service {
         var report = Heartbeats.Report()
         report.capacityBytes = capacity.withLock { capacity in
             if let usage {
-                capacity.update(measured: usage.capacityBytes, now: base.clocks.monotonic)
+                capacity.update(measured: usage.capacityBytes, now: dependencies.clocks.monotonic)
             }
             return capacity.bytes.map { UInt64($0) }
         }
@@ -396,8 +403,8 @@ package final class StorageNode: Service {
         if let problem = usage.flatMap(DiskSpaceCheck.problem) { report.problems.append(problem) }
         let progress = store?.threadProgress ?? []
         if let stall = diskStall.withLock({ $0.sample(progress) }) { report.problems.append(stall) }
-        report.problems += base.problems()
-        if let disk = base.disk {
+        report.problems += dependencies.problems()
+        if let disk = dependencies.disk {
             report.notes += disk.notes()
             report.omitsMachine = activeFeatureVersion < FeatureVersion.interoperability
         }

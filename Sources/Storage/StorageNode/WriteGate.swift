@@ -72,7 +72,7 @@ package final class WriteGate: Sendable {
     }
 
     /// Installs a newer map.
-    package func take(_ map: ClusterState) { state.withLock { $0.map = map } }
+    package func updateMap(_ map: ClusterState) { state.withLock { $0.map = map } }
 
     /// Decides whether a write may begin, and counts it if so.
     ///
@@ -140,12 +140,12 @@ package final class WriteGate: Sendable {
     }
 
     /// Waits until the map has reached `epoch`. Returns `false` on timeout.
-    package func reached(_ epoch: Epoch, atMost timeout: Duration) async -> Bool {
+    package func waitForEpoch(_ epoch: Epoch, atMost timeout: Duration) async -> Bool {
         await wait(atMost: timeout) { $0.map.epoch >= epoch }
     }
 
     /// Waits until no write is in flight. Returns `false` on timeout.
-    package func drained(atMost timeout: Duration) async -> Bool {
+    package func waitForWrites(atMost timeout: Duration) async -> Bool {
         await wait(atMost: timeout) { $0.inFlight.isEmpty }
     }
 

@@ -76,8 +76,8 @@ import Testing
     }
 
     @Test func `a corrupt copy is found and replaced without a client read`() throws {
-        let care = try #require(Scenario.named("neglect")?.settings.checkSchedule)
-        try withChunk({ $0.checkSchedule = care }) { simulation, chunk, replicaNodes in
+        let checkSchedule = try #require(Scenario.named("neglect")?.settings.checkSchedule)
+        try withChunk({ $0.checkSchedule = checkSchedule }) { simulation, chunk, replicaNodes in
             let stores = try replicaNodes.map(store)
             spoil(replicaNodes[0])
             // A look would be a read that finds it.
@@ -88,8 +88,8 @@ import Testing
     }
 
     @Test func `a missing copy is rebuilt although its loss was never reported`() throws {
-        let care = try #require(Scenario.named("neglect")?.settings.checkSchedule)
-        try withChunk({ $0.checkSchedule = care }) { simulation, chunk, replicaNodes in
+        let checkSchedule = try #require(Scenario.named("neglect")?.settings.checkSchedule)
+        try withChunk({ $0.checkSchedule = checkSchedule }) { simulation, chunk, replicaNodes in
             let stores = try replicaNodes.map(store)
             let isDropped = simulation.awaitResult { [store = stores[1]] in
                 (try? await store.drop([chunk])) != nil
@@ -102,8 +102,8 @@ import Testing
     }
 
     @Test func `a locally deleted chunk does not count as missing`() throws {
-        let care = try #require(Scenario.named("neglect")?.settings.checkSchedule)
-        try withChunk({ $0.checkSchedule = care }) { simulation, chunk, replicaNodes in
+        let checkSchedule = try #require(Scenario.named("neglect")?.settings.checkSchedule)
+        try withChunk({ $0.checkSchedule = checkSchedule }) { simulation, chunk, replicaNodes in
             let store = try store(replicaNodes[1])
             let isDeleted = simulation.awaitResult { (try? await store.delete([chunk])) != nil }
             try #require(isDeleted == true)

@@ -83,7 +83,7 @@ import Wire
             var state = ClusterState()
             let isTaken = state.apply(ProtoChanges.with { $0.hold.isSet = isOnHold })
             #expect(isTaken)
-            node.gate.take(state)
+            node.gate.updateMap(state)
             let reply = try? await node.pool.call(
                 .chunkDelete, to: me,
                 ProtoDeleteChunksRequest.with { $0.chunks = [chunks[0].data] },
@@ -101,7 +101,7 @@ import Wire
         try await withNode(calledBy: .gateway) { node in
             var map = ClusterState()
             _ = map.apply(ProtoChanges.with { $0.partitions = [.with { $0.nodes = [me.data] }] })
-            node.gate.take(map)
+            node.gate.updateMap(map)
             let chunk = ChunkID(high: 0, low: 1)
             let payload = [UInt8](repeating: 7, count: size)
             var bytes = ByteBuffer(bytes: payload)
@@ -126,7 +126,7 @@ import Wire
         try await withNode(calledBy: .gateway) { node in
             var map = ClusterState()
             _ = map.apply(ProtoChanges.with { $0.partitions = [.with { $0.nodes = [me.data] }] })
-            node.gate.take(map)
+            node.gate.updateMap(map)
             let chunk = ChunkID(high: 0, low: 1)
             let size = 3_000_000
             let request = ProtoWriteChunkRequest.with {

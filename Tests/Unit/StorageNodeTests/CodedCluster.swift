@@ -122,7 +122,7 @@ final class CodedCluster {
                 }
             })
         for (index, node) in nodes.enumerated() {
-            node.gate.take(map)
+            node.gate.updateMap(map)
             serve(stopped.contains(index) ? [] : ChunkService.methods, on: index)
         }
     }

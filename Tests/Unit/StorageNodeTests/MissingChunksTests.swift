@@ -9,14 +9,17 @@ import Testing
         try await CodedCluster.run { cluster in
             let chunk = try await cluster.put([nil, 1, 2, 3, 4])
             let node = cluster.nodes[0]
-            var care = StorageNode.Care()
-            (care.firstComparison, care.youth) = (.milliseconds(1), .milliseconds(1))
+            var checkSchedule = StorageNode.CheckSchedule()
+            (checkSchedule.firstComparisonDelay, checkSchedule.chunkAgeMin) = (
+                .milliseconds(1), .milliseconds(1)
+            )
             let missing = MissingChunks(
-                me: cluster.ids[0], store: node.store, gate: node.gate, puller: node, care: care,
-                census: CensusRequests(clocks: node.clocks), isCurrent: { true },
-                found: ChunkCount(), clocks: node.clocks, logger: cluster.logger)
+                me: cluster.ids[0], store: node.store, gate: node.gate, puller: node,
+                schedule: checkSchedule,
+                census: CensusRequests(clocks: node.clocks), isAcceptedAndFresh: { true },
+                recovered: ChunkCount(), clocks: node.clocks, logger: cluster.logger)
             let comparing = Task { try await missing.run() }
-            for _ in 0..<3_000 where missing.found.chunks == 0 {
+            for _ in 0..<3_000 where missing.recovered.chunks == 0 {
                 try await Task.sleep(for: .milliseconds(10))
             }
             comparing.cancel()

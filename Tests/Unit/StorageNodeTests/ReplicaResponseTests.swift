@@ -79,7 +79,7 @@ import Wire
         var map = ClusterState()
         let place = ProtoPartitionNodes.with { $0.nodes = [me.data, replicaNode.data] }
         _ = map.apply(ProtoChanges.with { $0.partitions = [place] })
-        gate.take(map)
+        gate.updateMap(map)
         let isAsked = Atomic(false)
         var routes = WireRoutes()
         routes.on(.chunkRead) { call in
@@ -108,7 +108,7 @@ import Wire
             ($0.nodes, $0.next) = ([replicaNode.data], next.map(\.data))
         }
         _ = map.apply(ProtoChanges.with { $0.partitions = [place] })
-        gate.take(map)
+        gate.updateMap(map)
     }
 
     /// - Parameter fetches: Whether the replica node succeeds in pulling the offered chunks.

@@ -55,7 +55,7 @@ import Wire
                 }
             })
         let gate = WriteGate(me: me)
-        gate.take(map)
+        gate.updateMap(map)
         let asked = Asked()
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let certificates = try NodeCertificates(

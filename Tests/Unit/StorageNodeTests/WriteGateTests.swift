@@ -41,7 +41,7 @@ private final class HandClocks: Clocks {
 
     @Test func `a local partition that is not moving accepts writes`() {
         let gate = WriteGate(me: me)
-        gate.take(map(epoch: 5, nodes: [other, me]))
+        gate.updateMap(map(epoch: 5, nodes: [other, me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 4)) == .admitted)
         #expect(gate.inFlightCount == 2)
@@ -59,34 +59,34 @@ private final class HandClocks: Clocks {
             })
         #expect(isTaken)
         let gate = WriteGate(me: me)
-        gate.take(state)
+        gate.updateMap(state)
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 4)) == .refused)
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
     }
 
     @Test func `a partition that is moving or not local refuses writes`() {
         let gate = WriteGate(me: me)
-        gate.take(map(epoch: 5, nodes: [me], next: [other]))
+        gate.updateMap(map(epoch: 5, nodes: [me], next: [other]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .refused)
-        gate.take(map(epoch: 6, nodes: [other]))
+        gate.updateMap(map(epoch: 6, nodes: [other]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 6)) == .refused)
     }
 
     @Test func `a write with a newer map waits until the node has that map`() {
         let gate = WriteGate(me: me)
-        gate.take(map(epoch: 5, nodes: [other]))
+        gate.updateMap(map(epoch: 5, nodes: [other]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 6)) == .behind)
-        gate.take(map(epoch: 6, nodes: [me]))
+        gate.updateMap(map(epoch: 6, nodes: [me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 6)) == .admitted)
     }
 
     @Test func `a listing for a move waits for its epoch and for earlier writes`() async {
         let gate = WriteGate(me: me)
-        gate.take(map(epoch: 5, nodes: [me]))
+        gate.updateMap(map(epoch: 5, nodes: [me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
         async let isFenced = gate.fence(
             partition, at: Epoch(rawValue: 6), atMost: .seconds(60))
-        gate.take(map(epoch: 6, nodes: [me], next: [other]))
+        gate.updateMap(map(epoch: 6, nodes: [me], next: [other]))
         let isEarly = await gate.fence(
             partition, at: Epoch(rawValue: 6), atMost: .milliseconds(30))
         #expect(!isEarly)
@@ -96,11 +96,11 @@ private final class HandClocks: Clocks {
 
     @Test func `after a stop no write is admitted, and writes in flight may finish`() async {
         let gate = WriteGate(me: me)
-        gate.take(map(epoch: 5, nodes: [me]))
+        gate.updateMap(map(epoch: 5, nodes: [me]))
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
         gate.stop()
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .stopping)
-        async let isDrained = gate.drained(atMost: .seconds(60))
+        async let isDrained = gate.waitForWrites(atMost: .seconds(60))
         gate.end(partition)
         #expect(await isDrained)
     }
@@ -109,7 +109,7 @@ private final class HandClocks: Clocks {
         let clocks = HandClocks()
         let gate = WriteGate(me: me, clocks: clocks)
         let epoch = Epoch(rawValue: 5)
-        gate.take(map(epoch: 5, nodes: [other, me], repairDelay: 20_000))
+        gate.updateMap(map(epoch: 5, nodes: [other, me], repairDelay: 20_000))
         clocks.milliseconds.store(17_999, ordering: .relaxed)
         #expect(gate.begin(partition, writerEpoch: epoch) == .admitted)
         clocks.milliseconds.store(18_000, ordering: .relaxed)
@@ -124,7 +124,7 @@ private final class HandClocks: Clocks {
     @Test func `a long REPAIR_DELAY is not relied on, because it may be shortened`() {
         let clocks = HandClocks()
         let gate = WriteGate(me: me, clocks: clocks)
-        gate.take(map(epoch: 5, nodes: [other, me], repairDelay: 600_000))
+        gate.updateMap(map(epoch: 5, nodes: [other, me], repairDelay: 600_000))
         clocks.milliseconds.store(26_999, ordering: .relaxed)
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
         clocks.milliseconds.store(27_000, ordering: .relaxed)
@@ -134,7 +134,7 @@ private final class HandClocks: Clocks {
     @Test func `without a REPAIR_DELAY, lost contact with the leader does not stop writes`() {
         let clocks = HandClocks()
         let gate = WriteGate(me: me, clocks: clocks)
-        gate.take(map(epoch: 5, nodes: [me]))
+        gate.updateMap(map(epoch: 5, nodes: [me]))
         clocks.milliseconds.store(86_400_000, ordering: .relaxed)
         #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
     }

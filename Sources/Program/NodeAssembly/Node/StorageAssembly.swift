@@ -48,7 +48,7 @@ enum StorageAssembly {
         if sharesCatalogueDisk {
             settings.keptFreeBytes = CatalogueBudget(directory: directory.path).reservedBytes
         }
-        var dependencies = StorageNode.Foundation(
+        var dependencies = StorageNode.Dependencies(
             pool: base.pool, server: base.server, addresses: base.addresses,
             clocks: base.clocks, logger: base.logger, seeds: base.seeds,
             cluster: directory.identity.cluster,
@@ -69,7 +69,7 @@ enum StorageAssembly {
             }
         }
         base.metrics.add {
-            guard let (usage, counters) = node.figures else { return [] }
+            guard let (usage, counters) = node.storeStatistics else { return [] }
             return samples(usage, counters) + [
                 count("swept", node.sweptChunks), count("scrubbed", node.scrubbedChunks),
                 count("recovered", node.recoveredChunks),
