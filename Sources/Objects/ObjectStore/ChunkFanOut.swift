@@ -225,7 +225,7 @@ final class ChunkFanOut: Sendable {
             })
     }
 
-    /// Checks the timeouts. ``WriteWatch`` calls it periodically.
+    /// Checks the timeouts. ``WriteMonitor`` calls it periodically.
     func tick(now: MonotonicTime) {
         perform(state.withLock { tick(&$0, now) })
     }

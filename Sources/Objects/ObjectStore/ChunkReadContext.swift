@@ -9,7 +9,7 @@ struct ChunkReadContext: Sendable {
     let clocks: any Clocks
     let random: Randomness
     let avoided: AvoidedNodes
-    let stragglers: StragglerWatch
+    let stragglers: StragglerMonitor
     let counters: ErasureCounters
     let keys: KeyRing
     /// Looks up the parts of a completed upload, starting with the one that contains `offset`.

@@ -8,8 +8,8 @@ struct ChunkWriteContext: Sendable {
     let clocks: any Clocks
     let random: Randomness
     let avoided: AvoidedNodes
-    let watch: WriteWatch
-    let stragglers: StragglerWatch
+    let watch: WriteMonitor
+    let stragglers: StragglerMonitor
     let chunkClock = ChunkClock()
     let counters = ErasureCounters()
 

@@ -37,8 +37,8 @@ package final class ObjectService: Sendable {
     package let accountQuotas: AccountQuotas
     private let chunks: any ChunkClient
     let keys: KeyRing
-    private let watch: WriteWatch
-    private let stragglers: StragglerWatch
+    private let writeMonitor: WriteMonitor
+    private let stragglers: StragglerMonitor
 
     package init(
         cluster: any ClusterStateClient, catalogue: any CatalogueClient, chunks: any ChunkClient,
@@ -55,14 +55,14 @@ package final class ObjectService: Sendable {
         self.clocks = clocks
         self.random = random
         avoided = AvoidedNodes()
-        watch = WriteWatch()
-        stragglers = StragglerWatch()
+        writeMonitor = WriteMonitor()
+        stragglers = StragglerMonitor()
         accountQuotas = AccountQuotas(clocks: clocks)
         budget = MemoryBudget(bytesMax: memoryBytesMax, clocks: clocks)
         writer = BodyWriter(
             writing: ChunkWriteContext(
                 cluster: cluster, chunks: chunks, clocks: clocks, random: random,
-                avoided: avoided, watch: watch, stragglers: stragglers),
+                avoided: avoided, watch: writeMonitor, stragglers: stragglers),
             keys: keys, load: load)
     }
 
@@ -80,7 +80,7 @@ package final class ObjectService: Sendable {
         accountQuotas = base.accountQuotas
         chunks = base.chunks
         keys = base.keys
-        watch = base.watch
+        writeMonitor = base.writeMonitor
         stragglers = base.stragglers
     }
 
@@ -89,7 +89,7 @@ package final class ObjectService: Sendable {
     /// Runs the timers for stalled transfers and for requests that wait for memory, until its task
     /// is cancelled. Without it, a write waits forever for an unresponsive replica node.
     package func run() async {
-        async let transfers: Void = stragglers.run(with: watch, clocks: clocks)
+        async let transfers: Void = stragglers.run(with: writeMonitor, clocks: clocks)
         while !Task.isCancelled {
             let isIdle = budget.usedBytes == 0
             let period = isIdle ? ObjectStoreLimits.idleWatch : ObjectStoreLimits.watch
@@ -103,7 +103,7 @@ package final class ObjectService: Sendable {
     /// Runs the periodic checks of ``run()`` once.
     func tick() {
         let now = clocks.monotonic
-        watch.tick(now: now)
+        writeMonitor.tick(now: now)
         stragglers.tick(now: now)
         budget.tick(now: now)
     }
@@ -116,7 +116,7 @@ package final class ObjectService: Sendable {
     /// The number of fetches that were abandoned as slow and sent to another copy.
     package var hedgedReadCount: UInt64 { stragglers.hedgeCount.load(ordering: .relaxed) }
 
-    package var chunkWritesInFlight: Int { watch.count }
+    package var chunkWritesInFlight: Int { writeMonitor.count }
     /// The bytes that operations have reserved from the memory budget.
     package var memoryBytesUsed: Int { budget.usedBytes }
 

@@ -5,10 +5,10 @@ import Synchronization
 /// One fetch of blocks from one node, as a future. It starts when it is created, so that a reader
 /// can prefetch, and its reply can be taken once.
 final class PendingFetch: HedgedFetch {
-    /// Makes a fetch hedged: `StragglerWatch` abandons it if it is slow, and the reader then tries
+    /// Makes a fetch hedged: `StragglerMonitor` abandons it if it is slow, and the reader then tries
     /// another copy.
     struct Hedge: Sendable {
-        let watch: StragglerWatch
+        let watch: StragglerMonitor
         let clocks: any Clocks
         let began: UInt64
         /// The round-trip time to this node or to its replacement, whichever is longer.

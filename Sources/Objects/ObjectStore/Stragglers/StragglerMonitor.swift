@@ -10,13 +10,13 @@ protocol HedgedFetch: AnyObject, Sendable {
 
 /// Detects stragglers: fetches and chunk writes that take much longer than usual. It checks all of
 /// them on one shared timer, which runs only while there are transfers.
-final class StragglerWatch: Sendable {
+final class StragglerMonitor: Sendable {
     private struct State {
         /// At most two for each stream, so the memory budget bounds them.
         var fetches: [UInt64: any HedgedFetch] = [:]
         var lastTicket: UInt64 = 0
         /// An exponentially weighted moving average of the durations of fetches.
-        var usualMilliseconds: Double = 0
+        var averageMilliseconds: Double = 0
     }
 
     let slowNodes: SlowNodes = SlowNodes()
@@ -40,7 +40,7 @@ final class StragglerWatch: Sendable {
         state.withLock { state in
             state.fetches[ticket] = nil
             guard let milliseconds else { return }
-            state.usualMilliseconds += (Double(milliseconds) - state.usualMilliseconds) / 32
+            state.averageMilliseconds += (Double(milliseconds) - state.averageMilliseconds) / 32
         }
     }
 
@@ -53,13 +53,13 @@ final class StragglerWatch: Sendable {
 
     func tick(now: MonotonicTime) {
         let (fetches, usual) = state.withLock {
-            ($0.fetches.sorted { $0.key < $1.key }, UInt64($0.usualMilliseconds))
+            ($0.fetches.sorted { $0.key < $1.key }, UInt64($0.averageMilliseconds))
         }
         for (_, fetch) in fetches { fetch.abandonStragglers(usual: usual, now: now) }
     }
 
     /// Checks the fetches and `writes` until cancelled.
-    func run(with writes: WriteWatch, clocks: any Clocks) async {
+    func run(with writes: WriteMonitor, clocks: any Clocks) async {
         let period = ObjectStoreLimits.stragglerWatch
         for await _ in wakeUps.stream {
             var hasSkipped = false
