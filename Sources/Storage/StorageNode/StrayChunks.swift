@@ -26,25 +26,26 @@ struct StrayChunks: Sendable {
 
     /// Runs rounds until cancelled.
     func run() async throws {
-        var awaySince: [PartitionID: UInt64] = [:]
+        var straySince: [PartitionID: UInt64] = [:]
         var waitingCount = 0
-        var mapped: (timeline: UInt64, revision: UInt64) = (0, 0)
+        var lastMapVersion: (timeline: UInt64, revision: UInt64) = (0, 0)
         while !Task.isCancelled {
             try await clocks.tick(every: StorageNodeLimits.strayPause)
             let map = gate.map
             guard map.revision > 0 else { continue }
             let now = clocks.monotonic.milliseconds
-            if exchange(&mapped, with: (map.timeline, map.revision)) != (map.timeline, map.revision)
-            {
-                let away = map.allPartitions.filter { isAway($0, in: map) }
-                awaySince = Dictionary(
-                    uniqueKeysWithValues: away.map { ($0, awaySince[$0] ?? now) })
+            if exchange(&lastMapVersion, with: (map.timeline, map.revision)) != (
+                map.timeline, map.revision
+            ) {
+                let strayPartitions = map.allPartitions.filter { isStray($0, in: map) }
+                straySince = Dictionary(
+                    uniqueKeysWithValues: strayPartitions.map { ($0, straySince[$0] ?? now) })
             }
-            guard awaySince.values.contains(where: { now - $0 >= graceMilliseconds }) else {
+            guard straySince.values.contains(where: { now - $0 >= graceMilliseconds }) else {
                 continue
             }
             let due = store.partitions.filter { partition in
-                guard let since = awaySince[partition] else { return false }
+                guard let since = straySince[partition] else { return false }
                 return now - since >= graceMilliseconds
             }
             let left = await clear(due)
@@ -61,7 +62,7 @@ struct StrayChunks: Sendable {
     }
 
     /// Whether the partition belongs to other nodes and is not moving.
-    private func isAway(_ partition: PartitionID, in map: ClusterState) -> Bool {
+    private func isStray(_ partition: PartitionID, in map: ClusterState) -> Bool {
         let place = map[partition]
         let isHeld =
             Mutation.isOn(.strayDropsHeld) ? place.nodes.first == me : place.nodes.contains(me)
@@ -118,7 +119,7 @@ struct StrayChunks: Sendable {
         // Each replica node reads its copy, and fetches it from here if it is missing or corrupt.
         // An entry in its index would not prove that the copy is readable.
         let map = gate.map
-        guard isAway(partition, in: map) else { return false }
+        guard isStray(partition, in: map) else { return false }
         if partition.profile != nil {
             let confirmed = await offerFragments(chunks, to: map[partition].nodes, &silent)
             guard !confirmed.isEmpty else { return false }
@@ -181,7 +182,7 @@ struct StrayChunks: Sendable {
         // Recheck under the gate's lock. Nothing may be dropped on the basis of a stale map, or
         // while a move back to this node is verifying the local copies.
         let mayDrop = gate.beginDrop(partition) {
-            isAway(partition, in: $0) && $0[partition].nodes == map[partition].nodes
+            isStray(partition, in: $0) && $0[partition].nodes == map[partition].nodes
         }
         guard mayDrop else { return false }
         defer { gate.end(partition) }

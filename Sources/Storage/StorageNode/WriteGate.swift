@@ -102,12 +102,12 @@ package final class WriteGate: Sendable {
         }
     }
 
-    /// Begins to drop strays, the leftovers of a partition that has moved, if `isAway` holds for
+    /// Begins to drop strays, the leftovers of a partition that has moved, if `isStray` holds for
     /// the current map. The drop counts as a write until ``end(_:)``, so ``fence(_:at:atMost:)``
     /// waits, and no move relies on a copy that is being dropped.
-    func beginDrop(_ partition: PartitionID, if isAway: (ClusterState) -> Bool) -> Bool {
+    func beginDrop(_ partition: PartitionID, if isStray: (ClusterState) -> Bool) -> Bool {
         state.withLock { state in
-            guard isAway(state.map) else { return false }
+            guard isStray(state.map) else { return false }
             state.inFlight[partition, default: 0] += 1
             return true
         }
