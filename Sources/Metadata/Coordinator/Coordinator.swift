@@ -274,7 +274,7 @@ package final class Coordinator: Service {
     ) async throws {
         let mirror = SystemMirror(
             consensus: consensus, addresses: dependencies.addresses, clocks: dependencies.clocks,
-            told: { [follower] in follower.state })
+            leaderState: { [follower] in follower.state })
         let changed = ChangeSignal()
         let nodeController = NodeController(
             consensus: consensus, mirror: mirror, changed: changed, clocks: dependencies.clocks,

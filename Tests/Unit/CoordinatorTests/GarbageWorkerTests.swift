@@ -153,7 +153,7 @@ import Wire
     private func mirror(of consensus: GarbageQueue) async throws -> SystemMirror {
         let mirror = SystemMirror(
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
-            told: { ClusterState() })
+            leaderState: { ClusterState() })
         try await mirror.refresh()
         return mirror
     }

@@ -16,7 +16,7 @@ import Testing
         _ = told.apply(ProtoChanges.with { $0.revision = revision })
         return SystemMirror(
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
-            told: { [told] in told })
+            leaderState: { [told] in told })
     }
 
     private func controller(of mirror: SystemMirror) -> MirrorController {

@@ -15,7 +15,7 @@ import Wire
         consensus.content.withLock { $0.changes.settings.replicationFactor = 3 }
         let mirror = SystemMirror(
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
-            told: { ClusterState() })
+            leaderState: { ClusterState() })
         try await mirror.refresh()
         controller = NodeController(
             consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),

@@ -139,7 +139,7 @@ private final class Holder: Sendable {
         return RepairWorker(
             consensus: queue,
             mirror: SystemMirror(
-                consensus: queue, addresses: addresses, clocks: clocks, told: { map }),
+                consensus: queue, addresses: addresses, clocks: clocks, leaderState: { map }),
             backlog: RepairBacklog(), pool: pool, clocks: clocks, logger: logger)
     }
 

@@ -90,7 +90,7 @@ import Wire
                 }, featureVersion: 3))
         let mirror = SystemMirror(
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
-            told: { ClusterState() })
+            leaderState: { ClusterState() })
         try await mirror.refresh()
         let controller = NodeController(
             consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),

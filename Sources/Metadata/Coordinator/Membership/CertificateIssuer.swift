@@ -19,10 +19,12 @@ struct CertificateIssuer: Sendable {
     let logger: Logger
 
     func handle(_ request: ProtoCertificateRequest) async -> ProtoCertificateReply {
-        guard consensus.isLeader(.system) else { return await elsewhere() }
+        guard consensus.isLeader(.system) else { return await notLeaderReply() }
         do {
             let claim = try EnrolmentClaim(request)
-            guard let reply = try await handle(claim, request) else { return await elsewhere() }
+            guard let reply = try await handle(claim, request) else {
+                return await notLeaderReply()
+            }
             logger.notice(
                 "node certificate issued",
                 metadata: [
@@ -49,16 +51,16 @@ struct CertificateIssuer: Sendable {
     ) async throws -> ProtoCertificateReply? {
         switch request.proof {
         case .token(let proof):
-            guard let response = try await ask({ $0.getJoinToken.id = proof.id }) else {
-                return nil
-            }
+            guard let response = try await querySystemRange({ $0.getJoinToken.id = proof.id })
+            else { return nil }
             try check(response, proof, claim)
         case .certificate(let old): try certificates.checkRenewal(claim, previous: old)
         case nil: throw EnrolmentRefusal("the request has neither a token nor a certificate")
         }
         // The mirror may lag, so also read the changes since its revision.
         let known = mirror.state
-        guard let response = try await ask({ $0.getChanges.since = known.revision }) else {
+        guard let response = try await querySystemRange({ $0.getChanges.since = known.revision })
+        else {
             return nil
         }
         var state = known
@@ -77,7 +79,8 @@ struct CertificateIssuer: Sendable {
     }
 
     /// - Returns: `nil` if this node is no longer the leader.
-    private func ask(_ fill: (inout ProtoSystemQuery) -> Void) async throws -> ProtoSystemResponse?
+    private func querySystemRange(_ fill: (inout ProtoSystemQuery) -> Void) async throws
+        -> ProtoSystemResponse?
     {
         let query = try ProtoSystemQuery.with(fill).serializedData()
         let outcome = await consensus.query(
@@ -107,7 +110,7 @@ struct CertificateIssuer: Sendable {
         }
     }
 
-    private func elsewhere() async -> ProtoCertificateReply {
+    private func notLeaderReply() async -> ProtoCertificateReply {
         let leader = await consensus.state(of: .system)?.leader
         let address = leader.flatMap { mirror.state.nodes[$0]?.address }
         return .with {

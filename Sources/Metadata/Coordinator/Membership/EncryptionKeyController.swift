@@ -54,6 +54,6 @@ actor EncryptionKeyController {
         guard let result, result.failure == .none else { return }
         context.logger.notice(
             "key ring recovered from a storage node", metadata: ["node": "\(node)"])
-        await context.mirror.reached(revision: result.revision)
+        await context.mirror.waitFor(revision: result.revision)
     }
 }

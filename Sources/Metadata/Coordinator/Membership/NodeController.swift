@@ -264,7 +264,7 @@ actor NodeController {
                     $0.disk = node.disk
                 }
             }
-            if let result { await mirror.reached(revision: result.revision) }
+            if let result { await mirror.waitFor(revision: result.revision) }
             registering.remove(id)
         }
     }
@@ -393,7 +393,7 @@ actor NodeController {
             command.setRepairDelay = .with { ($0.delayMs, $0.configuredMs) = (delay, delay) }
         }
         guard let result, result.failure == .none else { return }
-        await mirror.reached(revision: result.revision)
+        await mirror.waitFor(revision: result.revision)
         logger.notice(
             "REPAIR_DELAY changed: all live coordinators have a new setting",
             metadata: ["value": "\(DurationText.format(.milliseconds(delay)))"])

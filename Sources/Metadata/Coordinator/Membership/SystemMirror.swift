@@ -15,31 +15,31 @@ final class SystemMirror: Sendable {
     private let consensus: any Consensus
     let addresses: AddressBook
     private let clocks: any Clocks
-    private let told: @Sendable () -> ClusterState
+    private let leaderState: @Sendable () -> ClusterState
     private let shared = Mutex(ClusterState())
     private let rebuildCount = Atomic<UInt64>(0)
 
-    /// - Parameter told: Returns the state that this node has received by watching the system
+    /// - Parameter leaderState: Returns the state that this node has received by watching the system
     ///   range's leader.
     init(
         consensus: any Consensus, addresses: AddressBook, clocks: any Clocks,
-        told: @escaping @Sendable () -> ClusterState
+        leaderState: @escaping @Sendable () -> ClusterState
     ) {
         self.clocks = clocks
         self.consensus = consensus
         self.addresses = addresses
-        self.told = told
+        self.leaderState = leaderState
     }
 
     /// The state read from the local replica alone. Unlike ``state``, it never switches between
     /// sources.
-    var own: ClusterState { shared.withLock { $0 } }
+    var localState: ClusterState { shared.withLock { $0 } }
 
     /// The newer of the local replica's state and the state received from the leader.
     var state: ClusterState {
-        let own = self.own
-        let told = self.told()
-        return told.revision > own.revision ? told : own
+        let localState = self.localState
+        let leaderState = self.leaderState()
+        return leaderState.revision > localState.revision ? leaderState : localState
     }
 
     /// Whether background work may delete anything: the cluster is known not to be on hold.
@@ -48,10 +48,10 @@ final class SystemMirror: Sendable {
         return state.cluster != nil && !state.hold.isSet
     }
 
-    /// Waits until ``own`` has reached `revision`, for at most two seconds. Callers act on whatever
+    /// Waits until ``localState`` has reached `revision`, for at most two seconds. Callers act on whatever
     /// state they then see, so a timeout is not an error.
-    func reached(revision: UInt64) async {
-        for _ in 0..<200 where own.revision < revision {
+    func waitFor(revision: UInt64) async {
+        for _ in 0..<200 where localState.revision < revision {
             try? await clocks.sleep(for: .milliseconds(10))
         }
     }
@@ -62,7 +62,7 @@ final class SystemMirror: Sendable {
         // After a replica was rebuilt, reread everything: the earlier reads may have returned
         // damaged data.
         let rebuilds = (consensus as? RaftHost)?.metrics.rebuilds ?? 0
-        let since = rebuilds == rebuildCount.load(ordering: .relaxed) ? own.revision : 0
+        let since = rebuilds == rebuildCount.load(ordering: .relaxed) ? localState.revision : 0
         let query = try ProtoSystemQuery.with { $0.getChanges.since = since }
             .serializedData()
         let response = try ProtoSystemResponse(
@@ -70,12 +70,12 @@ final class SystemMirror: Sendable {
         guard response.failure == .none else {
             throw SystemMirrorError.unanswered(response.failure.summary(response.detail))
         }
-        let isTaken = shared.withLock { state in
+        let isApplied = shared.withLock { state in
             if state.apply(response.changes) { return true }
             state = ClusterState()
             return false
         }
-        guard isTaken else {
+        guard isApplied else {
             throw SystemMirrorError.unanswered(
                 "the system range contains a record that cannot be decoded")
         }

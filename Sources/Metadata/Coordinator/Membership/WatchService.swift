@@ -64,7 +64,7 @@ final class WatchService: Sendable {
         }
         // Check admission before reading the full state: that read is costly, and a refused node
         // retries at once.
-        let known = mirror.own.revision
+        let known = mirror.localState.revision
         if known > 0, request.revision == 0 || request.revision > known {
             guard let recent = try await changes(since: known, call) else {
                 return await notLeader()

@@ -159,7 +159,7 @@ struct PartitionMover: Sendable {
             return false
         }
         guard let entries = await nodes.currentEntries else { return false }
-        let state = mirror.own
+        let state = mirror.localState
         let storage = state.nodes(of: .storage)
         report(queue.unreachable(now: now), state)
         queue.gaveUp(
@@ -335,12 +335,12 @@ struct PartitionMover: Sendable {
             $0.setErasureCoding = command
         }
         guard let result, result.failure == .none else { return false }
-        await mirror.reached(revision: result.revision)
+        await mirror.waitFor(revision: result.revision)
         logger.notice(
             "ERASURE_CODING applied",
             metadata: [
-                "profile": "\(mirror.own.erasureProfile?.description ?? "off")",
-                "final": "\(mirror.own.isErasureFixed)",
+                "profile": "\(mirror.localState.erasureProfile?.description ?? "off")",
+                "final": "\(mirror.localState.isErasureFixed)",
             ])
         return true
     }
@@ -367,7 +367,7 @@ struct PartitionMover: Sendable {
                 "begun": "\(change.begin.count)", "committed": "\(change.commit.count)",
                 "cancelled": "\(change.cancel.count)",
             ])
-        await mirror.reached(revision: result.revision)
+        await mirror.waitFor(revision: result.revision)
         return true
     }
 }

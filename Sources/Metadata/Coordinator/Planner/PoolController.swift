@@ -20,7 +20,7 @@ struct PoolController: Sendable {
         while !Task.isCancelled {
             try await context.clocks.tick(every: Self.pause)
             guard context.consensus.isLeader(.system) else { continue }
-            for profile in context.mirror.own.codedPartitions.keys.sorted() {
+            for profile in context.mirror.localState.codedPartitions.keys.sorted() {
                 if await step(profile) { _ = await step(profile) }
             }
         }
@@ -28,17 +28,17 @@ struct PoolController: Sendable {
 
     /// - Returns: Whether it has fenced the pool.
     private func step(_ profile: ErasureProfile) async -> Bool {
-        let before = PoolRetirement(state: context.mirror.own, profile: profile)
+        let before = PoolRetirement(state: context.mirror.localState, profile: profile)
         let emptyAt = await isEmpty(before) ? before.state.epoch : nil
         // Other pools may have moved meanwhile.
-        let after = PoolRetirement(state: context.mirror.own, profile: profile)
+        let after = PoolRetirement(state: context.mirror.localState, profile: profile)
         guard let command = after.command(emptyAt: emptyAt) else { return false }
         let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)
         {
             $0.changePartitions = command
         }
         guard let result, result.failure == .none else { return false }
-        await context.mirror.reached(revision: result.revision)
+        await context.mirror.waitFor(revision: result.revision)
         if command.retirePool != 0 {
             context.logger.notice(
                 "erasure profile retired: no fragment of it is left",

@@ -22,7 +22,7 @@ struct ReplicationController: Sendable {
     }
 
     private func step(_ check: ReplicationCheck?) async -> ReplicationCheck? {
-        let state = context.mirror.own
+        let state = context.mirror.localState
         guard state.isRaisingReplication, context.consensus.isLeader(.system),
             state.widenedPartitionCount == state.partitions.count
         else { return nil }

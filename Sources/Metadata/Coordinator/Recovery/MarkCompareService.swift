@@ -41,7 +41,7 @@ struct MarkCompareService: Sendable {
 
     /// Reads the replica itself, because the mirror is briefly empty after a start.
     private func timeline() async throws -> UInt64 {
-        let query = ProtoSystemQuery.with { $0.getChanges.since = mirror.own.revision }
+        let query = ProtoSystemQuery.with { $0.getChanges.since = mirror.localState.revision }
         let response = try await consensus.localQuery(.system, try query.serializedBytes())
         return try ProtoSystemResponse(serializedBytes: response).changes.timeline
     }

@@ -240,7 +240,7 @@ actor RollbackDetector {
         guard let result else { return "the system range did not confirm the hold: try again" }
         guard result.failure == .none else { return result.failure.summary(result.detail) }
         reset()
-        await mirror.reached(revision: result.revision)
+        await mirror.waitFor(revision: result.revision)
         logger.warning(
             "cluster put on hold: the catalogue was rolled back to an older copy",
             metadata: ["timeline": "\(timeline)"])

@@ -106,7 +106,7 @@ struct UpgradeController: Sendable {
         guard let result, result.failure == .none else {
             return "the system range did not confirm the new feature version: try again"
         }
-        await mirror.reached(revision: result.revision)
+        await mirror.waitFor(revision: result.revision)
         logger.notice(
             "feature version raised: nodes with older binaries can no longer join",
             metadata: ["version": "\(version)"])
