@@ -11,7 +11,8 @@ import Wire
 
 let raftTargets = [
     FuzzTarget(name: "raft-codec", runCount: 50_000, seeds: RaftSeeds.codec, run: feedCodec),
-    FuzzTarget(name: "raft-node", runCount: 10_000, seeds: RaftSeeds.talks, run: feedNode),
+    FuzzTarget(
+        name: "raft-node", runCount: 10_000, seeds: RaftSeeds.messageSequences, run: feedNode),
     FuzzTarget(
         name: "raft-formation", runCount: 50_000, seeds: RaftSeeds.formation, run: feedFormation),
     FuzzTarget(name: "raft-log", runCount: 10_000, seeds: LogImage.seeds, run: feedLog),
@@ -271,7 +272,7 @@ private enum LogImage {
         let range = RangeID(rawValue: UInt32(script.byte()))
         var writer = ByteWriter()
         guard kind < 0x80 else {
-            sensible(kind, range, &script).encode(to: &writer)
+            plausibleItem(kind, range, &script).encode(to: &writer)
             return writer.bytes
         }
         writer.append(kind & 0x0F)
@@ -284,7 +285,7 @@ private enum LogImage {
         return writer.bytes + body
     }
 
-    private static func sensible(
+    private static func plausibleItem(
         _ kind: UInt8, _ range: RangeID, _ script: inout Script
     ) -> LogItem {
         let index = LogIndex(rawValue: UInt64(script.byte()))
@@ -378,7 +379,7 @@ private enum RaftSeeds {
     }
 
     /// To a follower and to a leader.
-    static func talks() -> [[UInt8]] {
+    static func messageSequences() -> [[UInt8]] {
         [0, 1].flatMap { (role: UInt8) in
             let single = messages.map { kind in
                 let bytes = batch([kind])

@@ -25,12 +25,12 @@ let wireTargets = [
 private func frames(of pieces: [ArraySlice<UInt8>], lengthMax: Int) -> [String] {
     var decoder = FrameDecoder()
     decoder.lengthMax = lengthMax
-    var said: [String] = []
+    var frameTexts: [String] = []
     var data: (stream: UInt32, bytes: [UInt8])?
     func add(_ text: String) {
-        if let data { said.append("data \(data.stream) \(Hex.encode(data.bytes))") }
+        if let data { frameTexts.append("data \(data.stream) \(Hex.encode(data.bytes))") }
         data = nil
-        said.append(text)
+        frameTexts.append(text)
     }
     do throws(FrameError) {
         for piece in pieces {
@@ -53,7 +53,7 @@ private func frames(of pieces: [ArraySlice<UInt8>], lengthMax: Int) -> [String] 
     } catch {
         add("\(error)")
     }
-    return said.filter { !$0.isEmpty }
+    return frameTexts.filter { !$0.isEmpty }
 }
 
 private func checkRoundTrip(of header: FrameHeader) {
@@ -86,7 +86,7 @@ private func feedFirstBytes(_ input: [UInt8]) {
 
 // MARK: Connections
 
-private enum WireWorld {
+private enum WireFixture {
     static let node = PeerIdentity(node: NodeID(high: 5, low: 5), role: .coordinator)
     static let peer = PeerIdentity(node: NodeID(high: 4, low: 4), role: .gateway)
     static let cluster = ClusterID(high: 1, low: 2)
@@ -152,28 +152,28 @@ private enum WireWorld {
 }
 
 /// One end of a connection; the input speaks for the other.
-private struct Conversation {
+private struct FuzzedConnection {
     let channel = EmbeddedChannel()
     let connection: WireConnection
 
     init(_ side: WireConnection.Side) {
         connection = WireConnection(
             eventLoop: channel.eventLoop, inbox: LoopInbox(eventLoop: channel.eventLoop),
-            settings: WireWorld.settings, side: side,
-            certificate: CertificateCheck(identity: WireWorld.peer))
+            settings: WireFixture.settings, side: side,
+            certificate: CertificateCheck(identity: WireFixture.peer))
         try? channel.pipeline.syncOperations.addHandler(connection)
         channel.connect(to: .anywhere, promise: nil)
         channel.pipeline.fireUserInboundEventTriggered(
             TLSUserEvent.handshakeCompleted(negotiatedProtocol: Handshake.alpn))
     }
 
-    func hear(_ bytes: ByteBuffer) {
+    func receive(_ bytes: ByteBuffer) {
         _ = try? channel.writeInbound(bytes)
         channel.embeddedEventLoop.run()
     }
 
     /// Whatever this end says keeps to the format.
-    func checkSaid() {
+    func checkSentFrames() {
         var decoder = FrameDecoder()
         decoder.lengthMax = WireLimits.messageBytesMax
         do {
@@ -186,12 +186,12 @@ private struct Conversation {
         }
     }
 
-    func checkBooks() {
+    func checkAccounting() {
         if connection.state == .closed { return }
         let open = connection.streams.values
         check(connection.sendWindow >= 0 && connection.receiveWindow >= 0, "a window below zero")
         check(open.allSatisfy { $0.sendWindow >= 0 && $0.receiveWindow >= 0 }, "a stream's window")
-        check(open.count <= WireWorld.settings.streamsMax, "too many streams")
+        check(open.count <= WireFixture.settings.streamsMax, "too many streams")
         if !connection.isClient {
             let bytes = open.reduce(0) { $0 + $1.message.readableBytes }
             check(connection.messageBytesInFlight == bytes, "bytes in flight are miscounted")
@@ -217,42 +217,43 @@ extension SocketAddress {
 private func feedServer(_ input: [UInt8]) {
     var script = Script(input)
     let cutting = script.byte()
-    let talk = Conversation(.server(WireWorld.server))
-    talk.hear(WireWorld.hello(.bulk))
+    let talk = FuzzedConnection(.server(WireFixture.server))
+    talk.receive(WireFixture.hello(.bulk))
     for piece in cut(script.all(), by: cutting) {
-        talk.hear(ByteBuffer(bytes: piece))
-        talk.checkBooks()
+        talk.receive(ByteBuffer(bytes: piece))
+        talk.checkAccounting()
     }
-    talk.checkSaid()
+    talk.checkSentFrames()
     talk.end()
-    check(WireWorld.server.connectionCount == 0, "the server keeps what has ended")
+    check(WireFixture.server.connectionCount == 0, "the server keeps what has ended")
 }
 
 private func feedClient(_ input: [UInt8]) {
     var script = Script(input)
     let cutting = script.byte()
-    let talk = Conversation(
+    let talk = FuzzedConnection(
         .client(
             .init(
-                expected: nil, identity: WireWorld.node, lane: .bulk, cluster: WireWorld.cluster,
-                logger: WireWorld.quiet, logLimiter: LogRateLimiter(), onReady: { _ in },
+                expected: nil, identity: WireFixture.node, lane: .bulk,
+                cluster: WireFixture.cluster,
+                logger: WireFixture.quiet, logLimiter: LogRateLimiter(), onReady: { _ in },
                 onDraining: { _ in }, onClosed: { _, _ in })))
-    talk.hear(WireWorld.hello(.control))
+    talk.receive(WireFixture.hello(.control))
     for isUnary in [true, false, false] {
         let stream = WireStream(
             method: .chunkRead, message: ByteBuffer(string: "message"),
             deadline: .now() + .hours(1), inbox: talk.connection.inbox,
             receiver: isUnary ? .unary { _ in } : .events { _ in },
-            queuedBytesHigh: WireWorld.settings.queuedBytesHigh)
+            queuedBytesHigh: WireFixture.settings.queuedBytesHigh)
         stream.hasEndQueued = isUnary
         talk.connection.open(stream)
         if !isUnary { _ = stream.enqueue(ByteBuffer(repeating: 3, count: 3000), end: true) }
     }
     for piece in cut(script.all(), by: cutting) {
-        talk.hear(ByteBuffer(bytes: piece))
-        talk.checkBooks()
+        talk.receive(ByteBuffer(bytes: piece))
+        talk.checkAccounting()
     }
-    talk.checkSaid()
+    talk.checkSentFrames()
     talk.end()
 }
 
@@ -261,10 +262,10 @@ private func feedHello(_ input: [UInt8]) {
     guard let hello = ByteBuffer(bytes: input).decoded(as: ProtoHello.self) else { return }
     let bytes = ByteBuffer(message: hello)
     check(bytes.decoded(as: ProtoHello.self) == hello, "a hello became another")
-    for cluster in [nil, WireWorld.cluster] {
+    for cluster in [nil, WireFixture.cluster] {
         do throws(HandshakeRefusal) {
             let theirs = try Handshake.check(
-                hello, certificate: WireWorld.peer, cluster: cluster, expected: nil)
+                hello, certificate: WireFixture.peer, cluster: cluster, expected: nil)
             check(theirs == nil || cluster == nil || theirs == cluster, "another cluster")
         } catch {
             check(!error.text.isEmpty, "a refusal says why")
@@ -290,13 +291,13 @@ private enum WireSeeds {
     }
 
     static func frames() -> [[UInt8]] {
-        let hello = Array(WireWorld.hello(.bulk).readableBytesView)
+        let hello = Array(WireFixture.hello(.bulk).readableBytesView)
         let talk = request(.query, 1, isEnd: true) + bytes(.data, 1, [1, 2, 3, 4])
         return [[0, 0] + hello, [4, 1] + hello + talk, [9, 0] + hello + bytes(.ping, 0, talk)]
     }
 
     static func hellos() -> [[UInt8]] {
-        let hello = WireWorld.hello(.bulk)
+        let hello = WireFixture.hello(.bulk)
         return [Array(hello.readableBytesView.dropFirst(20))]
     }
 

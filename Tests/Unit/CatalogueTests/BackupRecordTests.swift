@@ -53,7 +53,8 @@ struct BackupRecordTests {
 
     private var records: [ProtoBackupRecord] {
         get throws {
-            try store.ask { (query: inout ProtoSystemQuery) in query.listBackups = .init() }.backups
+            try store.runQuery { (query: inout ProtoSystemQuery) in query.listBackups = .init() }
+                .backups
                 .backups
         }
     }

@@ -37,7 +37,8 @@ struct BucketUsageTests {
     }
 
     private func usage(of bucket: UInt64 = 1) throws -> ProtoBucketUsage {
-        try #require(store.ask { $0.getBucketUsage.buckets = [bucket] }.bucketUsage.buckets.first)
+        try #require(
+            store.runQuery { $0.getBucketUsage.buckets = [bucket] }.bucketUsage.buckets.first)
     }
 
     private func numbers(of bucket: UInt64 = 1) throws -> [UInt64] {
@@ -48,8 +49,8 @@ struct BucketUsageTests {
     @Test mutating func `usage and quotas need their feature version`() throws {
         #expect(try limit(bytes: 1) == .invalidCommand)
         #expect(try apply(make.range { $0.countUsage.limit = 1 }) == .invalidCommand)
-        #expect(try store.ask { $0.getBucketUsage.buckets = [1] }.failure == .invalidCommand)
-        #expect(try store.ask { $0.checkQuota.size = 1 }.failure == .none)
+        #expect(try store.runQuery { $0.getBucketUsage.buckets = [1] }.failure == .invalidCommand)
+        #expect(try store.runQuery { $0.checkQuota.size = 1 }.failure == .none)
         try finalize()
         #expect(try !store.usage().isCounting)
         #expect(try limit(bytes: .max) == .invalidCommand)
@@ -107,7 +108,7 @@ struct BucketUsageTests {
         try apply(make.putPart(1, of: upload, key: "m", size: 30, etag: "a"))
         for (key, part, most) in [("a", 0, 70), ("b", 0, 20), ("m", 1, 50), ("m", 2, 20)] {
             for size in [most, most + 1] {
-                let response = try store.ask {
+                let response = try store.runQuery {
                     ($0.checkQuota.bucket, $0.checkQuota.key) = (1, Data(key.utf8))
                     ($0.checkQuota.part, $0.checkQuota.size) = (UInt32(part), UInt64(size))
                     if part > 0 { $0.checkQuota.upload = upload }
@@ -149,12 +150,12 @@ struct BucketUsageTests {
     private static let buckets: [UInt64] = [0, 1, 1 << 63, .max]
 
     private func uploads(in bucket: UInt64) throws -> [ProtoUpload] {
-        try store.ask { ($0.listUploads.bucket, $0.listUploads.limit) = (bucket, 1_000) }
+        try store.runQuery { ($0.listUploads.bucket, $0.listUploads.limit) = (bucket, 1_000) }
             .uploads.uploads
     }
 
     private func parts(of upload: ProtoUpload, in bucket: UInt64) throws -> [ProtoPart] {
-        try store.ask {
+        try store.runQuery {
             $0.listParts.bucket = bucket
             ($0.listParts.key, $0.listParts.upload) = (upload.key, upload.id)
         }.parts.parts

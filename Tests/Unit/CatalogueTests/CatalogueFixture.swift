@@ -186,19 +186,19 @@ extension CatalogueStore {
         return try ProtoSystemResult(serializedBytes: results[0])
     }
 
-    func ask(_ fill: (inout ProtoRangeQuery) -> Void) throws -> ProtoRangeResponse {
+    func runQuery(_ fill: (inout ProtoRangeQuery) -> Void) throws -> ProtoRangeResponse {
         try ProtoRangeResponse(
             serializedBytes: runQuery(ProtoRangeQuery.with(fill).serializedBytes()))
     }
 
-    func ask(_ fill: (inout ProtoSystemQuery) -> Void) throws -> ProtoSystemResponse {
+    func runQuery(_ fill: (inout ProtoSystemQuery) -> Void) throws -> ProtoSystemResponse {
         try ProtoSystemResponse(
             serializedBytes: runQuery(ProtoSystemQuery.with(fill).serializedBytes()))
     }
 
     func get(_ key: String, bucket: UInt64 = 1, withBody: Bool = true) throws -> ProtoRangeResponse
     {
-        try ask { (query: inout ProtoRangeQuery) in
+        try runQuery { (query: inout ProtoRangeQuery) in
             query.getObject.bucket = bucket
             query.getObject.key = Data(key.utf8)
             query.getObject.withBody = withBody
@@ -209,7 +209,7 @@ extension CatalogueStore {
         prefix: String = "", delimiter: String = "", after: String = "", limit: UInt32 = 1000,
         bucket: UInt64 = 1
     ) throws -> ProtoObjectList {
-        try ask { (query: inout ProtoRangeQuery) in
+        try runQuery { (query: inout ProtoRangeQuery) in
             query.listObjects.bucket = bucket
             query.listObjects.prefix = Data(prefix.utf8)
             query.listObjects.delimiter = Data(delimiter.utf8)
@@ -219,7 +219,7 @@ extension CatalogueStore {
     }
 
     func garbage(known: UInt64 = .max) throws -> [ProtoGarbageRow] {
-        try ask { $0.listGarbage.knownRow = known }.garbage.rows
+        try runQuery { $0.listGarbage.knownRow = known }.garbage.rows
     }
 
     /// Of `chunks`, those that the range says nothing names; raises the fence first.
@@ -227,13 +227,13 @@ extension CatalogueStore {
         -> [Data]
     {
         _ = try apply(make.raiseFence(to: fence))
-        return try ask { (query: inout ProtoRangeQuery) in
+        return try runQuery { (query: inout ProtoRangeQuery) in
             query.findUnreferenced.chunks = chunks
         }.unreferenced.chunks
     }
 
     func parts(of upload: Data, key: Data) throws -> [ProtoPart] {
-        try ask { (query: inout ProtoRangeQuery) in
+        try runQuery { (query: inout ProtoRangeQuery) in
             query.listParts.bucket = 1
             query.listParts.key = key
             query.listParts.upload = upload
@@ -242,7 +242,7 @@ extension CatalogueStore {
     }
 
     func usage() throws -> ProtoRangeUsageFound {
-        try ask { (query: inout ProtoRangeQuery) in query.usage = ProtoRangeUsage() }.usage
+        try runQuery { (query: inout ProtoRangeQuery) in query.usage = ProtoRangeUsage() }.usage
     }
 }
 

@@ -52,15 +52,15 @@ struct CensusTests {
     }
 
     private var status: ProtoCensusStatus {
-        get throws { try store.ask { $0.getCensus = ProtoGetCensus() }.census }
+        get throws { try store.runQuery { $0.getCensus = ProtoGetCensus() }.census }
     }
 
     private var damaged: [ProtoDamagedObject] {
-        get throws { try store.ask { $0.listDamaged.limit = 0 }.damaged.objects }
+        get throws { try store.runQuery { $0.listDamaged.limit = 0 }.damaged.objects }
     }
 
     private var repairs: [ProtoRepairRow] {
-        get throws { try store.ask { $0.listRepairs.limit = 0 }.repairs.rows }
+        get throws { try store.runQuery { $0.listRepairs.limit = 0 }.repairs.rows }
     }
 
     @Test(arguments: [1, 2, 3, 7, 1000])
@@ -73,7 +73,7 @@ struct CensusTests {
         var (found, objects, inline) = (Data(), UInt32(0), 0)
         var page = ProtoWalkPage()
         repeat {
-            page = try store.ask { ($0.walk.from, $0.walk.limit) = (page.next, limit) }.page
+            page = try store.runQuery { ($0.walk.from, $0.walk.limit) = (page.next, limit) }.page
             let ids = page.entries.flatMap(\.chunks)
             #expect(ids.count <= Int(limit) * ChunkID.byteCount)
             found += ids
@@ -102,7 +102,7 @@ struct CensusTests {
         let chunk = command.putObject.body.chunkIDs[0]
         command.putObject.missing = [.with { [node] in ($0.chunk, $0.node) = (chunk, node) }]
         _ = try store.apply(command)
-        #expect(try store.ask { $0.findQueued.chunks = [chunk] }.queued.chunks == [chunk])
+        #expect(try store.runQuery { $0.findQueued.chunks = [chunk] }.queued.chunks == [chunk])
         try record("a", chunk) { $0.damage = .noCopy }
         #expect(try (status.damaged, status.unreadable) == (1, 1))
         _ = try store.apply(make.delete("a"))

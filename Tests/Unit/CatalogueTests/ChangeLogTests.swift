@@ -279,11 +279,11 @@ struct ChangeLogTests {
     }
 
     private func list(since: UInt64 = 0) throws -> ProtoConsumerList {
-        try bucket.store.ask { $0.listConsumers.since = since }.consumers
+        try bucket.store.runQuery { $0.listConsumers.since = since }.consumers
     }
 
     private func read(_ id: UInt64) throws -> [ProtoChangeRecord] {
-        try bucket.store.ask { $0.readChanges.consumer = address(id) }.changes.records
+        try bucket.store.runQuery { $0.readChanges.consumer = address(id) }.changes.records
     }
 
     private func acknowledge(

@@ -34,7 +34,8 @@ struct ConversionControlTests {
         #expect(try [take(second, expired: 1), take(second, expired: 2)] == [false, true])
         _ = try send(.release(first))
         #expect(
-            try store.ask { $0.getConversionControl = .init() }.conversionControl.owner == second)
+            try store.runQuery { $0.getConversionControl = .init() }.conversionControl.owner
+                == second)
         _ = try send(.release(second))
         #expect(try take(first))
         #expect(try send(.bytesPerSecond(.max)) == .invalidCommand)

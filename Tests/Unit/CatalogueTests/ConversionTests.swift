@@ -29,12 +29,12 @@ import Testing
     private func queue(retryBefore: Int64 = 0, blocked: UInt32 = 0) throws -> ProtoConversionQueue {
         var query = ProtoGetConversionQueue()
         (query.retryBeforeMs, query.blockedProfiles) = (retryBefore, blocked)
-        return try bucket.store.ask { $0.getConversionQueue = query }.conversionQueue
+        return try bucket.store.runQuery { $0.getConversionQueue = query }.conversionQueue
     }
 
     private func firstPage() throws -> (task: ProtoConversionTask, page: ProtoConversionPage) {
         let task = try #require(try queue(retryBefore: .max).due.first)
-        return (task, try bucket.store.ask { $0.walkConversion = task }.conversionPage)
+        return (task, try bucket.store.runQuery { $0.walkConversion = task }.conversionPage)
     }
 
     private func chunk(_ profile: UInt32) -> Data {
@@ -113,7 +113,9 @@ import Testing
         #expect(try queue().remainingBytes == 8 * large + 5)
         swaps += try work()
         #expect(try swaps.count == 24 && queue().convertedBytes == 24 * large)
-        #expect(try bucket.store.ask { $0.listPins = .init() }.pins.pins[0].heldBytes == 24 * large)
+        #expect(
+            try bucket.store.runQuery { $0.listPins = .init() }.pins.pins[0].heldBytes == 24 * large
+        )
         try bucket.send { $0.unpinGarbage.backup = "b" }
         #expect(try bucket.store.garbage().flatMap(\.chunks) == swaps.map(\.oldChunk))
         try setPolicy(0)
@@ -155,8 +157,8 @@ import Testing
         try bucket.send { $0.recordFindings.findings = [finding] }
         try send(swap)
         #expect(try bucket.send { $0.recordFindings.findings = [finding] }.findings.outdated == [0])
-        #expect(try bucket.store.ask { $0.getCensus = .init() }.census.damaged == 0)
-        let repairs = try bucket.store.ask { $0.listRepairs = .init() }.repairs.rows
+        #expect(try bucket.store.runQuery { $0.getCensus = .init() }.census.damaged == 0)
+        let repairs = try bucket.store.runQuery { $0.listRepairs = .init() }.repairs.rows
         #expect(repairs.map(\.chunk) == [swap.newChunk])
         let replace = ProtoReplaceHead.with {
             ($0.bucket, $0.key, $0.ifEtag, $0.ifModifiedMs) = (
@@ -206,7 +208,7 @@ import Testing
         _ = try store.apply(bucket.make.raiseFeatureVersion(to: FeatureVersion.interoperability))
         _ = try store.apply(bucket.make.range { $0.setConversionPolicy.profile = coded })
         for key in ["a", "b", "c"] { _ = try store.apply(bucket.make.put(key, size: large)) }
-        let due = try store.ask { $0.getConversionQueue = .init() }.conversionQueue.due
+        let due = try store.runQuery { $0.getConversionQueue = .init() }.conversionQueue.due
         #expect(due.map(\.key) == [Data("a".utf8), Data()])
         #expect(due.map(\.needsAnotherPass) == [false, true])
         withExtendedLifetime(scratch) {}
@@ -250,6 +252,7 @@ import Testing
         let id = chunk(coded)
         try old.put(size: large) { $0.body.chunked.chunks[0].id = id }
         #expect(try old.send { $0.setConversionPolicy.profile = coded }.failure == .invalidCommand)
-        #expect(try old.store.ask { $0.getConversionQueue = .init() }.conversionQueue == .init())
+        #expect(
+            try old.store.runQuery { $0.getConversionQueue = .init() }.conversionQueue == .init())
     }
 }

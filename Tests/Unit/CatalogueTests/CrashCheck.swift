@@ -8,7 +8,7 @@ import Simulation
 /// Runs a script on a store, and holds what each power cut leaves to a store that never lost any.
 struct CrashCheck {
     /// Of the range after a batch, on a replica that nothing happened to.
-    private struct Moment {
+    private struct ReferenceState {
         let index: UInt64
         let note: [UInt8]
         let digest: [UInt8]
@@ -18,7 +18,7 @@ struct CrashCheck {
 
     /// What a power cut may leave: moments from the oldest that was promised to the newest that
     /// was asked for, or those of a snapshot that is being installed.
-    private struct Promise {
+    private struct Guarantee {
         var moments: ClosedRange<Int>
         var installed: Int?
         /// A snapshot that was acknowledged: the moment that it must hold.
@@ -38,8 +38,8 @@ struct CrashCheck {
     /// The other replica: always ahead.
     private let other: RangeStore
     private var make = CommandMaker(seed: 11)
-    private var moments: [Moment] = []
-    private var promises: [Promise]
+    private var moments: [ReferenceState] = []
+    private var guarantees: [Guarantee]
     private(set) var pointCount = 0
     private(set) var imageCount = 0
     private(set) var recoveryCount = 0
@@ -54,9 +54,9 @@ struct CrashCheck {
         scratch = try ScratchDirectory(isInMemory: true)
         other = try RangeStore.open(path: scratch.file("other"), range: Self.range)
         moments = [
-            Moment(index: 0, note: [], digest: try other.contentDigest(), batch: [])
+            ReferenceState(index: 0, note: [], digest: try other.contentDigest(), batch: [])
         ]
-        promises = [Promise(moments: 0...0)]
+        guarantees = [Guarantee(moments: 0...0)]
         directory.begin()
         store = try RangeStore.open(path: directory.file("range"), range: Self.range)
     }
@@ -66,11 +66,11 @@ struct CrashCheck {
     mutating func run(_ steps: [CrashScript.Step]) throws {
         for step in steps {
             try perform(step)
-            try look()
+            try checkCrashPoints()
         }
         store.close()
         directory.end()
-        try look()
+        try checkCrashPoints()
     }
 
     private mutating func perform(_ step: CrashScript.Step) throws {
@@ -88,28 +88,28 @@ struct CrashCheck {
             try reader.execute("COMMIT")
         case .writeSnapshot:
             _ = try store.writeSnapshot(to: directory.file("snapshot"))
-            promise { $0.snapshot = $0.moments.upperBound }
+            updateGuarantee { $0.snapshot = $0.moments.upperBound }
         case .install(let batches, let entries): try install(batches, entries)
         case .reopen:
             store.close()
-            promiseDurable()
+            guaranteeDurable()
             store = try RangeStore.open(path: directory.file("range"), range: Self.range)
-            promiseDurable()
+            guaranteeDurable()
         }
     }
 
-    private mutating func promise(_ change: (inout Promise) -> Void) {
-        var next = promises[promises.count - 1]
+    private mutating func updateGuarantee(_ change: (inout Guarantee) -> Void) {
+        var next = guarantees[guarantees.count - 1]
         change(&next)
-        promises.append(next)
-        directory.note(promises.count - 1)
+        guarantees.append(next)
+        directory.note(guarantees.count - 1)
     }
 
     /// Not older than what the store says to be durable.
-    private mutating func promiseDurable() {
+    private mutating func guaranteeDurable() {
         let durable = store.durableIndex
         let first = moments.firstIndex { $0.index == durable } ?? moments.count
-        promise { $0.moments = max($0.moments.lowerBound, first)...$0.moments.upperBound }
+        updateGuarantee { $0.moments = max($0.moments.lowerBound, first)...$0.moments.upperBound }
     }
 
     /// Adds a batch to what happens, and gives it to the other replica.
@@ -126,7 +126,7 @@ struct CrashCheck {
         let note = [UInt8(moments.count)]
         _ = try other.apply(batch, note: note)
         moments.append(
-            Moment(
+            ReferenceState(
                 index: other.appliedIndex, note: note, digest: try other.contentDigest(),
                 batch: batch))
     }
@@ -134,27 +134,27 @@ struct CrashCheck {
     private mutating func apply(_ count: Int) throws {
         try extend(count)
         let last = moments.count - 1
-        promise { $0.moments = $0.moments.lowerBound...last }
+        updateGuarantee { $0.moments = $0.moments.lowerBound...last }
         _ = try store.apply(moments[last].batch, note: moments[last].note)
-        promiseDurable()
+        guaranteeDurable()
     }
 
     private mutating func checkpoint() throws {
         _ = try store.checkpoint()
-        promiseDurable()
+        guaranteeDurable()
     }
 
     private mutating func install(_ batches: Int, _ entries: Int) throws {
         for _ in 0..<batches { try extend(entries) }
         let last = moments.count - 1
-        promise { $0.snapshot = nil }
+        updateGuarantee { $0.snapshot = nil }
         let path = directory.file("received")
         _ = try other.writeSnapshot(to: scratch.file("sent"))
         // Received piece by piece, and not synced.
         try Self.copy(scratch.file("sent"), to: path)
-        promise { $0.installed = last }
+        updateGuarantee { $0.installed = last }
         _ = try store.install(snapshot: path)
-        promise { $0 = Promise(moments: last...last) }
+        updateGuarantee { $0 = Guarantee(moments: last...last) }
     }
 
     /// Written through SQLite's shim, so that it is lost unless the store syncs it.
@@ -167,13 +167,13 @@ struct CrashCheck {
 
     // MARK: After a cut
 
-    private mutating func look() throws {
+    private mutating func checkCrashPoints() throws {
         for point in directory.takePoints() {
             pointCount += 1
             for (variant, copy) in point.copies {
                 let place = CrashCase(workload, point: point.number, variant: variant)
                 if place.isWanted, wrong.count < 6 {
-                    try check(copy, promises[point.note], place, "\(point.next)")
+                    try check(copy, guarantees[point.note], place, "\(point.next)")
                 }
                 try? FileManager.default.removeItem(atPath: copy)
             }
@@ -181,9 +181,9 @@ struct CrashCheck {
     }
 
     private mutating func check(
-        _ copy: String, _ promise: Promise, _ place: CrashCase, _ next: String
+        _ copy: String, _ guarantee: Guarantee, _ place: CrashCase, _ next: String
     ) throws {
-        guard seen.insert(try Self.fingerprint(copy, promise)).inserted else { return }
+        guard seen.insert(try Self.fingerprint(copy, guarantee)).inserted else { return }
         imageCount += 1
         let isDeep = imageCount % Self.recoveryShare == 0 || CrashCase.isReplay
         let deep =
@@ -197,8 +197,8 @@ struct CrashCheck {
             return report(place, next, "\(error)")
         }
         deep?.end()
-        guard let moment = try judge(found, promise, place, next) else { return }
-        try checkSnapshot(copy, promise, place, next)
+        guard let moment = try matchState(found, guarantee, place, next) else { return }
+        try checkSnapshot(copy, guarantee, place, next)
         for point in deep?.takePoints() ?? [] {
             for (variant, again) in point.copies {
                 recoveryCount += 1
@@ -212,8 +212,8 @@ struct CrashCheck {
     }
 
     /// - Returns: Which moment the store holds.
-    private mutating func judge(
-        _ found: RangeStore, _ promise: Promise, _ place: CrashCase, _ next: String
+    private mutating func matchState(
+        _ found: RangeStore, _ guarantee: Guarantee, _ place: CrashCase, _ next: String
     ) throws -> Int? {
         let digest = try found.contentDigest()
         guard
@@ -224,10 +224,10 @@ struct CrashCheck {
             report(place, next, "index \(found.appliedIndex), and the content of no moment")
             return nil
         }
-        guard promise.allows(moment) else {
+        guard guarantee.allows(moment) else {
             report(
                 place, next,
-                "moment \(moment), not \(promise.moments) nor \(promise.installed ?? -1)")
+                "moment \(moment), not \(guarantee.moments) nor \(guarantee.installed ?? -1)")
             return nil
         }
         if found.durableIndex != found.appliedIndex {
@@ -241,16 +241,16 @@ struct CrashCheck {
     ) throws {
         do {
             let found = try RangeStore.open(path: copy + "/range", range: Self.range)
-            _ = try judge(found, Promise(moments: moment...moment), place, next)
+            _ = try matchState(found, Guarantee(moments: moment...moment), place, next)
         } catch {
             report(place, next, "\(error)")
         }
     }
 
     private mutating func checkSnapshot(
-        _ copy: String, _ promise: Promise, _ place: CrashCase, _ next: String
+        _ copy: String, _ guarantee: Guarantee, _ place: CrashCase, _ next: String
     ) throws {
-        guard let moment = promise.snapshot else { return }
+        guard let moment = guarantee.snapshot else { return }
         do {
             let third = try RangeStore.open(path: copy + "/third", range: Self.range)
             _ = try third.install(snapshot: copy + "/snapshot")
@@ -274,11 +274,11 @@ struct CrashCheck {
         }
     }
 
-    private static func fingerprint(_ copy: String, _ promise: Promise) throws -> Int {
+    private static func fingerprint(_ copy: String, _ guarantee: Guarantee) throws -> Int {
         var hasher = Hasher()
-        hasher.combine(promise.moments)
-        hasher.combine(promise.installed)
-        hasher.combine(promise.snapshot)
+        hasher.combine(guarantee.moments)
+        hasher.combine(guarantee.installed)
+        hasher.combine(guarantee.snapshot)
         for name in try FileManager.default.contentsOfDirectory(atPath: copy).sorted()
         where !name.hasSuffix("-shm") {
             hasher.combine(name)

@@ -79,7 +79,7 @@ final class CrashedDirectory: Sendable {
         Self.directories.withLock { $0[ObjectIdentifier(self)] = self }
         FileSync.observer.set { operation, isDone in
             for one in Self.directories.withLock({ Array($0.values) }) {
-                one.saw(operation, isDone)
+                one.recordOperation(operation, isDone)
             }
         }
     }
@@ -105,7 +105,7 @@ final class CrashedDirectory: Sendable {
 
     // MARK: What the store does by itself
 
-    private func saw(_ operation: FileSync.Operation, _ isDone: Bool) {
+    private func recordOperation(_ operation: FileSync.Operation, _ isDone: Bool) {
         switch operation {
         case .sync(path):
             if !isDone { return add("sync the directory") }

@@ -34,7 +34,8 @@ struct GarbagePinTests {
     }
 
     private func held(in store: RangeStore) throws -> [String: UInt64] {
-        let pins = try store.ask { (query: inout ProtoRangeQuery) in query.listPins = .init() }.pins
+        let pins = try store.runQuery { (query: inout ProtoRangeQuery) in query.listPins = .init() }
+            .pins
         return Dictionary(uniqueKeysWithValues: pins.pins.map { ($0.backup, $0.heldBytes) })
     }
 

@@ -61,7 +61,7 @@ final class IAMTableTests {
         for number in 0..<20 where directory == nil {
             if number > 0 { try betweenPages(number) }
             let since = update.since
-            let response = try store.ask { (query: inout ProtoSystemQuery) in
+            let response = try store.runQuery { (query: inout ProtoSystemQuery) in
                 query.getIamChanges.since = since
             }
             directory = update.add(response.iamChanges)
@@ -138,7 +138,7 @@ final class IAMTableTests {
             }
             #expect(try run { $0.deleteAccessKey.id = "old" } == .none)
         }
-        let found = try store.ask {
+        let found = try store.runQuery {
             $0.findDeleted.accessKeys = ["old", "ol", "other"]
             $0.findDeleted.entities = ["AIDAGONE", "AIDAA"]
         }.deleted

@@ -34,7 +34,7 @@ struct ImportTests {
     @Test func `a repair keeps foreign ids, and leaves lost versions to the migration`() throws {
         try bucket.set(.enabled)
         #expect(try [send(.put, "old", 1), send(.put, "new", 2)] == [.none, .none])
-        let old = try bucket.repaired(without: "version_aliases").store.ask {
+        let old = try bucket.repaired(without: "version_aliases").store.runQuery {
             ($0.getObject.bucket, $0.getObject.key, $0.getObject.version) = (
                 1, Data("k".utf8), id("old")
             )
@@ -124,7 +124,7 @@ struct ImportTests {
         try bucket.set(.enabled)
         #expect(try send(.put, "a", 1, key: "deleted") == .overridden)
         #expect(try send(.put, "a", 1, key: "written") == .none)
-        let changed = try bucket.store.ask {
+        let changed = try bucket.store.runQuery {
             ($0.listChangedKeys.bucket, $0.listChangedKeys.limit) = (1, 10)
         }
         #expect(changed.migration == Self.migration)

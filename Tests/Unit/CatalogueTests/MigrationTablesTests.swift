@@ -35,11 +35,13 @@ final class MigrationTablesTests {
         try store.apply(make.system(fill)).failure
     }
 
-    private func ask(_ kind: ProtoSystemQuery.OneOf_Kind) throws -> ProtoSystemResponse {
-        try store.ask { (query: inout ProtoSystemQuery) in query.kind = kind }
+    private func runQuery(_ kind: ProtoSystemQuery.OneOf_Kind) throws -> ProtoSystemResponse {
+        try store.runQuery { (query: inout ProtoSystemQuery) in query.kind = kind }
     }
 
-    private func state() throws -> ProtoMigrationState { try ask(.getMigration(.init())).migration }
+    private func state() throws -> ProtoMigrationState {
+        try runQuery(.getMigration(.init())).migration
+    }
 
     @discardableResult
     private func put(
@@ -111,7 +113,7 @@ final class MigrationTablesTests {
         #expect(try record() == .preconditionFailed)
         #expect(try put { $0.phase = .copying } == .preconditionFailed)
         try put(adding: ["b"]) { ($0.id, $0.phase) = (2, .copying) }
-        let list = try ask(.listMigrationBuckets(.init())).migrationBuckets
+        let list = try runQuery(.listMigrationBuckets(.init())).migrationBuckets
         #expect(list.buckets.map(\.name) == ["b"])
     }
 
@@ -124,7 +126,8 @@ final class MigrationTablesTests {
             }
         }
         func listed(after row: UInt64 = 0) throws -> [String] {
-            try ask(.listMigrationFailures(.with { $0.after = row })).migrationFailures.failures
+            try runQuery(.listMigrationFailures(.with { $0.after = row })).migrationFailures
+                .failures
                 .map { String(decoding: $0.key, as: UTF8.self) }
         }
         for page in 0...100 { try fail(page * 100..<page * 100 + 100, pass: 1) }

@@ -50,7 +50,7 @@ struct ObjectAccessTests {
         #expect(try set(Self.access("alice"), on: first) == .none)
         #expect(try set(Self.access("bob"), on: first) == .preconditionFailed)
         #expect(try store.list() == listed)
-        let owners = try store.ask {
+        let owners = try store.runQuery {
             ($0.listObjects.bucket, $0.listObjects.limit) = (1, 10)
             $0.listObjects.withOwners = true
         }
@@ -84,7 +84,8 @@ struct ObjectAccessTests {
         create.createUpload.upload.head.access = Self.access("alice", grants: 100)
         create.createUpload.upload.policyHeaders = [.with { $0.name = "x-amz-acl" }]
         #expect(try store.apply(create).failure == .none)
-        let list = try store.ask { ($0.listUploads.bucket, $0.listUploads.limit) = (1, 10) }.uploads
+        let list = try store.runQuery { ($0.listUploads.bucket, $0.listUploads.limit) = (1, 10) }
+            .uploads
         #expect(list.uploads.map(\.head.access) == [Self.access("alice", grants: 0)])
         #expect(list.uploads.map(\.policyHeaders) == [[]])
     }

@@ -62,7 +62,7 @@ struct RangeListTests {
             var listed: [Data] = []
             var after = Data()
             while true {
-                let page = try store.ask { (query: inout ProtoRangeQuery) in
+                let page = try store.runQuery { (query: inout ProtoRangeQuery) in
                     query.listObjects.bucket = 1
                     query.listObjects.prefix = Data(prefix)
                     query.listObjects.delimiter = delimiter
@@ -119,7 +119,7 @@ struct RangeListTests {
         var make = CommandMaker()
         let high = Data([0xFF, 0xFF])
         try fill([high, high + [0xFF], high + [1]], make: &make)
-        let page = try store.ask { (query: inout ProtoRangeQuery) in
+        let page = try store.runQuery { (query: inout ProtoRangeQuery) in
             query.listObjects.bucket = 1
             query.listObjects.delimiter = Data([0xFF])
             query.listObjects.limit = 10

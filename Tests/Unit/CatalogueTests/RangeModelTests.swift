@@ -131,7 +131,7 @@ struct RangeModelTests {
                 }
             }
         }
-        let uploads = try store.ask { (query: inout ProtoRangeQuery) in
+        let uploads = try store.runQuery { (query: inout ProtoRangeQuery) in
             query.listUploads.bucket = 1
             query.listUploads.limit = 1_000
         }.uploads.uploads
@@ -155,7 +155,7 @@ struct RangeModelTests {
         var referenced: [Data] = []
         var wholeUploads: Set<Data> = []
         for row in try store.list().objects {
-            let body = try store.ask { (query: inout ProtoRangeQuery) in
+            let body = try store.runQuery { (query: inout ProtoRangeQuery) in
                 query.getObject.bucket = 1
                 query.getObject.key = row.key
                 query.getObject.withBody = true

@@ -115,7 +115,7 @@ struct RangeObjectTests {
         #expect(try store.garbage().isEmpty)
         #expect(try store.usage().garbageCount == 0)
         _ = try store.apply(make.raiseFence(to: 7))
-        #expect(try store.ask { $0.listGarbage.limit = 1 }.garbage.fenceS == 7)
+        #expect(try store.runQuery { $0.listGarbage.limit = 1 }.garbage.fenceS == 7)
     }
 
     @Test mutating func `removed objects leave reusable space in the file`() throws {
@@ -166,7 +166,7 @@ struct RangeObjectTests {
         ]
         _ = try store.apply(put)
         func repairs() throws -> [ProtoRepairRow] {
-            try store.ask { (query: inout ProtoRangeQuery) in
+            try store.runQuery { (query: inout ProtoRangeQuery) in
                 query.listRepairs.limit = 10
             }.repairs.rows
         }
@@ -218,7 +218,7 @@ struct RangeObjectTests {
         #expect(try store.apply(make.put("k", bucket: 7)).failure == .noSuchBucket)
         #expect(try store.get("k", bucket: 7).failure == .noSuchBucket)
         func fences() throws -> [UInt64] {
-            try store.ask { (query: inout ProtoRangeQuery) in query.listFences.limit = 5 }
+            try store.runQuery { (query: inout ProtoRangeQuery) in query.listFences.limit = 5 }
                 .fences.buckets
         }
         #expect(try fences() == [7])

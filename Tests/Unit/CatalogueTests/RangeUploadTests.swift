@@ -26,7 +26,7 @@ struct RangeUploadTests {
     private func parts(
         of upload: Data, key: String = "k", after: UInt32 = 0, limit: UInt32 = 1000
     ) throws -> ProtoRangeResponse {
-        try store.ask { (query: inout ProtoRangeQuery) in
+        try store.runQuery { (query: inout ProtoRangeQuery) in
             query.listParts.bucket = 1
             query.listParts.key = Data(key.utf8)
             query.listParts.upload = upload
@@ -79,7 +79,7 @@ struct RangeUploadTests {
             make.complete(
                 upload, key: "k", parts: (1...30).map { ($0 * 10, "\($0)") }, size: five * 30))
         func read(_ offset: Int, limit: UInt32) throws -> ProtoPartList {
-            try store.ask { (query: inout ProtoRangeQuery) in
+            try store.runQuery { (query: inout ProtoRangeQuery) in
                 query.readParts.bucket = 1
                 query.readParts.upload = upload
                 query.readParts.offset = UInt64(offset)
@@ -188,7 +188,7 @@ struct RangeUploadTests {
         func list(
             _ limit: UInt32, after last: ProtoAbortUpload? = nil, since time: Int64 = since
         ) throws -> ProtoStaleUploadList {
-            try store.ask { (query: inout ProtoRangeQuery) in
+            try store.runQuery { (query: inout ProtoRangeQuery) in
                 query.listStaleUploads.idleSinceMs = time
                 query.listStaleUploads.limit = limit
                 if let last { query.listStaleUploads.after = last }
@@ -224,7 +224,7 @@ struct RangeUploadTests {
         func list(
             _ fill: (inout ProtoListUploads) -> Void = { _ in }
         ) throws -> ProtoUploadList {
-            try store.ask { (query: inout ProtoRangeQuery) in
+            try store.runQuery { (query: inout ProtoRangeQuery) in
                 query.listUploads.bucket = 1
                 query.listUploads.limit = 100
                 fill(&query.listUploads)

@@ -24,7 +24,7 @@ struct ResponseSizeTests {
         ]
         command.createUpload.upload.head.checksum.algorithm = .sha1
         #expect(try store.apply(command).failure == .none)
-        let response = try store.ask { (query: inout ProtoRangeQuery) in
+        let response = try store.runQuery { (query: inout ProtoRangeQuery) in
             query.listUploads.bucket = 1
             query.listUploads.limit = 1000
         }
@@ -41,7 +41,7 @@ struct ResponseSizeTests {
         }
         let parts = (1...8 as ClosedRange<UInt32>).map { ($0, "e") }
         _ = try store.apply(make.complete(upload, key: "k", parts: parts, size: 8 * size))
-        let list = try store.ask { (query: inout ProtoRangeQuery) in
+        let list = try store.runQuery { (query: inout ProtoRangeQuery) in
             query.readParts.bucket = 1
             query.readParts.upload = upload
             query.readParts.limit = 100

@@ -115,10 +115,10 @@ struct RestoreTests {
         upload.upload = .with { ($0.id, $0.key) = (part.partOf, part.key) }
         try step(.open(.init()))
         try #require(append([locked, upload, part], at: 0) == .none)
-        let stale = try new.store.ask { $0.listStaleUploads.idleSinceMs = .max }
+        let stale = try new.store.runQuery { $0.listStaleUploads.idleSinceMs = .max }
         #expect(stale.staleUploads.uploads.isEmpty)
         #expect(try step(.discard(true)).restore.phase == .discarded)
-        let usage = try new.store.ask { $0.usage = .init() }.usage
+        let usage = try new.store.runQuery { $0.usage = .init() }.usage
         #expect([usage.objectCount, usage.uploadCount, usage.garbageCount] == [0, 0, 2])
         #expect(try append([row("c")], at: 3) == .invalidBucketState)
     }

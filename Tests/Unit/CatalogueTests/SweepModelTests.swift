@@ -22,7 +22,7 @@ struct SweepModelTests {
         var nextRange = 0
     }
 
-    private final class World {
+    private final class SweepModel {
         let scratch: ScratchDirectory
         var ranges: [RangeStore] = []
         var make: CommandMaker
@@ -78,11 +78,11 @@ struct SweepModelTests {
         func collectGarbage() throws {
             let range = ranges[pick(2)]
             guard let row = try range.garbage().first else { return }
-            for node in 0..<3 { bury(row.chunks, on: node) }
+            for node in 0..<3 { deleteWithTombstones(row.chunks, on: node) }
             _ = try range.apply(make.range { $0.garbageDone.rows = [row.row] })
         }
 
-        func bury(_ chunks: [Data], on node: Int) {
+        func deleteWithTombstones(_ chunks: [Data], on node: Int) {
             nodes[node].subtract(chunks)
             tombstones[node].formUnion(chunks)
         }
@@ -104,7 +104,7 @@ struct SweepModelTests {
             guard !sweeps.isEmpty else { return }
             let index = pick(sweeps.count)
             let asked = sweeps[index].chunks
-            sweeps[index].chunks = try ranges[sweeps[index].nextRange].ask {
+            sweeps[index].chunks = try ranges[sweeps[index].nextRange].runQuery {
                 (query: inout ProtoRangeQuery) in query.findUnreferenced.chunks = asked
             }.unreferenced.chunks
             sweeps[index].nextRange += 1
@@ -112,7 +112,7 @@ struct SweepModelTests {
             let done = sweeps.remove(at: index)
             sweptCount += done.chunks.count
             swept.formUnion(done.chunks)
-            bury(done.chunks, on: done.node)
+            deleteWithTombstones(done.chunks, on: done.node)
         }
 
         func raiseFence() throws {
@@ -154,29 +154,30 @@ struct SweepModelTests {
 
     @Test(arguments: 0..<16 as Range<UInt64>)
     func `referenced chunks are never swept, and all others eventually are`(seed: UInt64) throws {
-        let world = try World(seed: seed)
+        let fixture = try SweepModel(seed: seed)
         for _ in 0..<600 {
-            try world.step()
-            if !world.swept.isEmpty {
-                #expect(try world.referenced().isDisjoint(with: world.swept), "seed \(seed)")
+            try fixture.step()
+            if !fixture.swept.isEmpty {
+                #expect(try fixture.referenced().isDisjoint(with: fixture.swept), "seed \(seed)")
             }
         }
-        while !world.pending.isEmpty { try world.endPut() }
-        world.sweeps = []
-        for range in world.ranges {
-            _ = try range.apply(world.make.raiseFence(to: .max))
+        while !fixture.pending.isEmpty { try fixture.endPut() }
+        fixture.sweeps = []
+        for range in fixture.ranges {
+            _ = try range.apply(fixture.make.raiseFence(to: .max))
             while let row = try range.garbage().first {
-                for node in 0..<3 { world.bury(row.chunks, on: node) }
-                _ = try range.apply(world.make.range { $0.garbageDone.rows = [row.row] })
+                for node in 0..<3 { fixture.deleteWithTombstones(row.chunks, on: node) }
+                _ = try range.apply(fixture.make.range { $0.garbageDone.rows = [row.row] })
             }
         }
         for _ in 0..<60 {
-            world.beginSweep()
-            while !world.sweeps.isEmpty { try world.stepSweep() }
+            fixture.beginSweep()
+            while !fixture.sweeps.isEmpty { try fixture.stepSweep() }
         }
-        let referenced = try world.referenced()
-        #expect(referenced.isDisjoint(with: world.swept), "seed \(seed)")
-        for node in world.nodes { #expect(node.isSubset(of: referenced), "seed \(seed)") }
-        #expect(world.sweptCount > 0 && world.refusedCount > 0, "seed \(seed): nothing happened")
+        let referenced = try fixture.referenced()
+        #expect(referenced.isDisjoint(with: fixture.swept), "seed \(seed)")
+        for node in fixture.nodes { #expect(node.isSubset(of: referenced), "seed \(seed)") }
+        #expect(
+            fixture.sweptCount > 0 && fixture.refusedCount > 0, "seed \(seed): nothing happened")
     }
 }

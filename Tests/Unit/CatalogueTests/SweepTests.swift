@@ -98,7 +98,7 @@ struct SweepTests {
         let new = make.chunk()
         #expect(try store.unreferenced([old, new], fence: fence(30), make: &make) == [old])
         #expect(try store.unreferenced([new], fence: fence(30), make: &make).isEmpty)
-        let response = try store.ask { (query: inout ProtoRangeQuery) in
+        let response = try store.runQuery { (query: inout ProtoRangeQuery) in
             query.findUnreferenced.chunks = [Data([1, 2, 3])]
         }
         #expect(response.failure == .invalidCommand)

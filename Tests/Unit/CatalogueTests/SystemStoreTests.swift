@@ -174,14 +174,14 @@ struct SystemStoreTests {
             try store.changes(since: 0).nodes.first { $0.name == "s1" }?.wasDraining
         }
         _ = try put(Self.node(1, label: "s1"))
-        func giveUp(_ test: inout Self) throws {
+        func drainAndMarkLost(_ test: inout Self) throws {
             #expect(try test.set(1, .draining) == .none)
             #expect(try test.set(1, .lost) == .none)
         }
-        try giveUp(&self)
+        try drainAndMarkLost(&self)
         #expect(try isRemembered(store) == false, "the first rules know nothing of it")
         _ = try store.apply(make.system { $0.raiseFeatureVersion.version = 2 })
-        try giveUp(&self)
+        try drainAndMarkLost(&self)
         #expect(try isRemembered(store) == true)
         var elsewhere = Self.node(1, label: "s1")
         elsewhere.address = "10.0.0.200:9000"
@@ -275,7 +275,7 @@ struct SystemStoreTests {
             #expect(try create(name, UInt64(100 + number)).failure == .none)
         }
         func list(_ fill: (inout ProtoListBuckets) -> Void) throws -> ProtoBucketList {
-            try store.ask { (query: inout ProtoSystemQuery) in
+            try store.runQuery { (query: inout ProtoSystemQuery) in
                 query.listBuckets.limit = 10
                 fill(&query.listBuckets)
             }.buckets
@@ -288,7 +288,7 @@ struct SystemStoreTests {
         }
         #expect(page.buckets.map(\.name) == ["b", "pa"])
         #expect(page.isTruncated)
-        let found = try store.ask { (query: inout ProtoSystemQuery) in
+        let found = try store.runQuery { (query: inout ProtoSystemQuery) in
             query.getBucket.name = "photos"
         }
         #expect(found.bucket == first.bucket)
@@ -311,7 +311,7 @@ struct SystemStoreTests {
     }
 
     private func tokens() throws -> [ProtoJoinToken] {
-        try store.ask { (query: inout ProtoSystemQuery) in
+        try store.runQuery { (query: inout ProtoSystemQuery) in
             query.listJoinTokens = ProtoListJoinTokens()
         }.joinTokens.tokens
     }
@@ -333,7 +333,7 @@ struct SystemStoreTests {
         #expect(try tokens().map(\.isRevoked) == [true, false])
         let unknown = make.system { $0.revokeJoinToken.id = Data([1]) }
         #expect(try store.apply(unknown).failure == .noSuchJoinToken)
-        let found = try store.ask { (query: inout ProtoSystemQuery) in
+        let found = try store.runQuery { (query: inout ProtoSystemQuery) in
             query.getJoinToken.id = Data(repeating: 3, count: 8)
         }
         #expect(found.joinToken.role == .gateway)

@@ -81,7 +81,8 @@ final class UserAndDocumentTests {
 
     private func documents(_ subject: ProtoGetDocuments.OneOf_Subject) throws -> ProtoSystemResponse
     {
-        try store.ask { (query: inout ProtoSystemQuery) in query.getDocuments.subject = subject }
+        try store.runQuery { (query: inout ProtoSystemQuery) in query.getDocuments.subject = subject
+        }
     }
 
     @Test func `before feature version 3 the store behaves as release 0.1.0`() throws {
@@ -189,7 +190,7 @@ final class UserAndDocumentTests {
         }
         // Space for ten bytes, without writing all the others.
         store.close()
-        try pretend(documentBytes: CatalogueLimits.allDocumentBytesMax - 10)
+        try fakeUsage(documentBytes: CatalogueLimits.allDocumentBytesMax - 10)
         let full = try SystemStore.open(path: scratch.file("system"))
         func put(_ kind: ProtoDocumentKind, _ bytes: Int) throws -> ProtoCatalogueFailure {
             let document = document(kind, bytes: bytes)
@@ -218,7 +219,7 @@ final class UserAndDocumentTests {
         #expect(try documents(.bucket(1)).documents.documents == new)
     }
 
-    private func pretend(documentBytes: Int) throws {
+    private func fakeUsage(documentBytes: Int) throws {
         let connection = try SQLiteConnection(
             path: scratch.file("system"), mode: .readWrite, cacheKiB: 100)
         var registers = try Registers(from: connection)
@@ -234,7 +235,7 @@ final class UserAndDocumentTests {
             try createBucket("b\(number)", id: UInt64(number + 2), owner: owner)
         }
         func list(_ owner: String, after: String = "", limit: UInt32 = 9) throws -> [String] {
-            let page = try store.ask { (query: inout ProtoSystemQuery) in
+            let page = try store.runQuery { (query: inout ProtoSystemQuery) in
                 query.listBuckets = .with { ($0.owner, $0.after, $0.limit) = (owner, after, limit) }
             }.buckets
             return page.buckets.map(\.name) + (page.isTruncated ? ["…"] : [])
@@ -285,7 +286,9 @@ final class UserAndDocumentTests {
         let state = try copy.changes(since: 0)
         #expect(state.users.count == 1 && state.settings.blocksPublicAccess)
         _ = try copy.apply(make.system { $0.beginTimeline.timeline = 1 << 40 })
-        let list = try copy.ask { (query: inout ProtoSystemQuery) in query.getDocuments.bucket = 1 }
+        let list = try copy.runQuery { (query: inout ProtoSystemQuery) in
+            query.getDocuments.bucket = 1
+        }
         #expect(list.documents.timeline == 1 << 40 && list.documents.documents.count == 1)
     }
 }

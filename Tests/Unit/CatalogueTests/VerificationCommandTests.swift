@@ -73,7 +73,7 @@ struct VerificationCommandTests {
                 $0.raiseDiskMarks.marks = [.with { ($0.node, $0.mark) = (Self.node, mark) }]
             }
         }
-        #expect(try store.ask { $0.getDiskMark.node = Self.node }.diskMark == 5)
+        #expect(try store.runQuery { $0.getDiskMark.node = Self.node }.diskMark == 5)
         #expect(try state.revision == revision)
     }
 
@@ -103,7 +103,7 @@ struct VerificationCommandTests {
         }
         #expect(try state.revision == revision)
         try apply { ($0.setAccessKeyExpiry.id, $0.setAccessKeyExpiry.expiresMs) = ("k", 9) }
-        let uses = try store.ask { $0.listAccessKeyUses = .init() }.accessKeyUses.uses
+        let uses = try store.runQuery { $0.listAccessKeyUses = .init() }.accessKeyUses.uses
         #expect(uses.map(\.timeMs) == [5])
         #expect(try state.accessKeys.map { [$0.expiresMs, $0.lastUsedMs] } == [[9, 0]])
     }

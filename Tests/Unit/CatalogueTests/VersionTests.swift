@@ -141,7 +141,7 @@ struct VersionTests {
         let first = try bucket.put().version
         try bucket.put()
         #expect(try bucket.put().failure == .quotaExceeded && bucket.delete().isMarker)
-        let check = try bucket.store.ask {
+        let check = try bucket.store.runQuery {
             ($0.checkQuota.bucket, $0.checkQuota.key, $0.checkQuota.size) = (1, Data("k".utf8), 100)
         }
         #expect(check.failure == .quotaExceeded)

@@ -52,7 +52,7 @@ struct VersionWalkTests {
     private func page(
         after page: ProtoWalkPage, limit: UInt32, scope: ProtoWalkScope? = nil
     ) throws -> ProtoWalkPage {
-        try store.ask {
+        try store.runQuery {
             ($0.walk.from, $0.walk.limit) = (page.next, limit)
             if let scope { $0.walk.scope = scope }
         }.page
@@ -70,7 +70,9 @@ struct VersionWalkTests {
     }
 
     private var damaged: [ProtoBodyAddress] {
-        get throws { try store.ask { $0.listDamaged.limit = 0 }.damaged.objects.map(\.address) }
+        get throws {
+            try store.runQuery { $0.listDamaged.limit = 0 }.damaged.objects.map(\.address)
+        }
     }
 
     @Test(arguments: [1, 2, 3, 1000])
@@ -164,11 +166,14 @@ struct VersionWalkTests {
         try put("m")
         #expect(try damaged.map(\.version) == [id])
         #expect(
-            try store.ask { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnreferenced) == [false]
-        )
+            try store.runQuery { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnreferenced) == [
+                false
+            ])
         try delete("m", version: id)
         #expect(try damaged.isEmpty)
         #expect(
-            try store.ask { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnreferenced) == [true])
+            try store.runQuery { $0.listRepairs.limit = 0 }.repairs.rows.map(\.isUnreferenced) == [
+                true
+            ])
     }
 }

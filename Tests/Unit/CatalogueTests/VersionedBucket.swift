@@ -85,7 +85,7 @@ final class VersionedBucket {
     }
 
     func get(_ key: String = "k", version: Data? = nil) throws -> ProtoRangeResponse {
-        try store.ask {
+        try store.runQuery {
             ($0.getObject.bucket, $0.getObject.key) = (1, Data(key.utf8))
             ($0.getObject.withBody, $0.getObject.withTags) = (true, true)
             if let version { $0.getObject.version = version }
@@ -103,11 +103,11 @@ final class VersionedBucket {
             query.afterKey = previous.nextKey
             if previous.hasNextVersion { query.afterVersion = previous.nextVersion }
         }
-        return try store.ask { $0.listVersions = query }.versions
+        return try store.runQuery { $0.listVersions = query }.versions
     }
 
     func usage() throws -> ProtoBucketUsage {
-        try #require(store.ask { $0.getBucketUsage.buckets = [1] }.bucketUsage.buckets.first)
+        try #require(store.runQuery { $0.getBucketUsage.buckets = [1] }.bucketUsage.buckets.first)
     }
 
     static func tags(_ keys: String...) -> ProtoTagSet {

@@ -6,22 +6,22 @@ import Foundation
 /// A reference model of the store: the states that each chunk may be in, given what the store has
 /// acknowledged. A chunk has several only after an operation that was not acknowledged.
 struct ChunkModel: Hashable, Sendable {
-    enum Fate: Hashable { case absent, stored, deleted }
+    enum ChunkState: Hashable { case absent, stored, deleted }
 
-    private(set) var fates: [ChunkID: Set<Fate>] = [:]
+    private(set) var states: [ChunkID: Set<ChunkState>] = [:]
     /// Deleted so long ago that the store may have forgotten it, or not yet.
     private var expired: Set<ChunkID> = []
     /// Acknowledgements that should not have been.
     private var broken: [String] = []
 
-    subscript(chunk: ChunkID) -> Set<Fate> { fates[chunk] ?? [.absent] }
+    subscript(chunk: ChunkID) -> Set<ChunkState> { states[chunk] ?? [.absent] }
 
     /// Records a state that was acknowledged or observed.
-    mutating func set(_ chunk: ChunkID, _ fate: Fate) { fates[chunk] = [fate] }
+    mutating func set(_ chunk: ChunkID, _ state: ChunkState) { states[chunk] = [state] }
 
     /// Records an unacknowledged operation. It may have taken effect, or do so at the next opening.
-    mutating func allow(_ chunk: ChunkID, _ fate: Fate) {
-        fates[chunk] = self[chunk].union([fate])
+    mutating func allow(_ chunk: ChunkID, _ state: ChunkState) {
+        states[chunk] = self[chunk].union([state])
     }
 
     mutating func beginWrite(_ chunk: ChunkID) {
@@ -43,7 +43,7 @@ struct ChunkModel: Hashable, Sendable {
     /// A drop leaves what is deleted as it is.
     mutating func endDrop(_ chunk: ChunkID) {
         if self[chunk].contains(.deleted) {
-            fates[chunk] = self[chunk].subtracting([.stored])
+            states[chunk] = self[chunk].subtracting([.stored])
         } else {
             set(chunk, .absent)
         }
@@ -51,7 +51,7 @@ struct ChunkModel: Hashable, Sendable {
 
     /// Tombstones have become old: some are gone. Their chunks are not written again.
     mutating func expire() {
-        for chunk in fates.keys where self[chunk].contains(.deleted) {
+        for chunk in states.keys where self[chunk].contains(.deleted) {
             allow(chunk, .absent)
             expired.insert(chunk)
         }
@@ -90,19 +90,19 @@ struct ChunkModel: Hashable, Sendable {
     mutating func check(_ store: ChunkStore) throws -> [String] {
         var wrong = broken
         var listed: Set<ChunkID> = []
-        for partition in Set(fates.keys.map(\.partition)) {
+        for partition in Set(states.keys.map(\.partition)) {
             listed.formUnion(try store.listAll(partition, pageCount: 7))
         }
-        for chunk in listed where fates[chunk] == nil { wrong.append("\(chunk) is a stranger") }
+        for chunk in listed where states[chunk] == nil { wrong.append("\(chunk) is a stranger") }
         var usedBytes = 0
         var extents: [ChunkID: Extent] = [:]
-        for chunk in fates.keys.sorted() {
-            let fate = try Self.look(at: chunk, store, isListed: listed.contains(chunk), &wrong)
-            if !self[chunk].contains(fate) {
-                wrong.append("\(chunk) is \(fate), not \(self[chunk])")
+        for chunk in states.keys.sorted() {
+            let state = try Self.observe(chunk, store, isListed: listed.contains(chunk), &wrong)
+            if !self[chunk].contains(state) {
+                wrong.append("\(chunk) is \(state), not \(self[chunk])")
             }
-            if !expired.contains(chunk) { set(chunk, fate) }
-            if fate == .stored, let extent = try store.entry(of: chunk)?.location?.extent {
+            if !expired.contains(chunk) { set(chunk, state) }
+            if state == .stored, let extent = try store.entry(of: chunk)?.location?.extent {
                 extents[chunk] = extent
                 usedBytes += extent.bytes
             }
@@ -125,9 +125,9 @@ struct ChunkModel: Hashable, Sendable {
     }
 
     /// The state of one chunk, checked for consistency across look-up, listing and reading.
-    private static func look(
-        at chunk: ChunkID, _ store: ChunkStore, isListed: Bool, _ wrong: inout [String]
-    ) throws -> Fate {
+    private static func observe(
+        _ chunk: ChunkID, _ store: ChunkStore, isListed: Bool, _ wrong: inout [String]
+    ) throws -> ChunkState {
         let entry = try store.entry(of: chunk)
         let isDeleted = if case .deleted = entry { true } else { false }
         if (entry?.location != nil) != isListed { wrong.append("\(chunk): list and look-up") }

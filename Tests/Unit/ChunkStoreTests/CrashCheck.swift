@@ -22,7 +22,7 @@ struct CrashCheck {
     /// The number of images checked, not counting duplicates with the same expected state.
     private(set) var imageCount = 0
     private(set) var recoveryCount = 0
-    private(set) var wrong: [String] = []
+    private(set) var violations: [String] = []
     private var seen: Set<Int> = []
 
     init(_ workload: String, _ points: [CrashJournal.Point]) {
@@ -33,9 +33,9 @@ struct CrashCheck {
     mutating func run() async throws {
         for (number, point) in points.enumerated()
         where CrashCase.isWanted(workload, point: number) {
-            let things = point.disk.things
+            let items = point.disk.unsyncedItems
             let variants = CrashVariants(
-                counts: point.disk.counts(of: things), exhaustiveMax: Self.exhaustiveMax,
+                counts: point.disk.counts(of: items), exhaustiveMax: Self.exhaustiveMax,
                 sampleCount: Self.sampleCount, seed: UInt64(number))
             for (count, variant) in variants.enumerated() {
                 // The first two disk states get every index state, and the others one each in turn.
@@ -46,8 +46,8 @@ struct CrashCheck {
                     let place = CrashCase(workload, point: number, variant: variant + [index])
                     guard place.isWanted else { continue }
                     try await check(
-                        point, point.disk.after(variant, of: things), indexes[index], place)
-                    if wrong.count > 5 { return }
+                        point, point.disk.after(variant, of: items), indexes[index], place)
+                    if violations.count > 5 { return }
                 }
             }
             let place = CrashCase(workload, point: number, variant: "kill")
@@ -71,18 +71,18 @@ struct CrashCheck {
         let points = journal.points
         for (number, again) in points.enumerated() {
             let isEnd = number == points.count - 1
-            let things = again.disk.things
-            let counts = again.disk.counts(of: things)
+            let items = again.disk.unsyncedItems
+            let counts = again.disk.counts(of: items)
             for (way, variant) in [counts.map { $0 - 1 }, counts.map { _ in 0 }].enumerated() {
                 let indexes: [IndexCopy?] = again.indexes + [nil]
                 for index in isEnd ? indexes : [indexes[(number + way) % indexes.count]] {
                     recoveryCount += 1
                     let second = CrashCase("opening", point: number, variant: variant)
                     _ = try await open(
-                        again.disk.after(variant, of: things), index,
+                        again.disk.after(variant, of: items), index,
                         isEnd ? found : point.model, nil,
                         "\(place), then \(second), in front of: \(again.next)")
-                    if wrong.count > 5 { return }
+                    if violations.count > 5 { return }
                 }
             }
         }
@@ -107,17 +107,17 @@ struct CrashCheck {
         else { return }
         guard let journal else { return }
         for (number, again) in journal.points.enumerated() {
-            let things = again.disk.things
-            let counts = again.disk.counts(of: things)
+            let items = again.disk.unsyncedItems
+            let counts = again.disk.counts(of: items)
             for (way, variant) in [counts.map { $0 - 1 }, counts.map { _ in 0 }].enumerated() {
                 let indexes: [IndexCopy?] = again.indexes + [nil]
                 let left = indexes[(number + way) % indexes.count]
                 recoveryCount += 1
                 let second = CrashCase("recovery", point: number, variant: variant)
                 _ = try await open(
-                    again.disk.after(variant, of: things), left, found, nil,
+                    again.disk.after(variant, of: items), left, found, nil,
                     "\(place), then \(second), in front of: \(again.next)")
-                if wrong.count > 5 { return }
+                if violations.count > 5 { return }
             }
         }
     }
@@ -138,9 +138,9 @@ struct CrashCheck {
             if isUndamaged, let damage = store.store.damage { faults.append(damage.reason) }
             await store.store.close()
             if faults.isEmpty { return store.model }
-            wrong.append("\(place): \(faults.joined(separator: "\n"))")
+            violations.append("\(place): \(faults.joined(separator: "\n"))")
         } catch {
-            wrong.append("\(place): \(error)")
+            violations.append("\(place): \(error)")
         }
         return nil
     }

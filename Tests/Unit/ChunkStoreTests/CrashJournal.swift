@@ -90,15 +90,15 @@ final class CrashJournal: Sendable {
 
 extension SimulatedChunkDisk.State {
     /// What a power cut may leave in several states: pages, and sizes of files.
-    enum Thing: Hashable {
+    enum UnsyncedItem: Hashable {
         case page(content: Int, number: Int)
         case size(content: Int)
     }
 
-    var things: [Thing] {
+    var unsyncedItems: [UnsyncedItem] {
         contents.sorted { $0.key < $1.key }.flatMap { number, content in
             let pages = content.history.keys.sorted().map {
-                Thing.page(content: number, number: $0)
+                UnsyncedItem.page(content: number, number: $0)
             }
             return content.size == content.durableSize ? pages : pages + [.size(content: number)]
         }
@@ -106,9 +106,9 @@ extension SimulatedChunkDisk.State {
 
     /// In how many states each may be: of a page those that it went through, and the last change
     /// torn in the middle.
-    func counts(of things: [Thing]) -> [Int] {
-        things.map { thing in
-            switch thing {
+    func counts(of unsyncedItems: [UnsyncedItem]) -> [Int] {
+        unsyncedItems.map { item in
+            switch item {
             case .page(let content, let number): contents[content]!.history[number]!.count + 2
             case .size: 2
             }
@@ -116,10 +116,10 @@ extension SimulatedChunkDisk.State {
     }
 
     /// The disk after a power cut: the pages in the states of the variant.
-    func after(_ variant: [Int], of things: [Thing]) -> SimulatedChunkDisk.State {
+    func after(_ variant: [Int], of unsyncedItems: [UnsyncedItem]) -> SimulatedChunkDisk.State {
         var state = self
-        for (thing, number) in zip(things, variant) {
-            switch thing {
+        for (item, number) in zip(unsyncedItems, variant) {
+            switch item {
             case .page(let content, let page):
                 let live = contents[content]!.pages[page]
                 var pages = contents[content]!.history[page]!

@@ -10,10 +10,10 @@ import Testing
 
         @Test(arguments: KnownMutation.Crashes.chunkStore)
         func `the crash tests detect each mutation`(mutation: Mutation) async throws {
-            #expect(await Self.isNoticed(mutation), "\(mutation)")
+            #expect(await Self.isDetected(mutation), "\(mutation)")
         }
 
-        private static func isNoticed(_ mutation: Mutation) async -> Bool {
+        private static func isDetected(_ mutation: Mutation) async -> Bool {
             Mutation.activate(mutation)
             defer { Mutation.activate(nil) }
             for seed in seeds {

@@ -102,7 +102,7 @@ import Testing
         journal.end()
         var check = CrashCheck(workload, journal.points)
         try await check.run()
-        #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
+        #expect(check.violations.isEmpty, "\(check.violations.joined(separator: "\n"))")
         #expect(CrashCase.isReplay || check.imageCount > 200)
     }
 }

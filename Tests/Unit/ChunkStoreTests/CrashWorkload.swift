@@ -96,7 +96,7 @@ struct CrashWorkload {
             if crashing.writes.count < 3 {
                 try await crashing.begin(pick(1...1)[0], replacing: percent(30))
             }
-        case ..<60: try await goOn()
+        case ..<60: try await continueWrite()
         case ..<67:
             let chunks = pick(1...3)
             try await crashing.delete(chunks)
@@ -127,7 +127,7 @@ struct CrashWorkload {
     }
 
     /// Continues a write in flight.
-    private mutating func goOn() async throws {
+    private mutating func continueWrite() async throws {
         guard !crashing.writes.isEmpty else { return }
         let place = Int.random(in: 0..<crashing.writes.count, using: &random)
         switch Int.random(in: 0..<5, using: &random) {

@@ -92,7 +92,7 @@ struct CrashingStore {
     var store: ChunkStore { test.store }
 
     /// Tolerates the errors that an injected fault or a deletion explains, and rethrows others.
-    private mutating func survive(_ error: any Error) throws {
+    private mutating func tolerate(_ error: any Error) throws {
         switch error {
         case ChunkStoreError.diskFailed: isDead = true
         case ChunkStoreError.full where test.disk.with({ $0.isWriteFull }): break
@@ -111,7 +111,7 @@ struct CrashingStore {
                 replacing: replacing)
             model.endWrite(chunk)
         } catch {
-            try survive(error)
+            try tolerate(error)
         }
         await settle()
     }
@@ -126,7 +126,7 @@ struct CrashingStore {
                 replacing: replacing)
             if let write { writes.append((write, bytes[...])) } else { model.endWrite(chunk) }
         } catch {
-            try survive(error)
+            try tolerate(error)
         }
         await settle()
     }
@@ -138,7 +138,7 @@ struct CrashingStore {
             try piece.withUnsafeBytes { try writes[place].write.append($0) }
         } catch {
             writes.remove(at: place).write.abort()
-            try survive(error)
+            try tolerate(error)
         }
         await settle()
     }
@@ -154,7 +154,7 @@ struct CrashingStore {
             _ = try await write.commit()
             model.endWrite(write.chunk)
         } catch {
-            try survive(error)
+            try tolerate(error)
         }
         await settle()
     }
@@ -176,7 +176,7 @@ struct CrashingStore {
             try await store.delete(chunks)
             for chunk in chunks { model.endDelete(chunk) }
         } catch {
-            try survive(error)
+            try tolerate(error)
         }
         await settle()
     }
@@ -187,7 +187,7 @@ struct CrashingStore {
             try await store.drop(chunks)
             for chunk in chunks { model.endDrop(chunk) }
         } catch {
-            try survive(error)
+            try tolerate(error)
         }
         await settle()
     }
@@ -241,7 +241,7 @@ struct CrashingStore {
             case .success(.write(let chunk)): model.endWrite(chunk)
             case .success(.delete(let chunks)): for chunk in chunks { model.endDelete(chunk) }
             case .success(.drop(let chunks)): for chunk in chunks { model.endDrop(chunk) }
-            case .failure(let error): try survive(error)
+            case .failure(let error): try tolerate(error)
             }
         }
         await settle()

@@ -20,7 +20,7 @@ struct IndexDamageTests {
     }
 
     /// Checks that the index was rebuilt and no chunk is missing.
-    private func checkMadeAnew(_ test: TestStore) async throws {
+    private func checkRebuilt(_ test: TestStore) async throws {
         #expect(test.store.counters.indexRebuilds == 1)
         for chunk in Self.chunks {
             #expect(try test.store.readAll(chunk) == payload(chunk, bytes: 100))
@@ -54,7 +54,7 @@ struct IndexDamageTests {
             #expect(store.failure != nil)
             await store.close()
             try test.reopen()
-            try await checkMadeAnew(test)
+            try await checkRebuilt(test)
         }
     }
 
@@ -125,7 +125,7 @@ struct IndexDamageTests {
         #expect(store.failure != nil)
         await store.close()
         try test.reopen()
-        try await checkMadeAnew(test)
+        try await checkRebuilt(test)
     }
 }
 

@@ -5,10 +5,10 @@ import Testing
 @testable import Cloud
 
 /// EC2 as a scripted transport: the metadata service always answers, `ec2` the rest.
-private func world(
+private func fixture(
     _ ec2: @escaping @Sendable (OutboundRequest, Int) -> OutboundResponse
-) -> CloudWorld {
-    CloudWorld { request, index in
+) -> CloudFixture {
+    CloudFixture { request, index in
         switch request.target {
         case "/latest/api/token": .success(.text("session"))
         case "/latest/dynamic/instance-identity/document":
@@ -87,27 +87,27 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Ou
     }
 
     @Test func `pages are followed, even after an empty one`() async throws {
-        let world = world { request, _ in
+        let setup = fixture { request, _ in
             let body = String(decoding: request.body, as: UTF8.self)
             if body.contains("NextToken=b") { return page(["i-3"]) }
             if body.contains("NextToken=a") { return page([], token: "b") }
             return page(["i-1", "i-2"], token: "a")
         }
-        let list = try await AWSClient(shell: world.shell).instances(
-            cluster: "c", world.shell.round())
+        let list = try await AWSClient(shell: setup.shell).instances(
+            cluster: "c", setup.shell.round())
         #expect(list.instances.map(\.id) == ["i-1", "i-2", "i-3"])
         #expect(list.callCount == 3 && !list.isPartial)
     }
 
     @Test func `endless pagination yields a partial list`() async throws {
-        let world = world { _, _ in page(["i-1"], token: "again") }
-        let list = try await AWSClient(shell: world.shell).instances(
-            cluster: "c", world.shell.round())
+        let setup = fixture { _, _ in page(["i-1"], token: "again") }
+        let list = try await AWSClient(shell: setup.shell).instances(
+            cluster: "c", setup.shell.round())
         #expect(list.callCount == CloudLimits.pagesMax && list.isPartial)
     }
 
     @Test func `expired credentials are fetched again, once`() async throws {
-        let good = world { _, index in
+        let good = fixture { _, index in
             // The first credentials have a number; their token is refused.
             index < 5 ? fault(400, "ExpiredToken") : page(["i-1"])
         }
@@ -115,7 +115,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Ou
             cluster: "c", good.shell.round())
         #expect(list.instances.count == 1 && list.callCount == 2)
 
-        let bad = world { _, _ in fault(401, "AuthFailure", "no") }
+        let bad = fixture { _, _ in fault(401, "AuthFailure", "no") }
         let failure = await error {
             _ = try await AWSClient(shell: bad.shell).instances(cluster: "c", bad.shell.round())
         }
@@ -125,18 +125,18 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Ou
     }
 
     @Test func `credentials are cached until five minutes before they expire`() async throws {
-        let world = world { _, _ in page([]) }
-        let client = AWSClient(shell: world.shell)
-        func ask() async throws -> Int {
-            _ = try await client.instances(cluster: "c", world.shell.round())
-            return world.paths.count { $0.hasSuffix("security-credentials/role") }
+        let setup = fixture { _, _ in page([]) }
+        let client = AWSClient(shell: setup.shell)
+        func callAPI() async throws -> Int {
+            _ = try await client.instances(cluster: "c", setup.shell.round())
+            return setup.paths.count { $0.hasSuffix("security-credentials/role") }
         }
         // The clocks stand at 22:13:20 and the credentials end at 23:13:20.
-        #expect(try await ask() == 1)
-        world.clocks.advance(.seconds(3299))
-        #expect(try await ask() == 1)
-        world.clocks.advance(.seconds(1))
-        #expect(try await ask() == 2)
+        #expect(try await callAPI() == 1)
+        setup.clocks.advance(.seconds(3299))
+        #expect(try await callAPI() == 1)
+        setup.clocks.advance(.seconds(1))
+        #expect(try await callAPI() == 2)
     }
 
     @Test(arguments: [
@@ -165,16 +165,16 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Ou
         ),
         (.text("<html>"), .malformed("ec2.eu-west-1.amazonaws.com", what: "invalid XML")),
     ]) func `errors state the remedy`(reply: OutboundResponse, expected: CloudError) async {
-        let world = world { _, _ in reply }
+        let setup = fixture { _, _ in reply }
         let failure = await error {
-            _ = try await AWSClient(shell: world.shell).instances(
-                cluster: "c", world.shell.round())
+            _ = try await AWSClient(shell: setup.shell).instances(
+                cluster: "c", setup.shell.round())
         }
         #expect(failure == expected)
     }
 
     @Test func `a session that is no longer recognized is replaced`() async throws {
-        let world = CloudWorld { request, index in
+        let fixture = CloudFixture { request, index in
             switch request.target {
             case "/latest/api/token": .success(.text("session-\(index)"))
             default:
@@ -183,35 +183,35 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Ou
                     : .success(.text("", status: 404))
             }
         }
-        let client = AWSClient(shell: world.shell)
-        let reply = try await client.metadata(AWSMetadata.spotPath, world.shell.round())
+        let client = AWSClient(shell: fixture.shell)
+        let reply = try await client.metadata(AWSMetadata.spotPath, fixture.shell.round())
         #expect(reply.status == 404)
-        #expect(world.paths.map { $0.prefix(3) } == ["PUT", "GET", "PUT", "GET"])
+        #expect(fixture.paths.map { $0.prefix(3) } == ["PUT", "GET", "PUT", "GET"])
     }
 
     @Test func `version 1 of the metadata service is never used`() async {
-        let world = CloudWorld { _, _ in .success(.text("", status: 403)) }
+        let fixture = CloudFixture { _, _ in .success(.text("", status: 403)) }
         let failure = await error {
-            _ = try await AWSClient(shell: world.shell).identity(world.shell.round())
+            _ = try await AWSClient(shell: fixture.shell).identity(fixture.shell.round())
         }
         #expect(failure == .notThisCloud(.aws))
-        #expect(world.paths == ["PUT 169.254.169.254/latest/api/token"])
+        #expect(fixture.paths == ["PUT 169.254.169.254/latest/api/token"])
     }
 
     @Test func `the metadata service is tried three times`() async {
-        let world = CloudWorld { _, _ in .failure(.late("x")) }
+        let fixture = CloudFixture { _, _ in .failure(.late("x")) }
         let failure = await error {
-            _ = try await AWSClient(shell: world.shell).identity(world.shell.round())
+            _ = try await AWSClient(shell: fixture.shell).identity(fixture.shell.round())
         }
         #expect(failure == .late("x"))
-        #expect(world.paths.count == 3)
-        #expect(world.sleeps.all == [.milliseconds(150), .milliseconds(300)])
+        #expect(fixture.paths.count == 3)
+        #expect(fixture.sleeps.all == [.milliseconds(150), .milliseconds(300)])
     }
 
     @Test func `requests are signed for their service`() async throws {
-        let world = world { _, _ in page([]) }
-        _ = try await AWSClient(shell: world.shell).instances(cluster: "c", world.shell.round())
-        let request = try #require(world.transport.requests.last)
+        let setup = fixture { _, _ in page([]) }
+        _ = try await AWSClient(shell: setup.shell).instances(cluster: "c", setup.shell.round())
+        let request = try #require(setup.transport.requests.last)
         #expect(request[header: "x-amz-security-token"] == "t")
         let authorization = request[header: "authorization"] ?? ""
         #expect(authorization.contains("/20231114/eu-west-1/ec2/aws4_request"))

@@ -8,10 +8,10 @@ private let identity = CloudIdentity(
     cloud: .azure, instanceID: "/x", instanceName: "vm-1", region: "westeurope",
     zone: "westeurope-1", address: nil, account: "s-1", resourceGroup: "g 1")
 
-private func world(
+private func fixture(
     _ manager: @escaping @Sendable (OutboundRequest, Int) -> OutboundResponse
-) -> CloudWorld {
-    CloudWorld { request, index in
+) -> CloudFixture {
+    CloudFixture { request, index in
         if request.target.hasPrefix("/metadata/instance?") {
             return .success(
                 .text(
@@ -69,7 +69,7 @@ private func world(
     }
 
     @Test func `machines and addresses are joined case-insensitively`() async throws {
-        let world = world { request, _ in
+        let setup = fixture { request, _ in
             if request.target.contains("virtualMachines") {
                 return .text(
                     """
@@ -89,8 +89,8 @@ private func world(
                 {"properties":{}}]}
                 """)
         }
-        let list = try await AzureClient(shell: world.shell, clientID: nil).instances(
-            cluster: "c", world.shell.round())
+        let list = try await AzureClient(shell: setup.shell, clientID: nil).instances(
+            cluster: "c", setup.shell.round())
         #expect(
             list.instances == [
                 CloudInstance(
@@ -105,14 +105,14 @@ private func world(
     }
 
     @Test func `a missing permission is named`() async {
-        let world = world { request, _ in
+        let setup = fixture { request, _ in
             request.target.contains("networkInterfaces")
                 ? .text(#"{"error":{"code":"AuthorizationFailed","message":"m"}}"#, status: 403)
                 : .text(#"{"value":[]}"#)
         }
         let failure = await error {
-            _ = try await AzureClient(shell: world.shell, clientID: nil).instances(
-                cluster: "c", world.shell.round())
+            _ = try await AzureClient(shell: setup.shell, clientID: nil).instances(
+                cluster: "c", setup.shell.round())
         }
         #expect(
             failure
@@ -123,28 +123,28 @@ private func world(
     }
 
     @Test func `a round resumes where the last one failed`() async throws {
-        let world = world { request, index in
+        let setup = fixture { request, index in
             // 0 identity, 1 token, 2 machines, 3 interfaces, 4 identity, 5 interfaces, …
             request.target.contains("networkInterfaces") && index == 3
                 ? .text("", status: 503) : .text(#"{"value":[]}"#)
         }
-        let client = AzureClient(shell: world.shell, clientID: nil)
+        let client = AzureClient(shell: setup.shell, clientID: nil)
         let failure = await error {
-            _ = try await client.instances(cluster: "c", world.shell.round())
+            _ = try await client.instances(cluster: "c", setup.shell.round())
         }
         #expect(failure?.isTransient == true)
         // Of the API; those of the metadata service are not counted.
-        #expect(world.shell.callCount == 2)
-        world.clocks.advance(.seconds(29))
-        let next = try await client.instances(cluster: "c", world.shell.round())
+        #expect(setup.shell.callCount == 2)
+        setup.clocks.advance(.seconds(29))
+        let next = try await client.instances(cluster: "c", setup.shell.round())
         #expect(next.callCount == 1)
         // A round that succeeded is forgotten.
-        let whole = try await client.instances(cluster: "c", world.shell.round())
+        let whole = try await client.instances(cluster: "c", setup.shell.round())
         #expect(whole.callCount == 2)
     }
 
     @Test func `several identities need a choice`() async {
-        let world = CloudWorld { request, _ in
+        let fixture = CloudFixture { request, _ in
             request.target.hasPrefix("/metadata/identity/")
                 ? .success(
                     .text(
@@ -156,16 +156,16 @@ private func world(
                             + #""location":"l"}}"#))
         }
         let failure = await error {
-            _ = try await AzureClient(shell: world.shell, clientID: nil).instances(
-                cluster: "c", world.shell.round())
+            _ = try await AzureClient(shell: fixture.shell, clientID: nil).instances(
+                cluster: "c", fixture.shell.round())
         }
         #expect("\(failure!)".contains("DISCOVERY_AZURE_CLIENT_ID"))
     }
 
     @Test func `a zone is prefixed with its region`() async throws {
-        let world = world { _, _ in .text("") }
-        let identity = try await AzureClient(shell: world.shell, clientID: nil).identity(
-            world.shell.round())
+        let setup = fixture { _, _ in .text("") }
+        let identity = try await AzureClient(shell: setup.shell, clientID: nil).identity(
+            setup.shell.round())
         #expect(identity.zone == "westeurope-2" && identity.resourceGroup == "g 1")
         #expect(AzureMetadata.zone("", location: "westus") == "westus")
     }

@@ -12,7 +12,7 @@ import Testing
     private func detected(
         aws: OutboundResponse? = nil, gcp: OutboundResponse? = nil, azure: OutboundResponse? = nil
     ) async -> Result<Cloud, CloudError> {
-        let world = CloudWorld { request, _ in
+        let fixture = CloudFixture { request, _ in
             let reply: OutboundResponse? =
                 switch request.target {
                 case "/latest/api/token": aws
@@ -22,7 +22,7 @@ import Testing
             return reply.map { .success($0) } ?? .failure(.late("x"))
         }
         do throws(CloudError) {
-            return .success(try await CloudClients(shell: world.shell).detect())
+            return .success(try await CloudClients(shell: fixture.shell).detect())
         } catch {
             return .failure(error)
         }

@@ -6,11 +6,11 @@ import Testing
 
 private let google = ["metadata-flavor": "Google"]
 
-private func world(
+private func fixture(
     flavor: [String: String] = google,
     _ compute: @escaping @Sendable (OutboundRequest, Int) -> OutboundResponse
-) -> CloudWorld {
-    CloudWorld { request, index in
+) -> CloudFixture {
+    CloudFixture { request, index in
         switch request.target {
         case "/computeMetadata/v1/project/project-id": .success(.text("p-1", flavor))
         case "/computeMetadata/v1/instance/service-accounts/default/token":
@@ -61,44 +61,44 @@ extension OutboundResponse {
     }
 
     @Test func `unreachable zones yield a partial list`() async throws {
-        let world = world { _, _ in .text(#"{"unreachables":["zones/x"]}"#) }
-        let list = try await GCPClient(shell: world.shell).instances(
-            cluster: "c", world.shell.round())
+        let setup = fixture { _, _ in .text(#"{"unreachables":["zones/x"]}"#) }
+        let list = try await GCPClient(shell: setup.shell).instances(
+            cluster: "c", setup.shell.round())
         #expect(list.isPartial && list.notes == ["zones/x did not respond"])
     }
 
     @Test func `an unrelated server at the metadata address is not trusted`() async {
-        let world = world(flavor: [:]) { _, _ in .text("{}") }
+        let setup = fixture(flavor: [:]) { _, _ in .text("{}") }
         let failure = await error {
-            _ = try await GCPClient(shell: world.shell).instances(
-                cluster: "c", world.shell.round())
+            _ = try await GCPClient(shell: setup.shell).instances(
+                cluster: "c", setup.shell.round())
         }
         #expect(failure == .notThisCloud(.gcp))
     }
 
     @Test func `a token that is refused is fetched again, once`() async throws {
-        let world = world { request, _ in
+        let setup = fixture { request, _ in
             request[header: "authorization"] == "Bearer t1"
                 ? .text(#"{"error":{"message":"expired","status":"UNAUTHENTICATED"}}"#, status: 401)
                 : .text("{}")
         }
-        let list = try await GCPClient(shell: world.shell).instances(
-            cluster: "c", world.shell.round())
+        let list = try await GCPClient(shell: setup.shell).instances(
+            cluster: "c", setup.shell.round())
         #expect(list.callCount == 2)
     }
 
     @Test func `a token is used until five minutes before it expires`() async throws {
-        let world = world { _, _ in .text("{}") }
-        let client = GCPClient(shell: world.shell)
-        func ask() async throws -> Int {
-            _ = try await client.instances(cluster: "c", world.shell.round())
-            return world.paths.count { $0.hasSuffix("/token") }
+        let setup = fixture { _, _ in .text("{}") }
+        let client = GCPClient(shell: setup.shell)
+        func callAPI() async throws -> Int {
+            _ = try await client.instances(cluster: "c", setup.shell.round())
+            return setup.paths.count { $0.hasSuffix("/token") }
         }
-        #expect(try await ask() == 1)
-        world.clocks.advance(.seconds(3298))
-        #expect(try await ask() == 1)
-        world.clocks.advance(.seconds(2))
-        #expect(try await ask() == 2)
+        #expect(try await callAPI() == 1)
+        setup.clocks.advance(.seconds(3298))
+        #expect(try await callAPI() == 1)
+        setup.clocks.advance(.seconds(2))
+        #expect(try await callAPI() == 2)
     }
 
     @Test(arguments: [
@@ -111,14 +111,14 @@ extension OutboundResponse {
             .unavailable("compute.googleapis.com", status: 503, detail: "backend: m", after: nil)
         ),
     ]) func `errors state the remedy`(status: Int, reason: String, expected: CloudError) async {
-        let world = world { _, _ in
+        let setup = fixture { _, _ in
             .text(
                 #"{"error":{"code":1,"message":"m","errors":[{"reason":"\#(reason)"}]}}"#,
                 status: status)
         }
         let failure = await error {
-            _ = try await GCPClient(shell: world.shell).instances(
-                cluster: "c", world.shell.round())
+            _ = try await GCPClient(shell: setup.shell).instances(
+                cluster: "c", setup.shell.round())
         }
         #expect(failure == expected)
     }

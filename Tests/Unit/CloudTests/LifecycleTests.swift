@@ -23,16 +23,16 @@ import Testing
     func `a drain ends before the hook's limit of 100 timeouts or 48 hours`(
         timeout: Int, limit: Int, heartbeat: Double
     ) async throws {
-        let world = CloudWorld { request, _ in
+        let fixture = CloudFixture { request, _ in
             if request.target.hasSuffix("instance-action") {
                 return .success(.text("", status: 404))
             }
             return .success(.text(request.method == "PUT" ? "session-token" : "Terminated"))
         }
         let watch = AWSLifecycle(
-            client: AWSClient(shell: world.shell), hookTimeout: .seconds(timeout))
+            client: AWSClient(shell: fixture.shell), hookTimeout: .seconds(timeout))
         let deadline = try #require(try await watch.poll()?.deadline)
-        #expect(deadline.milliseconds - world.clocks.wall.milliseconds == limit * 1000)
+        #expect(deadline.milliseconds - fixture.clocks.wall.milliseconds == limit * 1000)
         #expect(watch.heartbeatPause == .seconds(heartbeat))
     }
 

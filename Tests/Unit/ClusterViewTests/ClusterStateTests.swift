@@ -58,7 +58,7 @@ import Testing
         #expect(state.bucketsByName.isEmpty)
     }
 
-    private func told(
+    private func report(
         _ state: ProtoNodeState, isReported: Bool, free: UInt64 = 0, refuses: Bool = false
     ) -> ProtoNodeLiveness {
         .with {
@@ -73,18 +73,18 @@ import Testing
     /// A gap here would be a second of refused writes after every election.
     @Test func `a node's last report is kept until the new leader has its heartbeat`() {
         var state = ClusterState()
-        state.apply([told(.up, isReported: false)])
+        state.apply([report(.up, isReported: false)])
         #expect(state.liveness[node]?.refusesWrites == true)
-        state.apply([told(.up, isReported: true, free: 9)])
-        state.apply([told(.up, isReported: false)])
+        state.apply([report(.up, isReported: true, free: 9)])
+        state.apply([report(.up, isReported: false)])
         #expect(state.liveness[node]?.refusesWrites == false)
         #expect(state.liveness[node]?.freeBytes == 9)
-        state.apply([told(.suspect, isReported: false)])
+        state.apply([report(.suspect, isReported: false)])
         #expect(state.liveness[node]?.state == .suspect)
-        state.apply([told(.up, isReported: true, free: 8, refuses: true)])
+        state.apply([report(.up, isReported: true, free: 8, refuses: true)])
         #expect(state.liveness[node]?.refusesWrites == true)
-        state.apply([told(.stopped, isReported: true, free: 8)])
-        state.apply([told(.up, isReported: false)])
+        state.apply([report(.stopped, isReported: true, free: 8)])
+        state.apply([report(.up, isReported: false)])
         #expect(state.liveness[node]?.state == .stopped)
         state.apply([])
         #expect(state.liveness[node] == nil)

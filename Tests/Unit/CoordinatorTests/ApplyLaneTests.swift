@@ -13,14 +13,14 @@ private final class FailingStore: CatalogueStore {
 
     private let failure: Failure
     private let isEntered = DispatchSemaphore(value: 0)
-    private let mayGoOn = DispatchSemaphore(value: 0)
+    private let mayResume = DispatchSemaphore(value: 0)
     private let isFirst = Atomic(true)
 
     init(_ failure: Failure) { self.failure = failure }
 
-    /// Holds the first batch until ``goOn()``.
+    /// Holds the first batch until ``resume()``.
     func waitUntilEntered() { isEntered.wait() }
-    func goOn() { mayGoOn.signal() }
+    func resume() { mayResume.signal() }
 
     var appliedIndex: UInt64 { 0 }
     var durableIndex: UInt64 { 0 }
@@ -34,7 +34,7 @@ private final class FailingStore: CatalogueStore {
     ) throws(CatalogueError) -> [[UInt8]] {
         if isFirst.exchange(false, ordering: .relaxed) {
             isEntered.signal()
-            mayGoOn.wait()
+            mayResume.wait()
             if failure == .checkpoint { return entries.map { _ in [7] } }
         }
         throw .full(path: "a")
@@ -47,7 +47,7 @@ private final class FailingStore: CatalogueStore {
     }
     func install(snapshot path: String) throws(CatalogueError) -> CatalogueSnapshot {
         isEntered.signal()
-        mayGoOn.wait()
+        mayResume.wait()
         throw .full(path: path)
     }
     func close() {}
@@ -70,12 +70,12 @@ struct ApplyLaneTests {
             note: StoreNote(
                 term: Term(rawValue: 1), membership: Membership(voters: [NodeID(high: 0, low: 1)])),
             inbox: inbox, observer: LeadershipRelay())
-        let heard = Mutex<[UInt64: [ConsensusOutcome]]>([:])
-        let (told, continuation) = AsyncStream.makeStream(
+        let received = Mutex<[UInt64: [ConsensusOutcome]]>([:])
+        let (reported, continuation) = AsyncStream.makeStream(
             of: Void.self, bufferingPolicy: .bufferingNewest(100))
         func submit(_ index: UInt64) {
             let item = ApplyLane.Item(entry: entry(index)) { outcome in
-                heard.withLock { $0[index, default: []].append(outcome) }
+                received.withLock { $0[index, default: []].append(outcome) }
                 continuation.yield()
             }
             lane.submit(.apply([item]))
@@ -88,8 +88,8 @@ struct ApplyLaneTests {
         submit(3)
         lane.submit(.checkpoint)
         submit(4)
-        store.goOn()
-        var responses = told.makeAsyncIterator()
+        store.resume()
+        var responses = reported.makeAsyncIterator()
         for _ in 1...4 { await responses.next() }
         while !inbox.take().contains(where: { if case .failed = $0 { true } else { false } }) {
             try await Task.sleep(for: .milliseconds(1))
@@ -97,11 +97,11 @@ struct ApplyLaneTests {
         submit(5)
         await responses.next()
         await lane.end(isClosing: true)
-        let outcomes = heard.withLock { $0 }
+        let outcomes = received.withLock { $0 }
         #expect(outcomes.keys.sorted() == [1, 2, 3, 4, 5])
-        for (index, told) in outcomes {
+        for (index, reported) in outcomes {
             let isApplied = failure == .checkpoint && index == 1
-            #expect(told == [isApplied ? .done([7]) : .uncertain], "entry \(index)")
+            #expect(reported == [isApplied ? .done([7]) : .uncertain], "entry \(index)")
         }
     }
 
@@ -121,7 +121,7 @@ struct ApplyLaneTests {
             installs ? .install(snapshot) : .apply([ApplyLane.Item(entry: entry(1)) { _ in }]))
         await onThread { store.waitUntilEntered() }
         #expect((lane.progress == nil) == installs)
-        store.goOn()
+        store.resume()
         await lane.end(isClosing: true)
     }
 

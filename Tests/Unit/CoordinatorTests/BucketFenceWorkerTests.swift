@@ -16,7 +16,7 @@ import Wire
         let worker = BucketFenceWorker(
             consensus: consensus,
             client: LeaderClient(
-                pool: try .reachingNobody(logger), clocks: SystemClocks(), coordinators: { [] }),
+                pool: try .withoutAddresses(logger), clocks: SystemClocks(), coordinators: { [] }),
             clocks: SystemClocks(), logger: logger)
         // Cancelling makes the round fail at once, instead of seeking a leader until its deadline.
         let round = Task { try await worker.round(testRange) }

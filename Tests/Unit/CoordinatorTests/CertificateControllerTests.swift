@@ -20,7 +20,7 @@ import Wire
         let coordinator = PeerIdentity(node: NodeID(high: 0, low: 1), role: .coordinator)
         let issuer = try NodeCertificates(
             identity: coordinator, secrets: [[UInt8](repeating: 42, count: 32)], clocks: clocks)
-        let listener = try await door(of: issuer)
+        let listener = try await listen(as: issuer)
         let certificates = NodeCertificates(
             joining: PeerIdentity(node: NodeID(high: 0, low: 2), role: .storage), clocks: clocks)
         try certificates.install(try credential(of: certificates.identity, by: issuer))
@@ -70,7 +70,7 @@ import Wire
         clocks.advance(hours: 13)
         ahead.advance(hours: 7)
         let asked = Atomic(0)
-        let listener = try await door(of: issuer) { asked.add(1, ordering: .relaxed) }
+        let listener = try await listen(as: issuer) { asked.add(1, ordering: .relaxed) }
         let path = FileManager.default.temporaryDirectory.path + "/certificate-\(UUID()).json"
         let address = "127.0.0.1:\(listener.port)"
         let controller = CertificateController(
@@ -89,12 +89,12 @@ import Wire
     }
 
     /// Starts a listener at which `issuer` grants every certificate request.
-    private func door(
-        of issuer: NodeCertificates, asked: @escaping @Sendable () -> Void = {}
+    private func listen(
+        as issuer: NodeCertificates, onRequest: @escaping @Sendable () -> Void = {}
     ) async throws -> PortListener {
         let enrolment = EnrolmentServer(certificates: issuer, logger: logger)
         enrolment.serve { request in
-            asked()
+            onRequest()
             do {
                 return try issuer.reply(
                     to: try EnrolmentClaim(request), cluster: Self.cluster, secretEncryptionKeys: []

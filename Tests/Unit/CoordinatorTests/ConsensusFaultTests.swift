@@ -70,11 +70,11 @@ struct ConsensusFaultTests {
             #expect(isSent)
             try await cluster.change(.promote(newcomer))
             let leader = try #require(await cluster.leader())
-            let gone = try #require(cluster.founders.first { $0 != leader.me })
-            try await cluster.change(.remove(gone))
-            await cluster.kill(gone)
+            let removed = try #require(cluster.founders.first { $0 != leader.me })
+            try await cluster.change(.remove(removed))
+            await cluster.kill(removed)
             // The newcomer's vote counts now: without it there is no majority of three.
-            let other = try #require(cluster.founders.first { $0 != leader.me && $0 != gone })
+            let other = try #require(cluster.founders.first { $0 != leader.me && $0 != removed })
             await cluster.kill(other)
             #expect(await cluster.add("x", id: "last") == number + 1)
             let state = await cluster.leader()?.state(of: testRange)
@@ -122,8 +122,8 @@ struct ConsensusFaultTests {
         try await withCluster(cluster) { cluster in
             try await cluster.startAll()
             let leader = try #require(await cluster.leader())
-            let sleeper = try #require(cluster.founders.first { $0 != leader.me })
-            await cluster.kill(sleeper)
+            let follower = try #require(cluster.founders.first { $0 != leader.me })
+            await cluster.kill(follower)
             var number = 0
             let isTruncated = await TestCluster.wait {
                 number += 1
@@ -133,13 +133,13 @@ struct ConsensusFaultTests {
             }
             #expect(isTruncated)
             for pause in [1, 5, 20, 60] {
-                try await cluster.start(sleeper)
+                try await cluster.start(follower)
                 try await Task.sleep(for: .milliseconds(pause))
-                await cluster.kill(sleeper)
+                await cluster.kill(follower)
             }
-            try await cluster.start(sleeper)
+            try await cluster.start(follower)
             let isBack = await TestCluster.wait {
-                cluster.node(sleeper).stores[testRange]?.current.counters["x"] == number
+                cluster.node(follower).stores[testRange]?.current.counters["x"] == number
             }
             #expect(isBack)
         }
@@ -153,8 +153,8 @@ struct ConsensusFaultTests {
         try await withCluster(cluster) { cluster in
             try await cluster.startAll()
             let leader = try #require(await cluster.leader())
-            let sleeper = try #require(cluster.founders.first { $0 != leader.me })
-            await cluster.kill(sleeper)
+            let follower = try #require(cluster.founders.first { $0 != leader.me })
+            await cluster.kill(follower)
             for number in 0..<2 * RaftHostLimits.caughtUpEntries {
                 _ = await cluster.add("x", id: "\(number)")
             }
@@ -164,15 +164,15 @@ struct ConsensusFaultTests {
                     _ = await TestCluster.wait { isOpen.load(ordering: .relaxed) }
                 }
             }
-            let back = try await cluster.start(sleeper)
+            let back = try await cluster.start(follower)
             #expect(back.isBehind, "before it has heard anything")
-            let isHeard = await TestCluster.wait {
+            let hasLeaderContact = await TestCluster.wait {
                 await back.state(of: testRange)?.leader != nil
                     && cluster.shared.state.withLock { $0.snapshotCount } > 0
             }
-            #expect(isHeard && back.isBehind)
+            #expect(hasLeaderContact && back.isBehind)
             let isKnown = await TestCluster.wait {
-                await cluster.leader()?.state(of: testRange)?.behind == [sleeper]
+                await cluster.leader()?.state(of: testRange)?.behind == [follower]
             }
             #expect(isKnown && back.isBehind)
             isOpen.store(true, ordering: .relaxed)
@@ -213,7 +213,7 @@ struct ConsensusFaultTests {
                         }
                     }
                 }
-                await disturb(cluster, seed: seed)
+                await injectFaults(cluster, seed: seed)
                 history.end()
             }
             #expect(history.count > 50)
@@ -223,7 +223,7 @@ struct ConsensusFaultTests {
     }
 
     /// Injects faults one after another. A majority is up between them.
-    private func disturb(_ cluster: TestCluster, seed: UInt64) async {
+    private func injectFaults(_ cluster: TestCluster, seed: UInt64) async {
         var random = SeededRandom(seed: seed &+ 99)
         for _ in 0..<8 {
             let leader = cluster.hosts.first { $0.isLeader(testRange) }?.me

@@ -267,22 +267,22 @@ final class TestCluster: Sendable {
 
     // MARK: A client that retries
 
-    private func ask(
+    private func callWithRetries(
         _ range: RangeID, _ call: (RaftHost, NIODeadline) async -> ConsensusOutcome
     ) async -> Int? {
         let end = NIODeadline.now() + .seconds(90)
         var hint: NodeID?
         while end > .now() {
             let hosts = hosts
-            let asked =
+            let target =
                 hint.flatMap { host($0) }
                 ?? state.withLock { hosts.randomElement(using: &$0.random) }
             hint = nil
-            guard let asked else {
+            guard let target else {
                 try? await Task.sleep(for: .milliseconds(10))
                 continue
             }
-            switch await call(asked, .now() + .seconds(2)) {
+            switch await call(target, .now() + .seconds(2)) {
             case .done(let bytes): return Int(String(decoding: bytes, as: UTF8.self))
             case .notLeader(let leader):
                 hint = leader
@@ -296,13 +296,13 @@ final class TestCluster: Sendable {
 
     /// Repeats the command until it is applied. Nil: not within a minute and a half.
     func add(_ name: String, id: String, range: RangeID = testRange) async -> Int? {
-        await ask(range) { host, deadline in
+        await callWithRetries(range) { host, deadline in
             await host.propose(range, Array("add \(id) \(name)".utf8), deadline: deadline)
         }
     }
 
     func get(_ name: String, range: RangeID = testRange) async -> Int? {
-        await ask(range) { host, deadline in
+        await callWithRetries(range) { host, deadline in
             await host.query(range, Array("get \(name)".utf8), deadline: deadline)
         }
     }

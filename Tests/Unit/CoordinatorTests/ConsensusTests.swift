@@ -215,9 +215,9 @@ struct ConsensusTests {
             try await cluster.startAll()
             #expect(await cluster.add("x", id: "1") == 1)
             let leader = try #require(await cluster.leader())
-            let heard = cluster.node(leader.me).observer.state.withLock { $0.leaderships.last }
-            #expect(heard?.0 == testRange)
-            #expect(heard?.1 == true)
+            let leadership = cluster.node(leader.me).observer.state.withLock { $0.leaderships.last }
+            #expect(leadership?.0 == testRange)
+            #expect(leadership?.1 == true)
             for node in cluster.nodes {
                 let isApplied = await TestCluster.wait {
                     (node.observer.state.withLock { $0.applied[testRange] } ?? 0) >= 2

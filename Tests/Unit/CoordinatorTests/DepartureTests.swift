@@ -12,7 +12,7 @@ import Testing
     ///   - groups: The voters of each range, from the system range on.
     ///   - leaving: Those that are up and leave; the node itself always does.
     ///   - behind: Those that are up and have yet to catch up.
-    private func obstacle(
+    private func blocker(
         to me: UInt64, _ groups: [[UInt64]], up: [UInt64], leaving: [UInt64] = [],
         behind: [UInt64] = []
     ) async -> String? {
@@ -38,35 +38,35 @@ import Testing
     }
 
     @Test func `a coordinator may depart only if a majority of voters remains`() async {
-        #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1, 3]) == nil)
-        #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1]) != nil)
-        #expect(await obstacle(to: 4, [[1, 2, 3]], up: [1]) == nil)
-        #expect(await obstacle(to: 1, [[1]], up: []) != nil)
+        #expect(await blocker(to: 2, [[1, 2, 3]], up: [1, 3]) == nil)
+        #expect(await blocker(to: 2, [[1, 2, 3]], up: [1]) != nil)
+        #expect(await blocker(to: 4, [[1, 2, 3]], up: [1]) == nil)
+        #expect(await blocker(to: 1, [[1]], up: []) != nil)
     }
 
     /// Small groups have replaced a lost voter long before large ones have.
     @Test func `a departure needs a remaining majority in every range, not just the system range`()
         async
     {
-        #expect(await obstacle(to: 2, [[1, 2, 4], [1, 2, 3]], up: [1, 4]) != nil)
-        #expect(await obstacle(to: 2, [[1, 2, 4], [1, 2, 4]], up: [1, 4]) == nil)
+        #expect(await blocker(to: 2, [[1, 2, 4], [1, 2, 3]], up: [1, 4]) != nil)
+        #expect(await blocker(to: 2, [[1, 2, 4], [1, 2, 4]], up: [1, 4]) == nil)
     }
 
     @Test func `of two coordinators that depart at once, the lower id goes first`() async {
-        #expect(await obstacle(to: 1, [[1, 2, 3]], up: [3], leaving: [2]) == nil)
-        #expect(await obstacle(to: 2, [[1, 2, 3]], up: [3], leaving: [1]) != nil)
+        #expect(await blocker(to: 1, [[1, 2, 3]], up: [3], leaving: [2]) == nil)
+        #expect(await blocker(to: 2, [[1, 2, 3]], up: [3], leaving: [1]) != nil)
         // The coordinator that left first has sent its shutdown notice, or is down.
-        #expect(await obstacle(to: 1, [[1, 2, 3]], up: [3]) != nil)
+        #expect(await blocker(to: 1, [[1, 2, 3]], up: [3]) != nil)
     }
 
     /// The writes that the lagging voter missed are only on this node and one other.
     @Test func `a voter that is behind does not count towards the remaining majority`() async {
-        #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1, 3], behind: [3]) != nil)
+        #expect(await blocker(to: 2, [[1, 2, 3]], up: [1, 3], behind: [3]) != nil)
         #expect(
-            await obstacle(to: 2, [[1, 2, 3, 4, 5]], up: [1, 3, 4, 5], behind: [3]) == nil)
+            await blocker(to: 2, [[1, 2, 3, 4, 5]], up: [1, 3, 4, 5], behind: [3]) == nil)
     }
 
     @Test func `a coordinator does not depart before the cluster knows that it is leaving`() async {
-        #expect(await obstacle(to: 2, [[1, 2, 3]], up: [1, 2, 3]) != nil)
+        #expect(await blocker(to: 2, [[1, 2, 3]], up: [1, 2, 3]) != nil)
     }
 }

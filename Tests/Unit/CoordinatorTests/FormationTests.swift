@@ -16,29 +16,29 @@ import Wire
     @Test func `three coordinators started in any order form one cluster, and keep it`()
         async throws
     {
-        let world = try await FormationPeers.start(count: 3)
-        let clusters = try await world.form()
+        let coordinators = try await FormationPeers.start(count: 3)
+        let clusters = try await coordinators.form()
         #expect(Set(clusters).count == 1)
-        try await world.restart()
-        let again = try await world.form()
+        try await coordinators.restart()
+        let again = try await coordinators.form()
         #expect(again == clusters)
-        await world.stop()
+        await coordinators.stop()
     }
 
     @Test func `a fourth coordinator joins the cluster despite an unresolvable seed`()
         async throws
     {
-        let world = try await FormationPeers.start(count: 4)
-        let clusters = try await world.form()
+        let coordinators = try await FormationPeers.start(count: 4)
+        let clusters = try await coordinators.form()
         #expect(Set(clusters).count == 1)
-        await world.stop()
+        await coordinators.stop()
     }
 
     @Test func `an acceptance that could not be saved is not returned, even on a retry`()
         async throws
     {
-        let world = try await FormationPeers.start(count: 2)
-        let (proposer, asked) = (world.peers[0].member, world.peers[1])
+        let coordinators = try await FormationPeers.start(count: 2)
+        let (proposer, asked) = (coordinators.peers[0].member, coordinators.peers[1])
         let settings = FormationProposal.Settings(
             clusterName: "test", replicationFactor: 3, rangeCount: 4, repairDelayMilliseconds: 1)
         var random = SystemRandomNumberGenerator()
@@ -46,7 +46,7 @@ import Wire
             id: .random(using: &random), cluster: .random(using: &random),
             members: [proposer, asked.member], settings: settings, proposer: proposer.node)
         let request = ProtoProposalRequest.with { $0.proposal = proposal.message }
-        let formation = world.formations.withLock { $0[1] }
+        let formation = coordinators.formations.withLock { $0[1] }
 
         try FileManager.default.removeItem(atPath: asked.directory)
         for _ in 0..<2 {
@@ -59,28 +59,28 @@ import Wire
         #expect(try await formation.handleProposal(request).isAccepted)
         let saved = try FormationStore(directory: asked.directory).load()
         #expect(saved.proposal?.id == proposal.id)
-        await world.stop()
+        await coordinators.stop()
     }
 
     @Test func `a coordinator that is unreachable and no longer discovered is forgotten`()
         async throws
     {
-        let world = try await FormationPeers.start(count: 2)
-        let (gone, other) = (world.peers[0], world.formations.withLock { $0[1] })
+        let coordinators = try await FormationPeers.start(count: 2)
+        let (stopped, other) = (coordinators.peers[0], coordinators.formations.withLock { $0[1] })
         let running = Task { try await other.run() }
-        let node = gone.member.node.data
+        let node = stopped.member.node.data
         while await !other.handleProbe().reachablePeers.contains(node) {
             try await Task.sleep(for: .pause)
         }
-        world.addresses.withLock { $0 = [] }
-        await gone.listener.close()
-        await gone.server.shutdown(deadline: .now())
+        coordinators.addresses.withLock { $0 = [] }
+        await stopped.listener.close()
+        await stopped.server.shutdown(deadline: .now())
         while await !other.handleProbe().reachablePeers.isEmpty {
             try await Task.sleep(for: .pause)
         }
         running.cancel()
         _ = await running.result
-        await world.stop()
+        await coordinators.stop()
     }
 }
 
@@ -137,9 +137,9 @@ private final class FormationPeers: Sendable {
                         node: node, address: "127.0.0.1:\(listener.port)", label: "c\(number)",
                         zone: "")))
         }
-        let world = FormationPeers(peers: peers)
-        try await world.restart()
-        return world
+        let coordinators = FormationPeers(peers: peers)
+        try await coordinators.restart()
+        return coordinators
     }
 
     /// New actors over the same directories, as after a restart of every process.

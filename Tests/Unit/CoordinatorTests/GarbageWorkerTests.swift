@@ -15,7 +15,7 @@ import Wire
     private let range = RangeID(rawValue: 1)
 
     @Test func `garbage on a node that is down does not block later rows`() async throws {
-        let away = NodeID(high: 0, low: 1)
+        let downNode = NodeID(high: 0, low: 1)
         let page = CoordinatorLimits.garbageRowsPerPage
         let hiding = CoordinatorLimits.garbagePagesPerRound * page
         var random = SeededRandom(seed: 1)
@@ -31,7 +31,7 @@ import Wire
                 $0.isLastBatch = true
             }
         }
-        let consensus = GarbageQueue(rows: rows, replicaNode: away)
+        let consensus = GarbageQueue(rows: rows, replicaNode: downNode)
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror)
         var place = GarbageCursor()
@@ -95,7 +95,7 @@ import Wire
     @Test func `a row waits the grace period on the leader's clock, whatever its timestamp`()
         async throws
     {
-        let clocks = HandClocks()
+        let clocks = ManualClocks()
         let row = ProtoGarbageRow.with {
             $0.row = 1
             $0.queuedMs = 1
@@ -134,7 +134,7 @@ import Wire
             }
         }
         let consensus = GarbageQueue(rows: rows, replicaNode: NodeID(high: 0, low: 1))
-        let clocks = HandClocks()
+        let clocks = ManualClocks()
         let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror, clocks, graceMilliseconds: grace)
         var place = GarbageCursor()
@@ -165,7 +165,7 @@ import Wire
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         return GarbageWorker(
             consensus: consensus, witnesses: witness, mirror: mirror,
-            pool: try .reachingNobody(logger), clocks: clocks,
+            pool: try .withoutAddresses(logger), clocks: clocks,
             logger: logger, graceMilliseconds: graceMilliseconds)
     }
 }
@@ -259,7 +259,7 @@ private final class GarbageQueue: Consensus {
 }
 
 /// Clocks that the test advances.
-private final class HandClocks: Clocks {
+private final class ManualClocks: Clocks {
     private let passed = Atomic<UInt64>(0)
     var monotonic: MonotonicTime {
         MonotonicTime(milliseconds: 1_000 + passed.load(ordering: .relaxed))

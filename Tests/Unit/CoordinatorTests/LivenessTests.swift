@@ -63,15 +63,17 @@ import Testing
     @Test func `used space is published to within an eighth, from the first chunk on`() {
         var liveness = Liveness()
         var now: UInt64 = 0
-        func told(_ usedBytes: UInt64) -> Bool {
+        func isPublished(_ usedBytes: UInt64) -> Bool {
             let version = liveness.version
             now += 1_000
             liveness.recordHeartbeat(node, .init(usedBytes: usedBytes), isLeaving: false, now: now)
             return liveness.version != version
         }
-        _ = told(0)
-        #expect(told(2 << 20) && !told(2 << 20 + 1) && told(3 << 20))
-        #expect(told(8 << 30) && !told(8 << 30 + 3 << 20) && told(9 << 30) && told(.max))
+        _ = isPublished(0)
+        #expect(isPublished(2 << 20) && !isPublished(2 << 20 + 1) && isPublished(3 << 20))
+        #expect(
+            isPublished(8 << 30) && !isPublished(8 << 30 + 3 << 20) && isPublished(9 << 30)
+                && isPublished(.max))
     }
 
     @Test func `changes of space on many nodes raise the version once a second`() {

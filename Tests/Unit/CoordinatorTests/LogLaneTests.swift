@@ -64,7 +64,7 @@ import Testing
     /// try.
     ///
     /// - Returns: The combined report of both tries.
-    private func makeRoom(_ request: LogLane.Request) async throws -> LogLane.Report {
+    private func freeSpace(_ request: LogLane.Request) async throws -> LogLane.Report {
         let first = try await perform(request)
         guard first.isFull else { return first }
         var both = try await perform()
@@ -86,7 +86,7 @@ import Testing
 
     @Test func `a write on a full disk waits until a truncation frees space`() async throws {
         let index = try await fill()
-        let report = try await makeRoom(.truncate(testRange, mark(index - 1)))
+        let report = try await freeSpace(.truncate(testRange, mark(index - 1)))
         #expect(report.acknowledgements.map(\.write) == [index])
         await lane.end()
     }
@@ -111,7 +111,7 @@ import Testing
     @Test func `a snapshot frees space for the writes that are queued before it`() async throws {
         let index = try await fill()
         _ = try await perform(write(index + 1, term: 2), write(1, of: otherRange))
-        let report = try await makeRoom(.reset(testRange, mark(100, term: 2)))
+        let report = try await freeSpace(.reset(testRange, mark(100, term: 2)))
         #expect(report.resets == [testRange])
         #expect(report.acknowledgements.map(\.write) == [index, index + 1, 1])
         let durable = try RaftLog.groups(on: disk.syncedCopy())
@@ -143,7 +143,7 @@ import Testing
 
     @Test func `entries that a snapshot replaced are not written again on a retry`() async throws {
         let last = try await fill(with: otherRange)
-        _ = try await makeRoom(.truncate(otherRange, mark(last - 1)))
+        _ = try await freeSpace(.truncate(otherRange, mark(last - 1)))
         // There is space for the small records, but not for all that follow them.
         disk.setFreeBytes(0)
         let report = try await perform(

@@ -11,12 +11,12 @@ import Testing
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
     /// - Parameter revision: The revision of the state received from the system range's leader.
-    private func mirror(told revision: UInt64) -> SystemMirror {
-        var told = ClusterState()
-        _ = told.apply(ProtoChanges.with { $0.revision = revision })
+    private func mirror(leaderRevision revision: UInt64) -> SystemMirror {
+        var reported = ClusterState()
+        _ = reported.apply(ProtoChanges.with { $0.revision = revision })
         return SystemMirror(
             consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
-            leaderState: { [told] in told })
+            leaderState: { [reported] in reported })
     }
 
     private func controller(of mirror: SystemMirror) -> MirrorController {
@@ -37,7 +37,7 @@ import Testing
             $0.changes.revision = 7
             $0.failureCount = 2
         }
-        let mirror = mirror(told: 0)
+        let mirror = mirror(leaderRevision: 0)
         let mirrorController = controller(of: mirror)
         let running = Task { try await mirrorController.run() }
         while mirror.state.revision < 7 { try await Task.sleep(for: .milliseconds(1)) }
@@ -49,8 +49,8 @@ import Testing
         async throws
     {
         consensus.content.withLock { $0.changes.revision = 7 }
-        for (told, newest) in [(3, 7), (9, 9)] as [(UInt64, UInt64)] {
-            let mirror = mirror(told: told)
+        for (reported, newest) in [(3, 7), (9, 9)] as [(UInt64, UInt64)] {
+            let mirror = mirror(leaderRevision: reported)
             try await mirror.refresh()
             #expect(mirror.state.revision == newest)
         }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-private final class SetClocks: Clocks {
+private final class ManualClocks: Clocks {
     let now = Atomic<UInt64>(0)
     var wall: WallTime { WallTime(milliseconds: 0) }
     var monotonic: MonotonicTime { MonotonicTime(milliseconds: now.load(ordering: .relaxed)) }
@@ -34,7 +34,7 @@ private final class SetClocks: Clocks {
     }
 
     @Test func `an idle task wakes by time, by a change and by cancellation`() async throws {
-        let base = SetClocks()
+        let base = ManualClocks()
         let clocks = PacedClocks(base, mode: .idle)
         func waitingTask() async -> Task<Void, any Error> {
             clocks.update(.idle)

@@ -69,8 +69,8 @@ import Testing
     }
 
     /// Adds a storage node, or changes its membership.
-    private func heard(
-        of number: UInt64, as membership: ProtoMembership, in state: ClusterState
+    private func settingMembership(
+        of number: UInt64, to membership: ProtoMembership, in state: ClusterState
     ) -> ClusterState {
         var next = state
         let isTaken = next.apply(
@@ -102,15 +102,16 @@ import Testing
             .with { $0.assign = [.with { $0.nodes = nodes.map(\.data) }] },
             to: state(storage: [1, 2, 3]))
         #expect(PartitionPlanner(state: cluster, up: Set(nodes)).underReplicatedCount == 0)
-        cluster = heard(of: 1, as: .left, in: cluster)
+        cluster = settingMembership(of: 1, to: .left, in: cluster)
         #expect(PartitionPlanner(state: cluster, up: Set(nodes)).underReplicatedCount == 1)
     }
 
     @Test func `no partition is assigned until enough nodes are up and have settled`() {
         let few = PartitionPlanner(state: state(storage: [1, 2]), up: [node(1), node(2)])
         #expect(few.change(isSettled: true) == nil)
-        let silent = PartitionPlanner(state: state(storage: [1, 2, 3]), up: [node(1), node(2)])
-        #expect(silent.change(isSettled: true) == nil)
+        let unresponsive = PartitionPlanner(
+            state: state(storage: [1, 2, 3]), up: [node(1), node(2)])
+        #expect(unresponsive.change(isSettled: true) == nil)
         let all = Set([1, 2, 3].map(node))
         let early = PartitionPlanner(state: state(storage: [1, 2, 3]), up: all)
         #expect(early.change(isSettled: false) == nil)
@@ -130,7 +131,7 @@ import Testing
 
     @Test func `a lost node's partitions are copied before the map is switched`() throws {
         var state = try settled(state(storage: [1, 2, 3, 4, 5]), up: [1, 2, 3, 4, 5])
-        state = heard(of: 5, as: .lost, in: state)
+        state = settingMembership(of: 5, to: .lost, in: state)
         let up = Set((1...4).map { node($0) })
         let before = state.partitions.count { $0.nodes.contains(node(5)) }
         var rounds = 0
@@ -162,7 +163,7 @@ import Testing
 
     @Test func `a move is not committed before every destination has pulled`() throws {
         var state = try settled(state(storage: [1, 2, 3]), up: [1, 2, 3])
-        state = heard(of: 4, as: .member, in: state)
+        state = settingMembership(of: 4, to: .member, in: state)
         let up = Set((1...4).map { node($0) })
         let change = try #require(
             PartitionPlanner(state: state, up: up).change(isSettled: true)?.command)
@@ -196,7 +197,7 @@ import Testing
     @Test func `moves to a full node are redirected and do not block others`() throws {
         // All in one zone, so that each may take the place of any other.
         var state = try settled(state(storage: [3, 6, 9, 12, 15]), up: [3, 6, 9, 12, 15])
-        state = heard(of: 15, as: .lost, in: state)
+        state = settingMembership(of: 15, to: .lost, in: state)
         let full = node(3)
         let up = Set([3, 6, 9, 12].map { node($0) })
         func movesToFull() -> Int {
@@ -218,7 +219,7 @@ import Testing
 
     @Test func `an unresponsive node is assigned no partitions`() throws {
         var state = try settled(state(storage: [1, 2, 3]), up: [1, 2, 3])
-        state = heard(of: 4, as: .member, in: state)
+        state = settingMembership(of: 4, to: .member, in: state)
         let up = Set((1...3).map { node($0) })
         let change = PartitionPlanner(state: state, up: up).change(isSettled: true)?.command
         #expect(change?.begin.allSatisfy { $0.next.allSatisfy { $0 != node(4).data } } ?? true)
@@ -274,13 +275,15 @@ import Testing
         // All in one zone, so that each may take the place of any other.
         var state = try settled(state(storage: [3, 6, 9, 12]), up: [3, 6, 9, 12])
         // Two unreachable nodes join, and their moves use up the move limit.
-        for number in [15, 18] as [UInt64] { state = heard(of: number, as: .member, in: state) }
+        for number in [15, 18] as [UInt64] {
+            state = settingMembership(of: number, to: .member, in: state)
+        }
         var up = Set([3, 6, 9, 12, 15, 18].map { node($0) })
         let first = try #require(
             PartitionPlanner(state: state, up: up).change(isSettled: true)?.command)
         state = applied(first, to: state)
         #expect(PartitionPlanner(state: state, up: up).movingCount == CoordinatorLimits.movesMax)
-        state = heard(of: 12, as: .lost, in: state)
+        state = settingMembership(of: 12, to: .lost, in: state)
         up.remove(node(12))
         let moving = zip(PartitionID.all, state.partitions).filter { !$0.1.next.isEmpty }
         let stuck = Set(moving.map { $0.0 })
@@ -298,9 +301,13 @@ import Testing
 
     @Test func `moves of last copies begin even if a rebalance is at the move limit`() throws {
         var state = try settled(state(storage: [3, 6, 9, 12, 15]), up: [3, 6, 9, 12, 15])
-        for number in [18, 21] as [UInt64] { state = heard(of: number, as: .member, in: state) }
+        for number in [18, 21] as [UInt64] {
+            state = settingMembership(of: number, to: .member, in: state)
+        }
         state = try settled(state, up: [3, 6, 9, 12, 15, 18, 21])
-        for number in [3, 6] as [UInt64] { state = heard(of: number, as: .lost, in: state) }
+        for number in [3, 6] as [UInt64] {
+            state = settingMembership(of: number, to: .lost, in: state)
+        }
         let before = state
         state = try settled(state, up: [9, 12, 15, 18, 21])
         let limit = CoordinatorLimits.movesMax + CoordinatorLimits.lastCopyMovesMax
@@ -324,9 +331,9 @@ import Testing
         #expect(backlog(state, down: []) == ProtoMoveStatus())
         #expect(backlog(state, down: [3]) == .with { $0.awaitingDelay = all })
         #expect(backlog(state, down: [3, 6]).lastCopies == all)
-        state = heard(of: 3, as: .lost, in: state)
+        state = settingMembership(of: 3, to: .lost, in: state)
         #expect(backlog(state, down: [3]) == .with { $0.noDestination = all })
-        state = try settled(heard(of: 12, as: .member, in: state), up: [6, 9, 12])
+        state = try settled(settingMembership(of: 12, to: .member, in: state), up: [6, 9, 12])
         let moving = UInt64(CoordinatorLimits.movesPerNodeMax)
         #expect(
             backlog(state, down: [3])
@@ -364,7 +371,7 @@ import Testing
     @Test(arguments: [[1], [1, 2], [1, 2, 3]] as [[UInt64]])
     func `a partition is never narrowed to a lost node`(lost: [UInt64]) throws {
         let cluster = lost.reduce(try lowered(to: 1, next: [1])) {
-            heard(of: $1, as: .lost, in: $0)
+            settingMembership(of: $1, to: .lost, in: $0)
         }
         let planner = PartitionPlanner(state: cluster, up: [node(3)])
         #expect(planner.commit(done: planner.pullIDs) == nil)

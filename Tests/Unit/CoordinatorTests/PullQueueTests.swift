@@ -28,8 +28,8 @@ import Testing
         return begun
     }
 
-    private func failure(_ silent: [NodeID] = []) -> PullQueue.Outcome {
-        .failed(PullFailures.Reason(silent: silent, text: "no answer"))
+    private func failure(_ unresponsive: [NodeID] = []) -> PullQueue.Outcome {
+        .failed(PullFailures.Reason(silent: unresponsive, text: "no answer"))
     }
 
     @Test func `rebuilding a lost node's copies takes priority over queued moves`() {

@@ -17,7 +17,7 @@ private final class RepairQueue: Consensus {
     let pages = Mutex<[UInt64]>([])
 
     /// Whether it also responds to system range queries, with an unchanged map.
-    let tellsMap = Atomic(false)
+    let servesMap = Atomic(false)
 
     init(_ rows: [ProtoRepairRow]) { self.rows = Mutex(rows) }
 
@@ -37,7 +37,7 @@ private final class RepairQueue: Consensus {
     func query(
         _ range: RangeID, _ query: [UInt8], deadline: NIODeadline
     ) async -> ConsensusOutcome {
-        if range == .system, tellsMap.load(ordering: .relaxed) { return .done([]) }
+        if range == .system, servesMap.load(ordering: .relaxed) { return .done([]) }
         guard let page = try? ProtoRangeQuery(serializedBytes: query).listRepairs else {
             return .uncertain
         }
@@ -66,11 +66,11 @@ private final class RepairQueue: Consensus {
 private let cluster = ClusterID(high: 0, low: 9)
 
 /// A stub storage node that has or fetches a valid copy of every chunk, or that is full.
-private final class Holder: Sendable {
+private final class StubStorageNode: Sendable {
     let node: NodeID
     let listener: PortListener
     let server: WireServer
-    let askCount = Mutex(0)
+    let pullCount = Mutex(0)
     /// The fragment that it has of any coded chunk, and what it has after each further pull.
     let slots = Mutex<[UInt32?]>([nil])
     /// No source returns a chunk whose id begins with this.
@@ -100,7 +100,7 @@ private final class Holder: Sendable {
         }
         routes.on(.chunkPull) { call in
             self.slots.withLock { if $0.count > 1 { $0.removeFirst() } }
-            self.askCount.withLock { $0 += 1 }
+            self.pullCount.withLock { $0 += 1 }
             call.respond { call in
                 let request: ProtoPullChunksRequest = try call.decode()
                 return ProtoPullChunksReply.with {
@@ -144,7 +144,7 @@ private final class Holder: Sendable {
     }
 
     /// All of them hold the partition.
-    private func map(_ replicaNodes: [Holder], partition: UInt32 = 0, lost: Int? = nil)
+    private func map(_ replicaNodes: [StubStorageNode], partition: UInt32 = 0, lost: Int? = nil)
         -> ClusterState
     {
         var map = ClusterState()
@@ -172,16 +172,16 @@ private final class Holder: Sendable {
     private func repairFragments(
         _ slots: [[UInt32?]], row node: UInt64, down: Int? = nil, isLost: Bool = false
     ) async throws -> (pulls: [Int], isDone: Bool) {
-        var replicaNodes: [Holder] = []
+        var replicaNodes: [StubStorageNode] = []
         for (index, own) in slots.enumerated() {
-            replicaNodes.append(try await Holder(UInt64(index) + 2))
+            replicaNodes.append(try await StubStorageNode(UInt64(index) + 2))
             replicaNodes[index].slots.withLock { $0 = own }
         }
         let chunk = ChunkID(high: 6 << 48, low: 1)
         let queue = RepairQueue([
             .with { ($0.row, $0.chunk, $0.node) = (1, chunk.data, NodeID(high: 0, low: node).data) }
         ])
-        queue.tellsMap.store(true, ordering: .relaxed)
+        queue.servesMap.store(true, ordering: .relaxed)
         var worker = try worker(
             queue, map(replicaNodes, partition: 6 << 12, lost: isLost ? down : nil))
         worker.down = { [replicaNodes] in down.map { [replicaNodes[$0].node] } ?? [] }
@@ -189,7 +189,7 @@ private final class Holder: Sendable {
         let count = try await worker.round(RangeID(rawValue: 1), &place)
         for replicaNode in replicaNodes { await replicaNode.stop() }
         return (
-            replicaNodes.map { replicaNode in replicaNode.askCount.withLock { $0 } }, count == 1
+            replicaNodes.map { replicaNode in replicaNode.pullCount.withLock { $0 } }, count == 1
         )
     }
 
@@ -212,7 +212,8 @@ private final class Holder: Sendable {
         async throws
     {
         let replicaNodes = [
-            try await Holder(2, lacks: stillLacks), try await Holder(3), try await Holder(4),
+            try await StubStorageNode(2, lacks: stillLacks), try await StubStorageNode(3),
+            try await StubStorageNode(4),
         ]
         let queue = RepairQueue([
             .with {
@@ -224,14 +225,16 @@ private final class Holder: Sendable {
         var place = RepairCursor()
         // The newest map is unavailable here, so the row stays.
         _ = try? await worker(queue, map(replicaNodes)).round(RangeID(rawValue: 1), &place)
-        #expect(replicaNodes.allSatisfy { $0.askCount.withLock { $0 } > 0 })
+        #expect(replicaNodes.allSatisfy { $0.pullCount.withLock { $0 } > 0 })
         for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 
     @Test func `a full node gets one request per round, not one per missing chunk`()
         async throws
     {
-        let replicaNodes = [try await Holder(2, isFull: true), try await Holder(3)]
+        let replicaNodes = [
+            try await StubStorageNode(2, isFull: true), try await StubStorageNode(3),
+        ]
         let queue = RepairQueue(
             (1...UInt64(20)).map { row in
                 .with {
@@ -244,15 +247,17 @@ private final class Holder: Sendable {
         let count = try await worker(queue, map(replicaNodes))
             .round(RangeID(rawValue: 1), &place)
         #expect(count == 0 && queue.count == 20)
-        #expect(replicaNodes[0].askCount.withLock { $0 } == 1)
-        #expect(replicaNodes[1].askCount.withLock { $0 } == 0)
+        #expect(replicaNodes[0].pullCount.withLock { $0 } == 1)
+        #expect(replicaNodes[1].pullCount.withLock { $0 } == 0)
         for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 
     @Test func `a repaired copy is not read again while another replica node is unavailable`()
         async throws
     {
-        let replicaNodes = [try await Holder(2), try await Holder(3, isFull: true)]
+        let replicaNodes = [
+            try await StubStorageNode(2), try await StubStorageNode(3, isFull: true),
+        ]
         let queue = RepairQueue(
             (1...UInt64(5)).map { row in
                 .with {
@@ -267,9 +272,9 @@ private final class Holder: Sendable {
             #expect(try await worker.round(RangeID(rawValue: 1), &place) == 0)
             #expect(place.after == 0)
             // The other node gets one request per round, to check whether it has recovered.
-            #expect(replicaNodes[1].askCount.withLock { $0 } == round)
+            #expect(replicaNodes[1].pullCount.withLock { $0 } == round)
         }
-        #expect(replicaNodes[0].askCount.withLock { $0 } == 1)
+        #expect(replicaNodes[0].pullCount.withLock { $0 } == 1)
         for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 
@@ -302,24 +307,28 @@ private final class Holder: Sendable {
 
     @Test func `a long queue is repaired in batches, around chunks without a source`() async throws
     {
-        let replicaNodes = [try await Holder(2), try await Holder(3), try await Holder(4)]
+        let replicaNodes = [
+            try await StubStorageNode(2), try await StubStorageNode(3),
+            try await StubStorageNode(4),
+        ]
         let count: UInt64 = 20_000
         let queue = RepairQueue(
             (1...count).map { row in
                 .with {
                     $0.row = row
-                    $0.chunk = ChunkID(high: row % 10 == 0 ? Holder.unreadable : 0, low: row).data
+                    $0.chunk =
+                        ChunkID(high: row % 10 == 0 ? StubStorageNode.unreadable : 0, low: row).data
                     $0.node = replicaNodes[0].node.data
                 }
             })
-        queue.tellsMap.store(true, ordering: .relaxed)
+        queue.servesMap.store(true, ordering: .relaxed)
         let worker = try worker(queue, map(replicaNodes))
         let range = RangeID(rawValue: 1)
         var place = RepairCursor()
         repeat { _ = try await worker.round(range, &place) } while place.loadedAt != nil
         #expect(queue.count == count / 10)
         #expect(worker.backlog.queue(of: range).noSource == count / 10)
-        #expect(replicaNodes[0].askCount.withLock { $0 } <= count / 40)
+        #expect(replicaNodes[0].pullCount.withLock { $0 } <= count / 40)
         for replicaNode in replicaNodes { await replicaNode.stop() }
     }
 

@@ -7,7 +7,7 @@ import Wire
 
 @Suite(.timeLimit(.minutes(2))) struct ShutdownNoticeTests {
     /// The heartbeats that the leader received, and a gate on the former leader's first response.
-    private final class Told: Sendable {
+    private final class HeartbeatLog: Sendable {
         let isLeaving = Mutex<[Bool]>([])
         let isHeld = Mutex(false)
         let mayRespond = Mutex(false)
@@ -16,16 +16,16 @@ import Wire
     @Test func `a heartbeat begun before the shutdown notice does not mark the node up again`()
         async throws
     {
-        let told = Told()
+        let log = HeartbeatLog()
         let leader = try await StubCoordinator(2, .heartbeat) { (request: ProtoHeartbeatRequest) in
-            told.isLeaving.withLock { $0.append(request.isLeaving) }
+            log.isLeaving.withLock { $0.append(request.isLeaving) }
             return ProtoHeartbeatReply.with { $0.status = .done }
         }
         let former = try await StubCoordinator(1, .heartbeat) {
             [node = leader.node] (request: ProtoHeartbeatRequest) in
             if !request.isLeaving {
-                told.isHeld.withLock { $0 = true }
-                while !told.mayRespond.withLock({ $0 }) {
+                log.isHeld.withLock { $0 = true }
+                while !log.mayRespond.withLock({ $0 }) {
                     try await Task.sleep(for: .milliseconds(10))
                 }
             }
@@ -42,15 +42,15 @@ import Wire
         let following = Task { await follower.run() }
         let beating = Task { try await heartbeats.run() }
 
-        while !told.isHeld.withLock({ $0 }) { try await Task.sleep(for: .milliseconds(10)) }
+        while !log.isHeld.withLock({ $0 }) { try await Task.sleep(for: .milliseconds(10)) }
         await heartbeats.sendShutdownNotice()
-        #expect(told.isLeaving.withLock { $0 } == [true])
-        told.mayRespond.withLock { $0 = true }
-        while told.isLeaving.withLock({ $0.count }) < 2 {
+        #expect(log.isLeaving.withLock { $0 } == [true])
+        log.mayRespond.withLock { $0 = true }
+        while log.isLeaving.withLock({ $0.count }) < 2 {
             try await Task.sleep(for: .milliseconds(10))
         }
         // Periodic heartbeats follow the held one at any moment, and must say the same.
-        let received = told.isLeaving.withLock { $0 }
+        let received = log.isLeaving.withLock { $0 }
         #expect(received.starts(with: [true, true]) && !received.contains(false))
 
         beating.cancel()

@@ -38,12 +38,12 @@ import Testing
             defer { gate.leave() }
             for host in [leader, follower] { #expect(host.log.thread.offer { gate.wait() }) }
             #expect(await proposes(leader, to: cluster.ranges[1]))
-            let isNoticed = await TestCluster.wait {
+            let isDetected = await TestCluster.wait {
                 await follower.onLoop(or: false) {
                     $0.isLogTooSlow(forSyncs: 1, now: follower.clocks.monotonic)
                 }
             }
-            try #require(isNoticed)
+            try #require(isDetected)
 
             let term = try #require(await leader.state(of: testRange)).term
             let order = RaftMessage(

@@ -8,11 +8,11 @@ import Testing
 
     private func plan(
         voters: [UInt64], learners: [UInt64: Bool] = [:], healthy: [UInt64],
-        silent: [UInt64] = [], lost: [UInt64] = [], left: [UInt64] = []
+        unresponsive: [UInt64] = [], lost: [UInt64] = [], left: [UInt64] = []
     ) -> VoterPlan.Step {
         var coordinators: [NodeID: VoterPlan.Coordinator] = [:]
         let lists: [(VoterPlan.Health, [UInt64])] = [
-            (.healthy, healthy), (.silent, silent), (.lost, lost), (.left, left),
+            (.healthy, healthy), (.silent, unresponsive), (.lost, lost), (.left, left),
         ]
         for (health, numbers) in lists {
             // Lower numbers count as newer, so no healthy voter is exchanged here.
@@ -85,7 +85,8 @@ import Testing
 
     @Test func `an unresponsive voter is not replaced yet`() {
         #expect(
-            plan(voters: [1, 2, 3], learners: [4: true], healthy: [1, 2, 4], silent: [3]) == .none)
+            plan(voters: [1, 2, 3], learners: [4: true], healthy: [1, 2, 4], unresponsive: [3])
+                == .none)
     }
 
     @Test func `a group does not grow beyond the member limit`() {
@@ -141,11 +142,11 @@ import Testing
 
     @Test func `a voter that an operator has removed leaves the group at once`() {
         #expect(plan(voters: [1, 2, 3], healthy: [1, 2], left: [3]) == .remove(node(3)))
-        #expect(plan(voters: [1, 2, 3], healthy: [1], silent: [2], left: [3]) == .none)
+        #expect(plan(voters: [1, 2, 3], healthy: [1], unresponsive: [2], left: [3]) == .none)
     }
 
     @Test func `without a healthy majority nothing is changed`() {
-        #expect(plan(voters: [1, 2, 3], healthy: [1, 4], silent: [2], lost: [3]) == .none)
+        #expect(plan(voters: [1, 2, 3], healthy: [1, 4], unresponsive: [2], lost: [3]) == .none)
         #expect(plan(voters: [1, 2, 3], healthy: [1, 4, 5], lost: [2, 3]) == .none)
     }
 }

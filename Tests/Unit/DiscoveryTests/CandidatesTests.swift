@@ -160,17 +160,17 @@ private final class LineCounter: LogHandler {
             _ = await candidates.find()
             clocks.advance(.milliseconds(250))
         }
-        #expect((1...10).contains(plugin.askedCount))
+        #expect((1...10).contains(plugin.findCount))
         // Settled after five minutes.
         for _ in 0..<(4 * 300) {
             _ = await candidates.find()
             clocks.advance(.milliseconds(250))
         }
-        let before = plugin.askedCount
+        let before = plugin.findCount
         for _ in 0..<(4 * 600) {
             _ = await candidates.find()
             clocks.advance(.milliseconds(250))
         }
-        #expect(plugin.askedCount - before <= 10)
+        #expect(plugin.findCount - before <= 10)
     }
 }

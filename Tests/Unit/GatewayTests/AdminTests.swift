@@ -81,27 +81,27 @@ import Testing
     }
 
     @Test func `only the root key can use the admin API`() async throws {
-        try await GatewayWorld.with { world in
+        try await GatewayFixture.with { fixture in
             var key = ProtoAccessKey()
             key.id = "USERKEY"
             key.isEnabled = true
             key.encryptedSecret = try #require(
-                world.keys.encrypt(
+                fixture.keys.encrypt(
                     secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
-            world.keys.update([key.id: key])
+            fixture.keys.update([key.id: key])
             let user = SigV4Signer(accessKey: key.id, secret: "word", region: "eu-test-1")
-            #expect(try await world.ask("GET", "/", signer: user).status == 200)
-            let refused = try await world.ask("GET", adminAPI.keys.list.target, signer: user)
+            #expect(try await fixture.send("GET", "/", signer: user).status == 200)
+            let refused = try await fixture.send("GET", adminAPI.keys.list.target, signer: user)
             #expect(refused.status == 403 && refused.code == "AccessDenied")
-            let list = try await world.ask("GET", adminAPI.keys.list.target)
+            let list = try await fixture.send("GET", adminAPI.keys.list.target)
             #expect(list.status == 200 && list.text == #"{"keys":[]}"#)
-            #expect(try await world.ask("GET", adminAPI.cluster.status.target).status == 200)
-            let resealed = try await world.ask("POST", adminAPI.keys.reseal.target)
+            #expect(try await fixture.send("GET", adminAPI.cluster.status.target).status == 200)
+            let resealed = try await fixture.send("POST", adminAPI.keys.reseal.target)
             #expect(resealed.status == 200 && resealed.text == #"{"count":0,"unreadable":[]}"#)
-            #expect(try await world.ask("GET", "/-/admin/v1/nothing").status == 405)
+            #expect(try await fixture.send("GET", "/-/admin/v1/nothing").status == 405)
             key.isEnabled = false
-            world.keys.update([key.id: key])
-            let disabled = try await world.ask("GET", "/", signer: user)
+            fixture.keys.update([key.id: key])
+            let disabled = try await fixture.send("GET", "/", signer: user)
             #expect(disabled.status == 403 && disabled.code == "AccessDenied")
         }
     }

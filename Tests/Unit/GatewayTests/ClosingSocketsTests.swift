@@ -8,22 +8,22 @@ import Testing
     @Test func `a gateway's shutdown waits while the kernel holds unsent response bytes`()
         async throws
     {
-        try await GatewayWorld.with { world in
+        try await GatewayFixture.with { fixture in
             // More than the client has room for; so little that the kernel takes it at once.
             let body = [UInt8](repeating: 7, count: HTTPLimits.unawaitedBytesMax)
-            _ = try await world.ask("PUT", "/bucket")
-            _ = try await world.ask("PUT", "/bucket/k", body: body)
+            _ = try await fixture.send("PUT", "/bucket")
+            _ = try await fixture.send("PUT", "/bucket/k", body: body)
             // More than a page of the kernel's table has lines.
             var connections: [RawConnection] = []
             for _ in 0..<60 {
-                let connection = try await RawConnection.openSlow(world.port)
-                try await connection.send(world.request("GET", "/bucket/k"))
-                try await connection.glimpse()
+                let connection = try await RawConnection.openSlow(fixture.port)
+                try await connection.send(fixture.request("GET", "/bucket/k"))
+                try await connection.readOnce()
                 connections.append(connection)
             }
-            #expect(await world.service.shutdown(atMost: .milliseconds(300)) >= 60)
-            async let unfinished = world.service.shutdown(atMost: .seconds(50))
-            for connection in connections { try await connection.readOn() }
+            #expect(await fixture.service.shutdown(atMost: .milliseconds(300)) >= 60)
+            async let unfinished = fixture.service.shutdown(atMost: .seconds(50))
+            for connection in connections { try await connection.resumeReading() }
             for connection in connections { #expect(try await connection.response().body == body) }
             #expect(await unfinished == 0)
         }

@@ -41,62 +41,62 @@ import Testing
 
     /// Copies `/bucket/a` to `target`. The copy goes on once `meanwhile` is done.
     private func copy(
-        _ world: GatewayWorld, to target: String, on connection: RawConnection,
+        _ fixture: GatewayFixture, to target: String, on connection: RawConnection,
         _ headers: [(String, String)] = [], meanwhile: () async throws -> Void = {}
     ) async throws -> Document {
-        _ = try await world.ask("PUT", "/bucket")
-        _ = try await world.ask("PUT", "/bucket/a", body: body)
-        world.chunks.hold()
+        _ = try await fixture.send("PUT", "/bucket")
+        _ = try await fixture.send("PUT", "/bucket/a", body: body)
+        fixture.chunks.hold()
         let source = ("x-amz-copy-source", "/bucket/a")
-        let request = world.request("PUT", target, [source] + headers)
+        let request = fixture.request("PUT", target, [source] + headers)
         return try await document(answering: request, on: connection) {
             try await meanwhile()
-            world.chunks.release()
+            fixture.chunks.release()
         }
     }
 
-    private func begin(_ world: GatewayWorld) async throws -> String {
-        _ = try await world.ask("PUT", "/bucket")
-        let response = try await world.ask("POST", "/bucket/k?uploads")
+    private func begin(_ fixture: GatewayFixture) async throws -> String {
+        _ = try await fixture.send("PUT", "/bucket")
+        let response = try await fixture.send("POST", "/bucket/k?uploads")
         return try XMLReader.read(response.body).text(of: "UploadId") ?? ""
     }
 
     @Test func `a client receives the start of the response before a long copy is done`()
         async throws
     {
-        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
-            let connection = try await RawConnection.open(world.port)
-            let document = try await copy(world, to: "/bucket/b", on: connection)
+        try await GatewayFixture.with(keepAliveInterval: .milliseconds(10)) { fixture in
+            let connection = try await RawConnection.open(fixture.port)
+            let document = try await copy(fixture, to: "/bucket/b", on: connection)
             let result = try document.read()
             #expect(document.isWhole && result.name == "CopyObjectResult")
             #expect(result.text(of: "ETag") == "\"\(Hex.encode(Digest.of(body, .md5)))\"")
             // The connection is good for more.
-            try await connection.send(world.request("GET", "/bucket/b"))
+            try await connection.send(fixture.request("GET", "/bucket/b"))
             #expect(try await connection.response().body == body)
         }
     }
 
     /// minio-go takes any document for success, and `mc mv` then deletes the source.
     @Test func `a copy that fails late ends the connection and sends no document`() async throws {
-        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
-            let connection = try await RawConnection.open(world.port)
+        try await GatewayFixture.with(keepAliveInterval: .milliseconds(10)) { fixture in
+            let connection = try await RawConnection.open(fixture.port)
             let document = try await copy(
-                world, to: "/bucket/b", on: connection, [("if-none-match", "*")]
+                fixture, to: "/bucket/b", on: connection, [("if-none-match", "*")]
             ) {
-                _ = try await world.ask("PUT", "/bucket/b", body: [1])
+                _ = try await fixture.send("PUT", "/bucket/b", body: [1])
             }
             #expect(!document.isWhole)
             #expect(document.text.dropFirst(XMLWriter.declaration.count).allSatisfy { $0 == " " })
-            #expect(try await world.ask("GET", "/bucket/b").body == [1])
+            #expect(try await fixture.send("GET", "/bucket/b").body == [1])
         }
     }
 
     @Test func `a part copy that fails late also ends the connection`() async throws {
-        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
-            let upload = "/bucket/k?uploadId=\(try await begin(world))"
-            let connection = try await RawConnection.open(world.port)
-            let document = try await copy(world, to: upload + "&partNumber=1", on: connection) {
-                let aborted = try await world.ask("DELETE", upload)
+        try await GatewayFixture.with(keepAliveInterval: .milliseconds(10)) { fixture in
+            let upload = "/bucket/k?uploadId=\(try await begin(fixture))"
+            let connection = try await RawConnection.open(fixture.port)
+            let document = try await copy(fixture, to: upload + "&partNumber=1", on: connection) {
+                let aborted = try await fixture.send("DELETE", upload)
                 #expect(aborted.status == 204)
             }
             #expect(!document.isWhole && !document.text.contains("Error"))
@@ -104,19 +104,19 @@ import Testing
     }
 
     @Test func `a failed upload completion is reported in the response document`() async throws {
-        try await GatewayWorld.with(keepAliveInterval: .milliseconds(10)) { world in
-            let upload = try await begin(world)
-            let part = try await world.ask(
+        try await GatewayFixture.with(keepAliveInterval: .milliseconds(10)) { fixture in
+            let upload = try await begin(fixture)
+            let part = try await fixture.send(
                 "PUT", "/bucket/k?partNumber=1&uploadId=\(upload)", body: body)
             let tag = try #require(part["etag"])
             let isInFlight = Flag()
-            world.catalogue.beforeNext { try await eventually { !isInFlight.isSet } }
-            world.catalogue.failNext(.unavailable)
+            fixture.catalogue.beforeNext { try await eventually { !isInFlight.isSet } }
+            fixture.catalogue.failNext(.unavailable)
             let list = "<Part><PartNumber>1</PartNumber><ETag>\(tag)</ETag></Part>"
-            let request = world.request(
+            let request = fixture.request(
                 "POST", "/bucket/k?uploadId=\(upload)",
                 body: Array("<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>".utf8))
-            let connection = try await RawConnection.open(world.port)
+            let connection = try await RawConnection.open(fixture.port)
             let document = try await document(answering: request, on: connection) {
                 isInFlight.clear()
             }

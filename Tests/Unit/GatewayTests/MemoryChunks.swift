@@ -5,12 +5,12 @@ import Synchronization
 
 /// Storage nodes that never fail: a dictionary. They can be made to wait before they acknowledge.
 final class MemoryChunks: ChunkClient {
-    private struct Place: Hashable {
+    private struct CopyKey: Hashable {
         let chunk: ChunkID
         let node: NodeID
     }
 
-    private let chunks = Mutex<[Place: [UInt8]]>([:])
+    private let chunks = Mutex<[CopyKey: [UInt8]]>([:])
     /// Acknowledgements that are held back; `nil`: none are.
     private let held = Mutex<[@Sendable () -> Void]?>(nil)
 
@@ -29,7 +29,7 @@ final class MemoryChunks: ChunkClient {
         onReply: @escaping @Sendable (ChunkWriteReply) -> Void
     ) -> any ChunkWriteStream {
         MemoryWrite { [self] bytes in
-            chunks.withLock { $0[Place(chunk: request.chunk, node: node)] = bytes }
+            chunks.withLock { $0[CopyKey(chunk: request.chunk, node: node)] = bytes }
             let isWhole = bytes.count == request.encryptedBytes
             let acknowledge = { @Sendable in onReply(isWhole ? .acked : .refused(.invalid)) }
             let isHeld = held.withLock { held in
@@ -44,7 +44,7 @@ final class MemoryChunks: ChunkClient {
         _ request: ChunkFetchRequest, from node: NodeID,
         onDone: @escaping @Sendable (ChunkFetchReply) -> Void
     ) -> any ChunkFetch {
-        let encrypted = chunks.withLock { $0[Place(chunk: request.chunk, node: node)] }
+        let encrypted = chunks.withLock { $0[CopyKey(chunk: request.chunk, node: node)] }
         Task {
             guard let encrypted else {
                 return onDone(ChunkFetchReply(pieces: [], failure: .notFound))
@@ -61,7 +61,7 @@ final class MemoryChunks: ChunkClient {
     func discard(_ gone: [ChunkID], on nodes: [NodeID]) {
         chunks.withLock { chunks in
             for chunk in gone {
-                for node in nodes { chunks[Place(chunk: chunk, node: node)] = nil }
+                for node in nodes { chunks[CopyKey(chunk: chunk, node: node)] = nil }
             }
         }
     }

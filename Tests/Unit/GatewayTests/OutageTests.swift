@@ -113,31 +113,32 @@ import Testing
     @Test func `a stale gateway serves the status report to the root key, and nothing else`()
         async throws
     {
-        try await GatewayWorld.with(domain: "s3.test") { world in
+        try await GatewayFixture.with(domain: "s3.test") { fixture in
             var key = ProtoAccessKey()
             key.id = "USERKEY"
             key.isEnabled = true
             key.encryptedSecret = try #require(
-                world.keys.encrypt(
+                fixture.keys.encrypt(
                     secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
-            world.keys.update([key.id: key])
-            world.setFresh(false)
-            #expect(try await world.ask("GET", adminAPI.cluster.status.target).status == 200)
-            for id in [key.id, GatewayWorld.rootKey.id, "UNKNOWN"] {
+            fixture.keys.update([key.id: key])
+            fixture.setFresh(false)
+            #expect(try await fixture.send("GET", adminAPI.cluster.status.target).status == 200)
+            for id in [key.id, GatewayFixture.rootKey.id, "UNKNOWN"] {
                 let signer = SigV4Signer(accessKey: id, secret: "word", region: "eu-test-1")
                 #expect(
-                    try await world.ask("GET", adminAPI.cluster.status.target, signer: signer)
+                    try await fixture.send("GET", adminAPI.cluster.status.target, signer: signer)
                         .status == 503)
             }
             #expect(
-                try await world.ask("GET", adminAPI.cluster.status.target, host: "b.s3.test").status
+                try await fixture.send("GET", adminAPI.cluster.status.target, host: "b.s3.test")
+                    .status
                     == 503)
             for (method, path) in [
                 ("GET", adminAPI.keys.list.target), ("POST", adminAPI.hold.set.target),
                 ("DELETE", adminAPI.hold.set.target),
                 ("POST", adminAPI.upgrade.finalize.target), ("GET", "/"),
             ] {
-                #expect(try await world.ask(method, path).status == 503)
+                #expect(try await fixture.send(method, path).status == 503)
             }
         }
     }

@@ -44,7 +44,7 @@ final class RawConnection {
     }
 
     /// Like a client behind a slow line: small packets, little room for what comes, and nothing is
-    /// read but what ``glimpse()`` and, from then on, ``readOn()`` ask for.
+    /// read but what ``readOnce()`` and, from then on, ``resumeReading()`` ask for.
     static func openSlow(_ port: Int) async throws -> RawConnection {
         let (stream, feed) = AsyncStream<ByteBuffer>.makeStream(bufferingPolicy: .unbounded)
         let segment = ChannelOptions.Types.SocketOption(
@@ -62,12 +62,12 @@ final class RawConnection {
     }
 
     /// Reads once: something has come.
-    func glimpse() async throws {
+    func readOnce() async throws {
         channel.read()
         try await more()
     }
 
-    func readOn() async throws { try await channel.setOption(.autoRead, value: true).get() }
+    func resumeReading() async throws { try await channel.setOption(.autoRead, value: true).get() }
 
     func send(_ bytes: [UInt8]) async throws {
         try await channel.writeAndFlush(ByteBuffer(bytes: bytes))

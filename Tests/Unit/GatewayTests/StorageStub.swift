@@ -9,20 +9,20 @@ import Wire
 
 /// A storage node's side of the node protocol, kept in memory: real sockets, real TLS.
 final class StorageStub: Sendable {
-    enum Mood: Sendable {
-        case good
+    enum Behaviour: Sendable {
+        case healthy
         /// Answers every chunk call with this.
         case answers(ProtoChunkStatus)
         /// Sends this many bytes of what was asked for, then fails the call.
-        case breaksOff(afterBytes: Int)
+        case failsMidStream(afterBytes: Int)
         /// Never answers.
-        case silent
+        case unresponsive
     }
 
     static let cluster = ClusterID(high: 1, low: 2)
     let id: NodeID
     let chunks = Mutex<[ChunkID: [UInt8]]>([:])
-    let mood = Mutex(Mood.good)
+    let behaviour = Mutex(Behaviour.healthy)
     let deleted = Mutex<[ChunkID]>([])
     let pulled = Mutex<[ChunkID]>([])
     private let listener: PortListener
@@ -68,12 +68,12 @@ final class StorageStub: Sendable {
 
     private func write(_ call: ServerCall) async throws {
         let request = try call.decode(ProtoWriteChunkRequest.self)
-        switch mood.withLock({ $0 }) {
+        switch behaviour.withLock({ $0 }) {
         case .answers(let status):
             return call.reply(ProtoWriteChunkReply.with { $0.status = status })
-        case .silent: return try await Task.sleep(for: .seconds(60))
-        case .breaksOff: return call.fail(WireFailure(.internalError, "broken off"))
-        case .good: break
+        case .unresponsive: return try await Task.sleep(for: .seconds(60))
+        case .failsMidStream: return call.fail(WireFailure(.internalError, "broken off"))
+        case .healthy: break
         }
         var bytes: [UInt8] = []
         while let piece = try await call.nextBody() { bytes += piece.readableBytesView }
@@ -87,12 +87,12 @@ final class StorageStub: Sendable {
     private func read(_ call: ServerCall) async throws {
         let request = try call.decode(ProtoReadChunkRequest.self)
         var count = Int.max
-        switch mood.withLock({ $0 }) {
+        switch behaviour.withLock({ $0 }) {
         case .answers(let status):
             return call.reply(ProtoReadChunkReply.with { $0.status = status })
-        case .silent: return try await Task.sleep(for: .seconds(60))
-        case .breaksOff(let bytes): count = bytes
-        case .good: break
+        case .unresponsive: return try await Task.sleep(for: .seconds(60))
+        case .failsMidStream(let bytes): count = bytes
+        case .healthy: break
         }
         guard let id = ChunkID(bytes: request.chunk), let encrypted = chunks.withLock({ $0[id] })
         else { return call.reply(ProtoReadChunkReply.with { $0.status = .notFound }) }

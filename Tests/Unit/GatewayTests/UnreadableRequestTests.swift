@@ -54,19 +54,19 @@ import Testing
     @Test func `an upload is stored even if its client sends more than the declared length`()
         async throws
     {
-        try await GatewayWorld.with { world in
-            _ = try await world.ask("PUT", "/bucket")
-            world.chunks.hold()
-            let connection = try await RawConnection.open(world.port)
+        try await GatewayFixture.with { fixture in
+            _ = try await fixture.send("PUT", "/bucket")
+            fixture.chunks.hold()
+            let connection = try await RawConnection.open(fixture.port)
             let body = [UInt8](repeating: 1, count: 100_000)
             let surplus = [UInt8](repeating: 0, count: HTTPLimits.drainedBytesMax + 100_000)
-            try await connection.send(world.request("PUT", "/bucket/k", body: body) + surplus)
-            try await eventually { world.chunks.heldCount == 3 }
-            world.chunks.release()
+            try await connection.send(fixture.request("PUT", "/bucket/k", body: body) + surplus)
+            try await eventually { fixture.chunks.heldCount == 3 }
+            fixture.chunks.release()
             #expect(try await connection.response().status == 200)
             #expect(try await connection.response().status == 400)
             #expect(await connection.isClosedByServer())
-            #expect(try await world.ask("GET", "/bucket/k").body == body)
+            #expect(try await fixture.send("GET", "/bucket/k").body == body)
         }
     }
 }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeAssembly
 
-private final class HandClocks: Clocks {
+private final class ManualClocks: Clocks {
     private let milliseconds = Mutex<UInt64>(0)
     var wall: WallTime { WallTime(milliseconds: Int64(milliseconds.withLock { $0 })) }
     var monotonic: MonotonicTime {
@@ -34,7 +34,7 @@ private final class Watch: LifecycleWatch {
 }
 
 @Suite(.timeLimit(.minutes(1))) struct DepartureTests {
-    private let clocks = HandClocks()
+    private let clocks = ManualClocks()
 
     private func watch(
         _ notice: LifecycleNotice, _ blocker: @escaping @Sendable () -> String? = { nil }

@@ -7,7 +7,7 @@ struct DiskMachineTests {
     @Test func `the machine survives added, removed, hung and swapped disks, and any crash`() {
         var starts = 0
         for seed in 1...max(supervisorSeeds, 1_000) {
-            var shelf = SimulatedShelf(seed: seed)
+            var shelf = SimulatedDisks(seed: seed)
             for _ in 0..<400 {
                 shelf.injectFault()
                 shelf.tick()
@@ -23,7 +23,7 @@ struct DiskMachineTests {
 
 /// Four mount points and seven disks around a ``DiskMachine``: four of the cluster, a blank one, an
 /// older copy of the first, and one of another cluster.
-private struct SimulatedShelf {
+private struct SimulatedDisks {
     struct Disk {
         var identity: NodeIdentity?
         var mount: Int?

@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeAssembly
 
-private final class HandClocks: Clocks {
+private final class ManualClocks: Clocks {
     private let milliseconds = Mutex<UInt64>(1_000)
     var wall: WallTime { WallTime(milliseconds: 0) }
     var monotonic: MonotonicTime {
@@ -31,7 +31,7 @@ private final class Disk: Sendable {
 }
 
 @Suite struct DiskProbeTests {
-    private let clocks = HandClocks()
+    private let clocks = ManualClocks()
     private let disk = Disk()
 
     private func until(_ isTrue: () -> Bool) async throws {

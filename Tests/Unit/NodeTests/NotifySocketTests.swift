@@ -99,23 +99,23 @@ private final class Listener {
             ServiceManager(
                 environment: ["NOTIFY_SOCKET": path, "WATCHDOG_USEC": "40000"],
                 clocks: SystemClocks(), logger: Logger(label: "test")))
-        let told = Task {
+        let notifier = Task {
             await manager.run {
                 ServiceReport.Facts(isOpen: true, problem: nil, unreadiness: "no leader")
             }
         }
-        defer { told.cancel() }
-        var heard: [String] = []
-        while heard.count < 3 {
+        defer { notifier.cancel() }
+        var received: [String] = []
+        while received.count < 3 {
             let message = listener.receive()
             if message.isEmpty {
                 try await Task.sleep(for: .milliseconds(1))
             } else {
-                heard.append(message)
+                received.append(message)
             }
         }
-        #expect(heard[0] == "READY=1\nWATCHDOG=1\nSTATUS=not ready: no leader")
-        #expect(heard[1...] == ["WATCHDOG=1", "WATCHDOG=1"])
+        #expect(received[0] == "READY=1\nWATCHDOG=1\nSTATUS=not ready: no leader")
+        #expect(received[1...] == ["WATCHDOG=1", "WATCHDOG=1"])
     }
 
     @Test func `without a socket there is no service manager to notify`() {

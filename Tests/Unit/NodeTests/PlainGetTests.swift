@@ -5,7 +5,7 @@ import Testing
 @testable import CLI
 
 /// A server on the loopback interface that answers one connection with what it was told.
-private final class OneAnswer: Sendable {
+private final class OneShotServer: Sendable {
     let address: HostPort
     private let listener: Int32
 
@@ -46,7 +46,7 @@ private final class OneAnswer: Sendable {
 }
 
 @Suite struct PlainGetTests {
-    private func ask(_ address: HostPort, within limit: Duration = .seconds(5)) async -> String {
+    private func fetch(_ address: HostPort, within limit: Duration = .seconds(5)) async -> String {
         switch await PlainGet.getOnThread(address, "/health", within: limit) {
         case .success(let response): "\(response.status) \(response.text)"
         case .failure(let failure): "\(failure)"
@@ -64,24 +64,24 @@ private final class OneAnswer: Sendable {
         ),
     ])
     func `a server's response is returned unchanged`(said: String, read: String) async throws {
-        let server = try OneAnswer(said)
+        let server = try OneShotServer(said)
         defer { server.stop() }
-        #expect(await ask(server.address) == read)
+        #expect(await fetch(server.address) == read)
     }
 
     @Test func `a request to an unresponsive server ends at the timeout`() async throws {
-        let server = try OneAnswer(nil)
+        let server = try OneShotServer(nil)
         defer { server.stop() }
-        #expect(await ask(server.address, within: .milliseconds(100)) == "the request timed out")
+        #expect(await fetch(server.address, within: .milliseconds(100)) == "the request timed out")
     }
 
     @Test func `a refused connection and an unknown host are reported`() async throws {
-        let server = try OneAnswer(nil)
+        let server = try OneShotServer(nil)
         server.stop()
-        #expect(await ask(server.address) == "connect: Connection refused")
+        #expect(await fetch(server.address) == "connect: Connection refused")
         // The label is too long for DNS, so the lookup fails without a query.
         let name = String(repeating: "a", count: 70) + ".invalid"
-        let nowhere = await ask(HostPort(host: name, port: 9000))
+        let nowhere = await fetch(HostPort(host: name, port: 9000))
         #expect(nowhere.hasPrefix("the host name "))
     }
 }

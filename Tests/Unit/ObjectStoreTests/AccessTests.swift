@@ -8,22 +8,22 @@ import Testing
 
 /// What access control needs: owners and grants, the authorizer, and pinned buckets.
 @Suite struct AccessTests {
-    private let world = World()
+    private let fixture = StoreFixture()
     private let alice = ProtoObjectAccess.with { $0.owner = "alice" }
     private let bob = ProtoObjectAccess.with { $0.owner = "bob" }
-    private var service: ObjectService { world.service }
+    private var service: ObjectService { fixture.service }
 
-    init() async throws { try await world.makeBucket() }
+    init() async throws { try await fixture.makeBucket() }
 
     private func info(_ key: String) async throws -> ObjectInfo {
-        try await service.head(HeadRequest(try world.address(key))).info
+        try await service.head(HeadRequest(try fixture.address(key))).info
     }
 
     private func copy(
         _ source: String, to destination: String, _ change: (inout CopyRequest) -> Void = { _ in }
     ) async throws -> ObjectInfo {
         var request = CopyRequest(
-            from: try world.address(source), to: try world.address(destination))
+            from: try fixture.address(source), to: try fixture.address(destination))
         request.setsStorage = true
         change(&request)
         let result = try await service.copy(request)
@@ -33,8 +33,8 @@ import Testing
 
     @Test(arguments: ["k", "missing"])
     func `a refusal comes before conditions, ranges and missing keys`(key: String) async throws {
-        try await world.put("k", [1]) { $0.access = alice }
-        let address = try world.address(key)
+        try await fixture.put("k", [1]) { $0.access = alice }
+        let address = try fixture.address(key)
         let refuse: ObjectAuthorizer = {
             #expect($0?.access?.owner == (key == "k" ? "alice" : nil))
             return false
@@ -48,7 +48,7 @@ import Testing
         var head = HeadRequest(address)
         (head.partNumber, head.authorize) = (7, refuse)
         let operations: [() async throws -> Any] = [
-            { try await world.get(key) { ($0.conditions, $0.authorize) = (failing, refuse) } },
+            { try await fixture.get(key) { ($0.conditions, $0.authorize) = (failing, refuse) } },
             { try await service.head(head) }, { try await service.copyPart(part) },
             { try await copy(key, to: "copy") { $0.authorizeSource = refuse } },
             { try await copy(key, to: key) { $0.authorizeSource = refuse } },
@@ -65,7 +65,7 @@ import Testing
 
     @Test func `a copy inherits neither grants nor the website redirect`() async throws {
         for destination in ["copy", "k"] {
-            try await world.put("k", [1]) {
+            try await fixture.put("k", [1]) {
                 $0.access = alice
                 $0.attributes.websiteRedirect = "/old"
             }
@@ -82,7 +82,7 @@ import Testing
     }
 
     @Test func `an upload gives its object the access that it was created with`() async throws {
-        var create = CreateUploadRequest(try world.address("m"), owner: "key")
+        var create = CreateUploadRequest(try fixture.address("m"), owner: "key")
         (create.access, create.initiator) = (alice, "bob")
         let address = UploadAddress(
             create.address, upload: try await service.createUpload(create).upload)
@@ -97,12 +97,12 @@ import Testing
     }
 
     @Test func `an ACL is not put on an object that replaced the authorized one`() async throws {
-        let first = try await world.put("k", [1]) { $0.access = alice }
-        let address = try world.address("k")
-        world.clocks.advance(by: 5_000)
+        let first = try await fixture.put("k", [1]) { $0.access = alice }
+        let address = try fixture.address("k")
+        fixture.clocks.advance(by: 5_000)
         try await service.changeAccess(of: address, authorize: nil) { _ in bob }
         #expect(try await info("k").modified == first.modified)
-        world.catalogue.beforeNext { try await world.put("k", [2]) { $0.access = alice } }
+        fixture.catalogue.beforeNext { try await fixture.put("k", [2]) { $0.access = alice } }
         await #expect(throws: ObjectStoreError.accessDenied) {
             try await service.changeAccess(
                 of: address, authorize: { $0?.access == bob }, to: { _ in nil })
@@ -114,7 +114,7 @@ import Testing
         let old = try await service.bucket("b")
         try await service.deleteBucket(old)
         let new = try await service.createBucket("b", owner: "alice")
-        try await world.put("k", [1])
+        try await fixture.put("k", [1])
         let key = try ObjectKey("k")
         let pinned = ObjectAddress(bucket: old, key: key)
         var onto = CopyRequest(from: ObjectAddress(bucket: new, key: key), to: pinned)
@@ -129,7 +129,7 @@ import Testing
             await #expect(throws: ObjectStoreError.noSuchBucket) { _ = try await operation() }
         }
         let before = try await info("k")
-        world.clocks.advance(by: 5_000)
+        fixture.clocks.advance(by: 5_000)
         await #expect(throws: ObjectStoreError.self) { try await service.copy(onto) }
         await #expect(throws: ObjectStoreError.self) {
             try await service.put(PutRequest(pinned, length: 1), body: PieceSource([2]))

@@ -18,7 +18,7 @@ struct BodyEncryptionTests {
             try #require(
                 Hex.decode("2d347ef4b6f94dc6a82666be3a8661a08a7a5a9deb608d18247de44cbd5a8b6c")))
         let encryption = try BodyEncryption.of(head, key: key)
-        var wrapped = ring.wrap([UInt8](repeating: 2, count: 32), random: World.seeded(1))
+        var wrapped = ring.wrap([UInt8](repeating: 2, count: 32), random: StoreFixture.seeded(1))
         wrapped.customerKey = head.customerKey
         #expect(
             Hex.encode(try encryption.dataKey(wrapped, ring))
@@ -28,21 +28,21 @@ struct BodyEncryptionTests {
     }
 
     @Test func `the cluster's keys alone reveal nothing`() async throws {
-        let world = World()
-        try await world.makeBucket()
+        let fixture = StoreFixture()
+        try await fixture.makeBucket()
         let bytes = pattern(100)
-        let info = try await world.put("k", bytes) {
+        let info = try await fixture.put("k", bytes) {
             ($0.customerKey, $0.checksum) = (key, .sha256)
         }
         #expect(info.checksum?.value == checksum(bytes, .sha256))
-        let address = try world.address("k")
-        let found = try await world.service.find(
-            address, try await world.service.resolve(address.reference), withBody: true)
+        let address = try fixture.address("k")
+        let found = try await fixture.service.find(
+            address, try await fixture.service.resolve(address.reference), withBody: true)
         #expect(found.info.head.etag != Hex.encode(Digest.of(bytes, .md5)))
         #expect(Array(found.info.head.checksum.value) != checksum(bytes, .sha256))
-        var cipher = BlockCipher(key: try world.keys.unwrap(found.body.inline.key))
+        var cipher = BlockCipher(key: try fixture.keys.unwrap(found.body.inline.key))
         let plain = cipher.decrypt(Array(found.body.inline.ciphertext), nonce: blockNonce(0))
         #expect(plain == nil)
-        #expect(try await world.get("k") { $0.customerKey = key } == bytes)
+        #expect(try await fixture.get("k") { $0.customerKey = key } == bytes)
     }
 }

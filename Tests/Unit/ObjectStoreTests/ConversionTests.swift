@@ -17,7 +17,7 @@ import Testing
     /// From a slow client: two chunks of 1 MiB, and a small one.
     private static let bytes = pattern(2 << 20 + 20_000)
 
-    private let world = World()
+    private let fixture = StoreFixture()
     private let range: ReplayedRange
     private let service: ObjectService
     private let conversion: Conversion
@@ -25,18 +25,18 @@ import Testing
     private let address: ObjectAddress
 
     init() async throws {
-        range = try ReplayedRange(world)
+        range = try ReplayedRange(fixture)
         service = ObjectService(
-            cluster: world.cluster, catalogue: range, chunks: world.chunks, keys: world.keys,
-            clocks: world.clocks)
+            cluster: fixture.cluster, catalogue: range, chunks: fixture.chunks, keys: fixture.keys,
+            clocks: fixture.clocks)
         conversion = Conversion(objects: service, owners: range)
-        try await world.makeBucket()
-        bucket = try #require(world.cluster.bucket(named: "b")).id
-        address = try world.address("k")
+        try await fixture.makeBucket()
+        bucket = try #require(fixture.cluster.bucket(named: "b")).id
+        address = try fixture.address("k")
     }
 
     private func put(inParts: Bool = false) async throws {
-        let source = SlowSource(Self.bytes, pauses: [5_000], clocks: world.clocks)
+        let source = SlowSource(Self.bytes, pauses: [5_000], clocks: fixture.clocks)
         guard inParts else {
             _ = try await service.put(PutRequest(address, length: Self.bytes.count), body: source)
             return
@@ -51,16 +51,17 @@ import Testing
 
     @discardableResult
     private func convert(to name: String) async throws -> ConversionTotals {
-        world.setProfile(ErasureProfile(name))
+        fixture.setProfile(ErasureProfile(name))
         return try await conversion.convertAll(in: bucket, to: ErasureProfile(name))
     }
 
     private func isIntact(_ other: ObjectAddress? = nil) async throws -> Bool {
-        try await World.bytes(of: service.get(GetRequest(other ?? address)).body) == Self.bytes
+        try await StoreFixture.bytes(of: service.get(GetRequest(other ?? address)).body)
+            == Self.bytes
     }
 
     private func firstEntry() async throws -> ProtoWalkEntry {
-        world.setProfile(ErasureProfile("3+2"))
+        fixture.setProfile(ErasureProfile("3+2"))
         let task = ProtoConversionTask.with { ($0.bucket, $0.profile) = (bucket.rawValue, 2) }
         return try #require(try await conversion.page(of: task).entries.first)
     }
@@ -69,11 +70,11 @@ import Testing
     private func corrupt(copies: Int) async throws {
         let entry = try await firstEntry()
         let chunk = try #require(ChunkID(bytes: entry.body.chunked.chunks[0].id))
-        let snapshot = world.cluster.snapshot
+        let snapshot = fixture.cluster.snapshot
         let nodes = ReadOrder.candidates(
             snapshot, snapshot.place(of: chunk), avoiding: [], spread: chunk.low)
         for node in nodes.prefix(copies) {
-            world.chunks.state.withLock { $0.nodes[node]?.chunks[chunk]?[100_000] ^= 1 }
+            fixture.chunks.state.withLock { $0.nodes[node]?.chunks[chunk]?[100_000] ^= 1 }
         }
     }
 
@@ -83,11 +84,11 @@ import Testing
         for name in ["3+2", "4+2", "off"] {
             #expect(try await convert(to: name) == ConversionTotals(converted: 2))
             try range.collectGarbage()
-            let profiles = world.storedChunks.compactMap(\.profile).map(\.description)
+            let profiles = fixture.storedChunks.compactMap(\.profile).map(\.description)
             #expect(profiles == (name == "off" ? [] : [name, name]))
             #expect(try await isIntact())
         }
-        #expect(world.storedChunks.count == 3 && service.memoryBytesUsed == 0)
+        #expect(fixture.storedChunks.count == 3 && service.memoryBytesUsed == 0)
     }
 
     @Test func `an unreadable chunk is skipped`() async throws {
@@ -104,15 +105,15 @@ import Testing
         #expect(try await conversion.convert(entry, to: ErasureProfile("3+2")) == .outdated)
         try range.collectGarbage()
         #expect(try await conversion.convert(entry, to: ErasureProfile("3+2")) == .outdated)
-        #expect(world.storedChunks.count == 3)
+        #expect(fixture.storedChunks.count == 3)
     }
 
     @Test func `four of five fragments do not replace three copies`() async throws {
         try await put()
-        let before = world.storedChunks
-        world.chunks.set(.full, on: world.nodes[4])
+        let before = fixture.storedChunks
+        fixture.chunks.set(.full, on: fixture.nodes[4])
         await #expect(throws: ObjectStoreError.self) { try await convert(to: "3+2") }
-        #expect(world.storedChunks == before)
+        #expect(fixture.storedChunks == before)
     }
 
     @Test func `the new chunk stays after an uncertain commit`() async throws {
@@ -134,10 +135,10 @@ import Testing
             let body = try await service.get(GetRequest(address)).body
             try await convert(to: name)
             try range.collectGarbage()
-            let isSame = try await World.bytes(of: body) == Self.bytes
+            let isSame = try await StoreFixture.bytes(of: body) == Self.bytes
             #expect(isSame)
         }
-        #expect(try range.ask(.with { $0.getCensus = .init() }).census.damaged == 0)
+        #expect(try range.localQuery(.with { $0.getCensus = .init() }).census.damaged == 0)
     }
 
     @Test func `a download does not continue in a newer object`() async throws {
@@ -145,7 +146,9 @@ import Testing
         let body = try await service.get(GetRequest(address)).body
         try await put()
         try range.collectGarbage()
-        await #expect(throws: ObjectStoreError.self) { try await World.bytes(of: body).count }
+        await #expect(throws: ObjectStoreError.self) {
+            try await StoreFixture.bytes(of: body).count
+        }
     }
 
     @Test(arguments: [false, true], [(true, true), (true, false), (false, false)])
@@ -165,21 +168,21 @@ import Testing
         let position = range.position
         _ = try await conversion.convert(firstEntry(), to: ErasureProfile("3+2"))
         try range.collectGarbage()
-        let before = world.storedChunks
+        let before = fixture.storedChunks
         try await convert(to: "3+2")
-        let torn = try #require(world.storedChunks.first { !before.contains($0) })
-        for node in world.nodes.prefix(3) {
-            world.chunks.state.withLock { $0.nodes[node]?.chunks[torn] = nil }
+        let torn = try #require(fixture.storedChunks.first { !before.contains($0) })
+        for node in fixture.nodes.prefix(3) {
+            fixture.chunks.state.withLock { $0.nodes[node]?.chunks[torn] = nil }
         }
         try await checkSalvage(restoring: position, copies: true)
     }
 
     private func checkSalvage(restoring position: Int, copies: Bool) async throws {
         try range.restore(to: position)
-        world.clocks.advance(by: 5_000)
+        fixture.clocks.advance(by: 5_000)
         let observer = Observer()
         try await Salvage(
-            .init(bucket: "b", isDryRun: false, hold: world.clocks.wall), objects: service,
+            .init(bucket: "b", isDryRun: false, hold: fixture.clocks.wall), objects: service,
             client: range, observer: observer
         ).run()
         let results = observer.results.withLock { $0 }

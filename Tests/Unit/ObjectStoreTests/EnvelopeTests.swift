@@ -13,14 +13,14 @@ import Testing
 
     @Test func `data encrypted with an older key is decrypted after a rotation`() throws {
         let dataKey = pattern(32)
-        let wrapped = KeyRing(current: first).wrap(dataKey, random: World.seeded(1))
+        let wrapped = KeyRing(current: first).wrap(dataKey, random: StoreFixture.seeded(1))
         #expect(wrapped.ciphertext.count == 48)
         let opened = try KeyRing(current: second, older: [first]).unwrap(wrapped)
         #expect(opened == dataKey)
     }
 
     @Test func `an unknown key and a modified record are detected`() {
-        var wrapped = KeyRing(current: first).wrap(pattern(32), random: World.seeded(1))
+        var wrapped = KeyRing(current: first).wrap(pattern(32), random: StoreFixture.seeded(1))
         #expect(throws: ObjectStoreError.self) { try KeyRing(current: second).unwrap(wrapped) }
         wrapped.ciphertext[3] ^= 1
         #expect(throws: ObjectStoreError.damaged("a wrapped data key cannot be decrypted")) {
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test func `a key ring that lacks a key reports which one`() throws {
-        let wrapped = KeyRing(current: first).wrap(pattern(32), random: World.seeded(1))
+        let wrapped = KeyRing(current: first).wrap(pattern(32), random: StoreFixture.seeded(1))
         let ring = KeyRing(current: second)
         #expect(ring.problem == nil)
         #expect(throws: ObjectStoreError.self) { try ring.unwrap(wrapped) }
@@ -54,7 +54,7 @@ import Testing
             bucket: BucketID(rawValue: 0x0102), key: try ObjectKey("ä/b"),
             write: CommandID(high: 3, low: 4), bodyBytes: 20 << 20,
             written: WallTime(milliseconds: 1_700_000_000_123),
-            wrappedKey: ring.wrap(pattern(32), random: World.seeded(2)))
+            wrappedKey: ring.wrap(pattern(32), random: StoreFixture.seeded(2)))
         record.upload = UploadID(high: 5, low: 6)
         record.part = 7
         record.chunk = 2
@@ -67,7 +67,7 @@ import Testing
     @Test func `an owner record round-trips`() throws {
         let ring = KeyRing(current: first)
         let record = try record(ring)
-        let encrypted = record.encrypted(by: ring, random: World.seeded(3))
+        let encrypted = record.encrypted(by: ring, random: StoreFixture.seeded(3))
         #expect(encrypted.count == 21 + 128 + 4 + 4 + 4 + 16)
         #expect(encrypted[0] == 2)
         let opened = try OwnerRecord(
@@ -102,7 +102,7 @@ import Testing
         record.key = try ObjectKey(String(repeating: "k", count: 1_024))
         record.bucketName = String(repeating: "b", count: 63)
         record.contentType = String(repeating: "t", count: typeBytes)
-        let encrypted = record.encrypted(by: ring, random: World.seeded(3))
+        let encrypted = record.encrypted(by: ring, random: StoreFixture.seeded(3))
         #expect(encrypted.count <= OwnerRecord.bytesMax && OwnerRecord.bytesMax <= 2_048)
         if typeBytes > 255 { record.contentType = "" }
         #expect(try OwnerRecord(decrypting: encrypted, by: ring) == record)
@@ -123,7 +123,7 @@ import Testing
 
     @Test func `an owner record that was changed, or of another version, is refused`() throws {
         let ring = KeyRing(current: first)
-        let encrypted = try record(ring).encrypted(by: ring, random: World.seeded(3))
+        let encrypted = try record(ring).encrypted(by: ring, random: StoreFixture.seeded(3))
         for index in encrypted.indices {
             var changed = encrypted
             changed[index] ^= 1
@@ -139,7 +139,7 @@ import Testing
     /// The layout in the page, byte for byte.
     @Test func `an owner record matches its golden bytes`() throws {
         let ring = KeyRing(current: first)
-        let encrypted = try record(ring).encrypted(by: ring, random: World.seeded(3))
+        let encrypted = try record(ring).encrypted(by: ring, random: StoreFixture.seeded(3))
         let digest = Digest.of(encrypted, .sha256)
         let ownerKey = HMACSHA256.derive(from: first, info: "dstorage owner record v1")
         var cipher = BlockCipher(key: ownerKey)

@@ -24,15 +24,16 @@ struct FullClusterTests {
     }
 
     private func refusal(bytes: Int, reporting count: Int) async throws -> ObjectStoreError? {
-        let world = World(nodeCount: 3)
-        try await world.makeBucket()
-        for node in world.nodes { world.chunks.set(.full, on: node) }
+        let fixture = StoreFixture(nodeCount: 3)
+        try await fixture.makeBucket()
+        for node in fixture.nodes { fixture.chunks.set(.full, on: node) }
         let clocks = HeartbeatClocks(
-            time: world.clocks, cluster: world.cluster, full: Array(world.nodes.prefix(count)))
+            time: fixture.clocks, cluster: fixture.cluster, full: Array(fixture.nodes.prefix(count))
+        )
         let service = ObjectService(
-            cluster: world.cluster, catalogue: world.catalogue, chunks: world.chunks,
-            keys: world.keys, clocks: clocks, random: World.seeded(1))
-        let request = PutRequest(try world.address("k"), length: bytes)
+            cluster: fixture.cluster, catalogue: fixture.catalogue, chunks: fixture.chunks,
+            keys: fixture.keys, clocks: clocks, random: StoreFixture.seeded(1))
+        let request = PutRequest(try fixture.address("k"), length: bytes)
         let error = await #expect(throws: ObjectStoreError.self) {
             try await service.put(request, body: PieceSource(pattern(bytes)))
         }

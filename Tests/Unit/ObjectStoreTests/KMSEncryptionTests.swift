@@ -23,46 +23,46 @@ struct KMSEncryptionTests {
         func decrypt(_: KMSInfo, of _: ObjectAddress, isWrite _: Bool) -> KMSDataKey { key }
     }
 
-    private let world = World()
+    private let fixture = StoreFixture()
 
     @Test func `only Vault's key reads an object, and another key is not corruption`() async throws
     {
-        try await world.makeBucket()
+        try await fixture.makeBucket()
         let (right, wrong, bytes) = (try OneKey(1), try OneKey(2), pattern(100))
-        try await world.put("k", bytes) { ($0.kms, $0.kmsKeys) = (KMSOptions(keyID: nil), right) }
-        #expect(try await world.get("k") { $0.kmsKeys = right } == bytes)
-        let address = try world.address("k")
-        let inline = try await world.service.find(
-            address, try await world.service.resolve(address.reference), withBody: true
+        try await fixture.put("k", bytes) { ($0.kms, $0.kmsKeys) = (KMSOptions(keyID: nil), right) }
+        #expect(try await fixture.get("k") { $0.kmsKeys = right } == bytes)
+        let address = try fixture.address("k")
+        let inline = try await fixture.service.find(
+            address, try await fixture.service.resolve(address.reference), withBody: true
         ).body.inline
-        for half in [try world.keys.unwrap(inline.key), right.key.plaintext.bytes] {
+        for half in [try fixture.keys.unwrap(inline.key), right.key.plaintext.bytes] {
             var cipher = BlockCipher(key: half)
             let plain = cipher.decrypt(Array(inline.ciphertext), nonce: blockNonce(0))
             #expect(plain == nil)
         }
         do {
-            _ = try await world.get("k") { $0.kmsKeys = wrong }
+            _ = try await fixture.get("k") { $0.kmsKeys = wrong }
             Issue.record("another key has read the object")
         } catch ObjectStoreError.kms(let error) {
             #expect(error.code == .kmsInvalidState)
         }
         await #expect(throws: ObjectStoreError.self) {
-            try await world.get("k") { $0.customerKey = right.key.plaintext }
+            try await fixture.get("k") { $0.customerKey = right.key.plaintext }
         }
     }
 
     @Test func `the largest owner record keeps the encrypted key`() throws {
-        let random = World.seeded(1)
+        let random = StoreFixture.seeded(1)
         let encryption = BodyEncryption.new(try OneKey(1).key, .init(keyID: nil), random: random)
         var record = OwnerRecord(
             bucket: BucketID(rawValue: 1),
             key: try ObjectKey([UInt8](repeating: 97, count: Limits.objectKeyBytesMax)),
             write: random.identifier(), bodyBytes: 1, written: WallTime(milliseconds: 1),
-            wrappedKey: encryption.newDataKey(world.keys, random: random).wrapped)
+            wrappedKey: encryption.newDataKey(fixture.keys, random: random).wrapped)
         record.bucketName = String(repeating: "b", count: OwnerRecord.textBytesMax)
         record.contentType = record.bucketName
-        let stored = record.encrypted(by: world.keys, random: random)
+        let stored = record.encrypted(by: fixture.keys, random: random)
         #expect(stored.count == OwnerRecord.bytesMax && stored[0] == 4)
-        #expect(try OwnerRecord(decrypting: stored, by: world.keys) == record)
+        #expect(try OwnerRecord(decrypting: stored, by: fixture.keys) == record)
     }
 }

@@ -29,13 +29,13 @@ import Testing
     }
 
     @Test func `an upload holds no more than its windows`() async throws {
-        let world = World(nodeCount: 3)
-        try await world.makeBucket()
+        let fixture = StoreFixture(nodeCount: 3)
+        try await fixture.makeBucket()
         let ahead = Mutex(0)
-        let chunks = world.chunks
+        let chunks = fixture.chunks
         let length = 64 << 20
-        let address = try world.address("k")
-        _ = try await world.service.put(
+        let address = try fixture.address("k")
+        _ = try await fixture.service.put(
             PutRequest(address, length: length),
             body: EndlessSource(length: length) { position in
                 let drained = chunks.state.withLock { $0.drainedBytes / 3 }
@@ -46,26 +46,26 @@ import Testing
         let piece = ObjectStoreLimits.sendBlocksMax * Limits.encryptedBlockBytes
         let bound = 2 * (ModelChunks.windowBytes + piece) + piece
         #expect(ahead.withLock { $0 } <= bound)
-        #expect(world.chunks.state.withLock { $0.heldBytesPeak } <= 3 * bound)
-        #expect(world.chunks.state.withLock { $0.heldBytes } == 0)
+        #expect(fixture.chunks.state.withLock { $0.heldBytesPeak } <= 3 * bound)
+        #expect(fixture.chunks.state.withLock { $0.heldBytes } == 0)
     }
 
     @Test func `a download fetches one step ahead and no more`() async throws {
-        let world = World(nodeCount: 3)
-        try await world.makeBucket()
+        let fixture = StoreFixture(nodeCount: 3)
+        try await fixture.makeBucket()
         let length = 24 << 20
-        let address = try world.address("k")
-        _ = try await world.service.put(
+        let address = try fixture.address("k")
+        _ = try await fixture.service.put(
             PutRequest(address, length: length),
             body: EndlessSource(length: length) { _ in })
-        let result = try await world.service.get(GetRequest(address))
-        #expect(world.service.memoryBytesUsed == ObjectStoreLimits.getStreamBytes)
+        let result = try await fixture.service.get(GetRequest(address))
+        #expect(fixture.service.memoryBytesUsed == ObjectStoreLimits.getStreamBytes)
         var taken = 0
         var ahead = 0
         for try await piece in result.body {
             taken += piece.readableBytes
             for _ in 0..<20 { await Task.yield() }
-            ahead = max(ahead, world.chunks.state.withLock { $0.fetchedBytes } - taken)
+            ahead = max(ahead, fixture.chunks.state.withLock { $0.fetchedBytes } - taken)
         }
         #expect(taken == length)
         let step = ObjectStoreLimits.fetchBlocksMax * Limits.encryptedBlockBytes
@@ -74,51 +74,52 @@ import Testing
 
     @Test(.timeLimit(.minutes(1)))
     func `a download keeps two fetches in flight`() async throws {
-        let world = World(nodeCount: 3)
-        try await world.makeBucket()
+        let fixture = StoreFixture(nodeCount: 3)
+        try await fixture.makeBucket()
         let bytes = pattern(6 << 20)
-        try await world.put("k", bytes)
-        let body = try await world.service.get(GetRequest(world.address("k"))).body
-        #expect(world.chunks.state.withLock { $0.fetchesBegun } == 2)
+        try await fixture.put("k", bytes)
+        let body = try await fixture.service.get(GetRequest(fixture.address("k"))).body
+        #expect(fixture.chunks.state.withLock { $0.fetchesBegun } == 2)
         let step = ObjectStoreLimits.fetchBlocksMax * Limits.encryptedBlockBytes
-        while world.chunks.state.withLock({ $0.fetchedBytes }) < 2 * step {
+        while fixture.chunks.state.withLock({ $0.fetchedBytes }) < 2 * step {
             try await Task.sleep(for: .milliseconds(1))
         }
-        for node in world.nodes { world.chunks.set(.silent, on: node) }
-        async let read = World.bytes(of: body)
+        for node in fixture.nodes { fixture.chunks.set(.unresponsive, on: node) }
+        async let read = StoreFixture.bytes(of: body)
         // Two before the response began, and two that cannot finish while the clock is stopped.
-        while world.chunks.state.withLock({ $0.fetchesBegun }) < 4 {
+        while fixture.chunks.state.withLock({ $0.fetchesBegun }) < 4 {
             try await Task.sleep(for: .milliseconds(1))
         }
-        #expect(world.chunks.state.withLock { $0.fetchesBegun } == 4)
-        for node in world.nodes { world.chunks.set(.none, on: node) }
+        #expect(fixture.chunks.state.withLock { $0.fetchesBegun } == 4)
+        for node in fixture.nodes { fixture.chunks.set(.none, on: node) }
         #expect(try await read == bytes)
     }
 
     /// Clients with slow lines take long with them, and may be many.
     @Test func `a buffered body counts against the budget until it is released`() async throws {
-        let world = World(nodeCount: 3)
-        try await world.makeBucket()
+        let fixture = StoreFixture(nodeCount: 3)
+        try await fixture.makeBucket()
         let bytes = pattern(900_000)
-        try await world.put("k", bytes)
-        var body = try await world.service.get(GetRequest(world.address("k"))).body as ObjectBody?
+        try await fixture.put("k", bytes)
+        var body =
+            try await fixture.service.get(GetRequest(fixture.address("k"))).body as ObjectBody?
         #expect(body?.buffered?.readableBytes == bytes.count)
-        #expect(world.service.memoryBytesUsed >= bytes.count)
+        #expect(fixture.service.memoryBytesUsed >= bytes.count)
         body = nil
-        #expect(world.service.memoryBytesUsed == 0 && body == nil)
+        #expect(fixture.service.memoryBytesUsed == 0 && body == nil)
     }
 
     @Test func `a reader that is cancelled fetches nothing more`() async throws {
-        let world = World(nodeCount: 3)
-        try await world.makeBucket()
-        try await world.put("k", pattern(3 << 20))
-        let body = try await world.service.get(GetRequest(world.address("k"))).body
+        let fixture = StoreFixture(nodeCount: 3)
+        try await fixture.makeBucket()
+        try await fixture.put("k", pattern(3 << 20))
+        let body = try await fixture.service.get(GetRequest(fixture.address("k"))).body
         // Requests are counted, not answers: the look-ahead's answer may arrive at any time.
-        func fetches() -> Int { world.chunks.state.withLock { $0.fetchesBegun } }
+        func fetches() -> Int { fixture.chunks.state.withLock { $0.fetchesBegun } }
         let before = fetches()
         let reading = Task {
             while !Task.isCancelled { await Task.yield() }
-            return try await World.bytes(of: body)
+            return try await StoreFixture.bytes(of: body)
         }
         reading.cancel()
         await #expect(throws: ObjectStoreError.slowDown("cancelled")) { try await reading.value }
@@ -127,12 +128,12 @@ import Testing
     }
 
     @Test func `a request over the memory budget gets SlowDown`() async throws {
-        let world = World(nodeCount: 3)
+        let fixture = StoreFixture(nodeCount: 3)
         let service = ObjectService(
-            cluster: world.cluster, catalogue: world.catalogue, chunks: world.chunks,
-            keys: world.keys, clocks: world.clocks, memoryBytesMax: 5 << 20)
+            cluster: fixture.cluster, catalogue: fixture.catalogue, chunks: fixture.chunks,
+            keys: fixture.keys, clocks: fixture.clocks, memoryBytesMax: 5 << 20)
         _ = try await service.createBucket("b", owner: "root")
-        let address = try world.address("k")
+        let address = try fixture.address("k")
         let length = 5 << 20
         _ = try await service.put(
             PutRequest(address, length: length), body: EndlessSource(length: length) { _ in })
@@ -143,13 +144,13 @@ import Testing
         #expect(service.memoryBytesUsed == 4 << 20)
         let third = Task { try await service.get(GetRequest(address)) }
         while service.budget.waiterCount == 0 { await Task.yield() }
-        world.clocks.advance(by: ObjectStoreLimits.memoryWait)
+        fixture.clocks.advance(by: ObjectStoreLimits.memoryWait)
         service.tick()
         await #expect(
             throws: ObjectStoreError.slowDown(
                 "all memory for requests is in use: see GATEWAY_MEMORY")
         ) { try await third.value }
-        let bytes = try await World.bytes(of: try #require(second))
+        let bytes = try await StoreFixture.bytes(of: try #require(second))
         #expect(bytes.count == length)
         held = nil
         second = nil
@@ -159,18 +160,18 @@ import Testing
     /// Two that had the memory for reading, and waited for that for writing, would do so in vain.
     @Test(.timeLimit(.minutes(1)))
     func `copies run one at a time if there is memory for only one`() async throws {
-        let world = World(nodeCount: 3)
+        let fixture = StoreFixture(nodeCount: 3)
         let service = ObjectService(
-            cluster: world.cluster, catalogue: world.catalogue, chunks: world.chunks,
-            keys: world.keys, clocks: world.clocks, memoryBytesMax: 7 << 20)
+            cluster: fixture.cluster, catalogue: fixture.catalogue, chunks: fixture.chunks,
+            keys: fixture.keys, clocks: fixture.clocks, memoryBytesMax: 7 << 20)
         _ = try await service.createBucket("b", owner: "root")
-        let source = try world.address("k")
+        let source = try fixture.address("k")
         let length = 5 << 20
         _ = try await service.put(
             PutRequest(source, length: length), body: EndlessSource(length: length) { _ in })
         try await withThrowingTaskGroup(of: Int.self) { group in
             for number in 0..<8 {
-                let copy = CopyRequest(from: source, to: try world.address("k\(number)"))
+                let copy = CopyRequest(from: source, to: try fixture.address("k\(number)"))
                 group.addTask { try await service.copy(copy).size }
             }
             for try await size in group { #expect(size == length) }

@@ -71,7 +71,7 @@ final class MirroredCatalogue: CatalogueClient {
     }
 
     /// Of the real range alone.
-    func ask(_ query: ProtoRangeQuery) throws -> ProtoRangeResponse {
+    func localQuery(_ query: ProtoRangeQuery) throws -> ProtoRangeResponse {
         try state.withLock {
             try ProtoRangeResponse(serializedBytes: $0.store.runQuery(query.serializedBytes()))
         }
@@ -136,7 +136,7 @@ final class MirroredCatalogue: CatalogueClient {
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         let real: ProtoRangeResponse
-        do { real = try ask(query) } catch {
+        do { real = try localQuery(query) } catch {
             Issue.record(error)
             throw .unavailable("\(error)")
         }

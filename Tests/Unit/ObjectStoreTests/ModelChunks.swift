@@ -12,11 +12,11 @@ final class ModelChunks: ChunkClient {
         /// Refused at once.
         case unreachable
         /// Takes what its window holds, and never says a word.
-        case silent
+        case unresponsive
         case full
         case stale
         /// Gives up after so many bytes of each chunk written or read.
-        case dies(afterBytes: Int)
+        case failsMidStream(afterBytes: Int)
         /// Gives wrong bytes from the second block on.
         case corrupt
         /// Says that its copies are corrupt.
@@ -85,7 +85,7 @@ final class ModelChunks: ChunkClient {
         let fetch = ModelFetch()
         Task {
             await Task.yield()
-            while self.fault(of: node) == .silent, !fetch.isCancelled,
+            while self.fault(of: node) == .unresponsive, !fetch.isCancelled,
                 self.clocks.monotonic < request.deadline
             {
                 try? await Task.sleep(for: .milliseconds(1))
@@ -102,11 +102,11 @@ final class ModelChunks: ChunkClient {
             }
             state.nodes[node]?.fetches += 1
             switch entry.fault {
-            case .unreachable, .silent:
+            case .unreachable, .unresponsive:
                 return ChunkFetchReply(pieces: [], failure: .unreachable("no route"))
             case .detectsCorruption: return ChunkFetchReply(pieces: [], failure: .corrupt)
             case .forgetful: return ChunkFetchReply(pieces: [], failure: .notFound)
-            case .none, .full, .stale, .dies, .corrupt: break
+            case .none, .full, .stale, .failsMidStream, .corrupt: break
             }
             guard let encrypted = entry.chunks[request.chunk] else {
                 let isDeleted = state.tombstones.contains(request.chunk)
@@ -119,7 +119,7 @@ final class ModelChunks: ChunkClient {
             let end = min(encrypted.count, request.blocks.upperBound * Limits.encryptedBlockBytes)
             var bytes = Array(encrypted[start..<end])
             var failure: ChunkFetchFailure?
-            if case .dies(let count) = entry.fault, bytes.count > count {
+            if case .failsMidStream(let count) = entry.fault, bytes.count > count {
                 bytes = Array(bytes.prefix(count))
                 failure = .unreachable("died")
             }
@@ -237,11 +237,13 @@ final class ModelStream: ChunkWriteStream {
         await Task.yield()
         if let refusal { return over(refusal) }
         let fault = model.fault(of: node)
-        guard fault != .silent else { return state.withLock { $0.isDraining = false } }
+        guard fault != .unresponsive else { return state.withLock { $0.isDraining = false } }
         let (dies, waiting) = state.withLock { state -> (Bool, (@Sendable () -> Void)?) in
             guard !state.isOver else { return (false, nil) }
             // A node that dies does not open its window again.
-            if case .dies(let limit) = fault, state.received.count + state.queuedBytes > limit {
+            if case .failsMidStream(let limit) = fault,
+                state.received.count + state.queuedBytes > limit
+            {
                 return (true, nil)
             }
             count(held: -state.queuedBytes, drained: state.queuedBytes)

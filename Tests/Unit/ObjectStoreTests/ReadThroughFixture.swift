@@ -37,13 +37,13 @@ final class ReadThroughFixture: Sendable {
     let bucket: BucketInfo
 
     init(isVersioned: Bool, isLocked: Bool = false) async throws {
-        let world = World(nodeCount: 1, replication: 1)
-        timers = Timers(world.clocks)
-        range = try ReplayedRange(world)
-        source = MemorySource(clocks: world.clocks, isVersioned: isVersioned)
+        let fixture = StoreFixture(nodeCount: 1, replication: 1)
+        timers = Timers(fixture.clocks)
+        range = try ReplayedRange(fixture)
+        source = MemorySource(clocks: fixture.clocks, isVersioned: isVersioned)
         service = ObjectService(
-            cluster: world.cluster, catalogue: range, chunks: world.chunks, keys: world.keys,
-            clocks: timers, random: World.seeded(1))
+            cluster: fixture.cluster, catalogue: range, chunks: fixture.chunks, keys: fixture.keys,
+            clocks: timers, random: StoreFixture.seeded(1))
         ImportService(service).attach(imports: Directory(source: source))
         var bucket = try await service.createBucket("b", owner: "root", withObjectLock: isLocked)
         bucket.migration = .active
@@ -62,7 +62,9 @@ final class ReadThroughFixture: Sendable {
         let copy = KeyCopy(context, isThorough: true) {
             if case .failed(_, let reason) = $0 { Issue.record("\(reason)") }
         }
-        for key in keys { try await copy.run(ImportService(service).history(of: ObjectKey(key), in: target)) }
+        for key in keys {
+            try await copy.run(ImportService(service).history(of: ObjectKey(key), in: target))
+        }
     }
 
     func finish(_ keys: [String]) async throws {
@@ -103,7 +105,8 @@ final class ReadThroughFixture: Sendable {
     /// - Returns: `nil` if there is no such object.
     func get(_ key: String, _ version: VersionID? = nil) async throws -> [UInt8]? {
         do {
-            return try await World.bytes(of: service.get(GetRequest(address(key, version))).body)
+            return try await StoreFixture.bytes(
+                of: service.get(GetRequest(address(key, version))).body)
         } catch let error as ObjectStoreError where error.isAbsence {
             return nil
         }

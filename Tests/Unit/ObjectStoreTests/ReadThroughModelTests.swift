@@ -99,7 +99,9 @@ private struct Run {
             let tags = someTags()
             fixture.source.update(key, version: id) { $0.object.tags = tags }
         case 7: try await fixture.copy([key])
-        case 8: try await ImportService(service).importNow(ObjectKey(key), version: id, from: fixture.target)
+        case 8:
+            try await ImportService(service).importNow(
+                ObjectKey(key), version: id, from: fixture.target)
         case 9, 10: try await put(key)
         case 11, 12: try await delete(key, id)
         case 13: try await tag(key, id)
@@ -189,7 +191,7 @@ private struct Run {
         request.withTags = true
         do {
             let result = try await service.get(request)
-            try #require(try await World.bytes(of: result.body) == expected?.bytes)
+            try #require(try await StoreFixture.bytes(of: result.body) == expected?.bytes)
             #expect(result.info.version ?? .null == expected?.id)
             #expect(result.info.tags == expected?.tags)
         } catch ObjectStoreError.deleteMarker(let marker, _, _) {

@@ -31,7 +31,7 @@ struct ReadThroughTests {
             request.partNumber = number
             let result = try await fixture.service.get(request)
             #expect(fixture.service.memoryBytesUsed > 0)
-            #expect(try await World.bytes(of: result.body) == Array(bytes[range]))
+            #expect(try await StoreFixture.bytes(of: result.body) == Array(bytes[range]))
         }
         #expect(fixture.source.takeRequests().count { $0.kind == .parts } == 1)
         #expect(fixture.service.memoryBytesUsed == 0)

@@ -13,18 +13,18 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
     let losesResponses = Atomic(false)
     /// Runs once, before the next command.
     let beforeCommand = Mutex<(@Sendable () async throws -> Void)?>(nil)
-    private let world: World
+    private let fixture: StoreFixture
     private let state = Mutex<(store: RangeStore?, log: [CatalogueEntry])>((nil, []))
     private let directory = FileManager.default.temporaryDirectory.path + "/range-\(UUID())"
 
-    init(_ world: World) throws {
-        self.world = world
+    init(_ fixture: StoreFixture) throws {
+        self.fixture = fixture
         try FileManager.default.createDirectory(
             atPath: directory, withIntermediateDirectories: true)
         try restore(to: 0)
         _ = try apply(
             .with {
-                ($0.id, $0.timeMs) = (Data(count: 16), world.clocks.wall.milliseconds)
+                ($0.id, $0.timeMs) = (Data(count: 16), fixture.clocks.wall.milliseconds)
                 $0.raiseFeatureVersion.version = UInt32(FeatureVersion.integrity)
             })
     }
@@ -48,12 +48,12 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
 
     /// Deletes the chunks of the garbage queue from all nodes.
     func collectGarbage() throws {
-        let rows = try ask(.with { $0.listGarbage.knownRow = .max }).garbage.rows
-        world.chunks.discard(
-            rows.flatMap(\.chunks).compactMap { ChunkID(bytes: $0) }, on: world.nodes)
+        let rows = try localQuery(.with { $0.listGarbage.knownRow = .max }).garbage.rows
+        fixture.chunks.discard(
+            rows.flatMap(\.chunks).compactMap { ChunkID(bytes: $0) }, on: fixture.nodes)
     }
 
-    func ask(_ query: ProtoRangeQuery) throws -> ProtoRangeResponse {
+    func localQuery(_ query: ProtoRangeQuery) throws -> ProtoRangeResponse {
         let store = try #require(state.withLock { $0.store })
         return try ProtoRangeResponse(serializedBytes: store.runQuery(query.serializedBytes()))
     }
@@ -85,30 +85,30 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
     func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoRangeResponse {
-        do { return try ask(query) } catch { throw .unavailable("\(error)") }
+        do { return try localQuery(query) } catch { throw .unavailable("\(error)") }
     }
 
     func propose(
         system command: ProtoSystemCommand, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoSystemResult {
-        try await world.catalogue.propose(system: command, deadline: deadline)
+        try await fixture.catalogue.propose(system: command, deadline: deadline)
     }
 
     func query(
         system query: ProtoSystemQuery, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoSystemResponse {
-        try await world.catalogue.query(system: query, deadline: deadline)
+        try await fixture.catalogue.query(system: query, deadline: deadline)
     }
 
     // MARK: SalvageClient
 
     func chunks(on node: NodeID, after: ChunkID?) -> (chunks: [ChunkID], isTruncated: Bool) {
-        let all = world.chunks.state.withLock { $0.nodes[node]?.chunks.keys.sorted() ?? [] }
+        let all = fixture.chunks.state.withLock { $0.nodes[node]?.chunks.keys.sorted() ?? [] }
         return (all.filter { chunk in after.map { chunk > $0 } ?? true }, false)
     }
 
     func owners(of chunks: [ChunkID], on node: NodeID) -> [ChunkID: [UInt8]] {
-        world.chunks.state.withLock { $0.nodes[node]?.owners ?? [:] }.filter {
+        fixture.chunks.state.withLock { $0.nodes[node]?.owners ?? [:] }.filter {
             chunks.contains($0.key)
         }
     }
@@ -117,7 +117,8 @@ final class ReplayedRange: CatalogueClient, SalvageClient {
         let query = ProtoFindUnreferenced.with {
             ($0.chunks, $0.ignoresFence) = (chunks.map(\.data), true)
         }
-        return try ask(.with { $0.findUnreferenced = query }).unreferenced.chunks.compactMap {
+        return try localQuery(.with { $0.findUnreferenced = query }).unreferenced.chunks.compactMap
+        {
             ChunkID(bytes: $0)
         }
     }

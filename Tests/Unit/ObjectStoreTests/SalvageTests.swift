@@ -12,24 +12,24 @@ import Testing
     private struct Stopped: Error {}
 
     private struct StubClient: SalvageClient {
-        let world: World
+        let fixture: StoreFixture
 
         func chunks(
             on node: NodeID, after: ChunkID?
         ) async throws -> (chunks: [ChunkID], isTruncated: Bool) {
-            guard world.chunks.fault(of: node) == .none else { throw Stopped() }
-            let all = world.chunks.state.withLock { $0.nodes[node]?.chunks.keys.sorted() ?? [] }
+            guard fixture.chunks.fault(of: node) == .none else { throw Stopped() }
+            let all = fixture.chunks.state.withLock { $0.nodes[node]?.chunks.keys.sorted() ?? [] }
             let rest = all.filter { chunk in after.map { chunk > $0 } ?? true }
             return (Array(rest.prefix(3)), rest.count > 3)
         }
 
         func owners(of chunks: [ChunkID], on node: NodeID) async throws -> [ChunkID: [UInt8]] {
-            world.chunks.state.withLock { $0.nodes[node]?.owners ?? [:] }
+            fixture.chunks.state.withLock { $0.nodes[node]?.owners ?? [:] }
                 .filter { chunks.contains($0.key) }
         }
 
         func unreferenced(_ chunks: [ChunkID]) async throws -> [ChunkID] {
-            let referenced = Set(world.catalogue.referenced)
+            let referenced = Set(fixture.catalogue.referenced)
             return chunks.filter { !referenced.contains($0) }
         }
     }
@@ -54,24 +54,24 @@ import Testing
         func note(_ event: SalvageEvent) { events.withLock { $0.append(event) } }
     }
 
-    private let world = World()
+    private let fixture = StoreFixture()
     private let fullPart = pattern(5 << 20)
 
     init() async throws {
-        try await world.makeBucket()
-        try await world.makeBucket("lost-found")
+        try await fixture.makeBucket()
+        try await fixture.makeBucket("lost-found")
     }
 
     /// Runs `body`, then puts the catalogue back.
     ///
     /// - Returns: The time of the hold.
     private func losing(_ body: () async throws -> Void) async throws -> WallTime {
-        let backup = world.catalogue.state.withLock { $0 }
-        world.clocks.advance(by: 5_000)
+        let backup = fixture.catalogue.state.withLock { $0 }
+        fixture.clocks.advance(by: 5_000)
         try await body()
-        world.catalogue.state.withLock { $0 = backup }
-        world.clocks.advance(by: 5_000)
-        return world.clocks.wall
+        fixture.catalogue.state.withLock { $0 = backup }
+        fixture.clocks.advance(by: 5_000)
+        return fixture.clocks.wall
     }
 
     private func salvage(
@@ -81,7 +81,8 @@ import Testing
         var settings = Salvage.Settings(bucket: "lost-found", isDryRun: isDryRun, hold: hold)
         settings.memoryBytesMax = memory
         try await Salvage(
-            settings, objects: world.service, client: StubClient(world: world), observer: observer
+            settings, objects: fixture.service, client: StubClient(fixture: fixture),
+            observer: observer
         ).run()
         return observer.results.withLock { $0 }.sorted {
             ($0.key, $0.written) < ($1.key, $1.written)
@@ -90,35 +91,36 @@ import Testing
 
     private func read(_ result: SalvageResult) async throws -> (info: ObjectInfo, bytes: [UInt8]) {
         let address = ObjectAddress(bucket: "lost-found", key: try #require(result.destination))
-        let found = try await world.service.get(GetRequest(address))
-        return (found.info, try await World.bytes(of: found.body))
+        let found = try await fixture.service.get(GetRequest(address))
+        return (found.info, try await StoreFixture.bytes(of: found.body))
     }
 
     private func beginUpload() async throws -> UploadAddress {
-        let address = try world.address("m")
+        let address = try fixture.address("m")
         let request = CreateUploadRequest(address, owner: "root")
-        return UploadAddress(address, upload: try await world.service.createUpload(request).upload)
+        return UploadAddress(
+            address, upload: try await fixture.service.createUpload(request).upload)
     }
 
     @discardableResult
     private func put(
         _ bytes: [UInt8], as number: Int, of upload: UploadAddress
     ) async throws -> CompleteUploadRequest.Part {
-        world.clocks.advance(by: 10)
+        fixture.clocks.advance(by: 10)
         let request = PutPartRequest(upload, number: number, length: bytes.count)
-        let part = try await world.service.putPart(request, body: PieceSource(bytes))
+        let part = try await fixture.service.putPart(request, body: PieceSource(bytes))
         return CompleteUploadRequest.Part(number: number, etag: part.etag)
     }
 
     /// Removes a chunk from all nodes, and returns what puts it back.
     private func hide(where matches: (OwnerRecord) -> Bool) throws -> () -> Void {
-        let nodes = world.chunks.state.withLock { $0.nodes }
+        let nodes = fixture.chunks.state.withLock { $0.nodes }
         let chunk = try #require(
             try nodes.values.flatMap(\.owners).first {
-                matches(try OwnerRecord(decrypting: $0.value, by: world.keys))
+                matches(try OwnerRecord(decrypting: $0.value, by: fixture.keys))
             }?.key)
         func set(_ isThere: Bool) {
-            world.chunks.state.withLock { state in
+            fixture.chunks.state.withLock { state in
                 for (id, node) in nodes {
                     state.nodes[id]?.chunks[chunk] = isThere ? node.chunks[chunk] : nil
                 }
@@ -131,12 +133,12 @@ import Testing
     @Test(arguments: [2, 3])
     func `an erasure-coded write is copied if K fragments are left`(lostCount: Int) async throws {
         let bytes = pattern(1 << 20)
-        world.setProfile(ErasureProfile("3+2"))
-        let hold = try await losing { try await world.put("k", bytes) }
+        fixture.setProfile(ErasureProfile("3+2"))
+        let hold = try await losing { try await fixture.put("k", bytes) }
         // The backup is older than the profile.
-        world.cluster.update { ($0.erasureProfile, $0.codedPartitions) = (nil, [:]) }
-        world.chunks.state.withLock { state in
-            for node in world.nodes.prefix(lostCount) { state.nodes[node]?.chunks = [:] }
+        fixture.cluster.update { ($0.erasureProfile, $0.codedPartitions) = (nil, [:]) }
+        fixture.chunks.state.withLock { state in
+            for node in fixture.nodes.prefix(lostCount) { state.nodes[node]?.chunks = [:] }
         }
         let result = try #require(try await salvage(hold).first)
         if lostCount == 2 {
@@ -150,16 +152,16 @@ import Testing
         let key = CustomerKey(pattern(32))
         let (single, last) = (pattern((8 << 20) + 70_000), pattern(20_000))
         let hold = try await losing {
-            try await world.put("k", single) { $0.customerKey = key }
-            var create = CreateUploadRequest(try world.address("m"), owner: "root")
+            try await fixture.put("k", single) { $0.customerKey = key }
+            var create = CreateUploadRequest(try fixture.address("m"), owner: "root")
             create.customerKey = key
-            let id = try await world.service.createUpload(create).upload
+            let id = try await fixture.service.createUpload(create).upload
             for (index, bytes) in [fullPart, last].enumerated() {
                 var part = PutPartRequest(
                     UploadAddress(create.address, upload: id), number: index + 1,
                     length: bytes.count)
                 part.customerKey = key
-                _ = try await world.service.putPart(part, body: PieceSource(bytes))
+                _ = try await fixture.service.putPart(part, body: PieceSource(bytes))
             }
         }
         let results = try await salvage(hold)
@@ -167,31 +169,31 @@ import Testing
         for (result, bytes) in zip(results, [single, fullPart + last]) {
             var get = GetRequest(
                 ObjectAddress(bucket: "lost-found", key: try #require(result.destination)))
-            await #expect(throws: ObjectStoreError.self) { _ = try await world.service.get(get) }
+            await #expect(throws: ObjectStoreError.self) { _ = try await fixture.service.get(get) }
             get.customerKey = key
-            let isSame = try await World.bytes(of: world.service.get(get).body) == bytes
+            let isSame = try await StoreFixture.bytes(of: fixture.service.get(get).body) == bytes
             #expect(isSame)
         }
         #expect(try await salvage(hold).map(\.action) == [.alreadyCopied, .alreadyCopied])
     }
 
     @Test func `each lost write is copied once, and nothing else is`() async throws {
-        try await world.put("kept", pattern(20_000))
+        try await fixture.put("kept", pattern(20_000))
         let bodies = [pattern(30_000), pattern(40_000)]
         let hold = try await losing {
             for body in bodies {
-                world.clocks.advance(by: 1)
-                try await world.put("dir/k", body) {
+                fixture.clocks.advance(by: 1)
+                try await fixture.put("dir/k", body) {
                     $0.attributes.headers = [
                         .with { ($0.name, $0.value) = ("content-type", "a/b") }
                     ]
                 }
             }
         }
-        _ = try await losing { try await world.put("after the hold", pattern(20_000)) }
-        let before = world.chunks.chunkCount
+        _ = try await losing { try await fixture.put("after the hold", pattern(20_000)) }
+        let before = fixture.chunks.chunkCount
         #expect(try await salvage(hold, isDryRun: true).map(\.action) == [.wouldCopy, .wouldCopy])
-        #expect(world.chunks.chunkCount == before)
+        #expect(fixture.chunks.chunkCount == before)
         let results = try await salvage(hold)
         #expect(results.map(\.action) == [.copied, .copied])
         for (result, body) in zip(results, bodies) {
@@ -202,14 +204,14 @@ import Testing
             results.map { $0.destination?.description.dropLast(16) }
                 == ["b/dir/k~20231114T223005.001Z-", "b/dir/k~20231114T223005.002Z-"])
         #expect(try await salvage(hold).map(\.action) == [.alreadyCopied, .alreadyCopied])
-        #expect(world.chunks.chunkCount == before + 2)
+        #expect(fixture.chunks.chunkCount == before + 2)
     }
 
     @Test(arguments: 0..<3)
     func `a body of unknown length is complete only with every chunk`(missing: Int) async throws {
         let body = pattern((3 << 20) + 100)
-        let hold = try await losing { try await world.put("k", body) { $0.length = nil } }
-        let count = world.chunks.chunkCount
+        let hold = try await losing { try await fixture.put("k", body) { $0.length = nil } }
+        let count = fixture.chunks.chunkCount
         let restore = try hide { $0.chunk == [0, 1, count - 1][missing] }
         let broken = try await salvage(hold)
         #expect(broken.map(\.action) == [.skipped] && broken.map(\.completeness) == [.incomplete])
@@ -225,7 +227,7 @@ import Testing
         let hold = try await losing {
             try await put(pattern(20_000), as: 2, of: upload)
             let second = try await put(pattern(30_000), as: 2, of: upload)
-            etag = try await world.service.completeUpload(
+            etag = try await fixture.service.completeUpload(
                 CompleteUploadRequest(upload, parts: [first, second])
             ).etag
         }
@@ -236,7 +238,7 @@ import Testing
         let (info, bytes) = try await read(result)
         #expect(bytes == fullPart + pattern(30_000) && info.etag == etag)
         #expect(result.destination?.description.hasSuffix(".unconfirmed") == true)
-        let open = try await world.service.listUploads(ListUploadsRequest(bucket: "lost-found"))
+        let open = try await fixture.service.listUploads(ListUploadsRequest(bucket: "lost-found"))
         #expect(open.uploads.isEmpty, "the interrupted run's upload was aborted")
     }
 
@@ -259,7 +261,7 @@ import Testing
 
     @Test func `a long key is cut between characters, and the rest is kept`() async throws {
         let key = String(repeating: "€", count: 341)
-        let hold = try await losing { try await world.put(key, pattern(9_000)) }
+        let hold = try await losing { try await fixture.put(key, pattern(9_000)) }
         let result = try #require(try await salvage(hold).first)
         let kept = try #require(result.destination).description.count { $0 == "€" }
         let rest = try await read(result).info.userMetadata.first { $0.name == "salvage-key-rest" }
@@ -268,7 +270,9 @@ import Testing
 
     @Test func `a salvage with little memory takes more passes, and misses nothing`() async throws {
         let keys = (10..<40).map { "k\($0)" }
-        let hold = try await losing { for key in keys { try await world.put(key, pattern(9_000)) } }
+        let hold = try await losing {
+            for key in keys { try await fixture.put(key, pattern(9_000)) }
+        }
         let observer = Observer()
         let results = try await salvage(hold, memory: 10_000, observer: observer)
         #expect(results.map(\.key.description) == keys)
@@ -279,13 +283,13 @@ import Testing
 
     @Test func `nodes that are down or fail, and unreadable records, are reported`() async throws {
         let hold = try await losing {
-            for key in ["a", "b", "c"] { try await world.put(key, pattern(9_000)) }
+            for key in ["a", "b", "c"] { try await fixture.put(key, pattern(9_000)) }
         }
-        world.cluster.update { $0.health[world.nodes[0]]?.state = .down }
-        world.chunks.set(.unreachable, on: world.nodes[1])
-        world.chunks.state.withLock { state in
+        fixture.cluster.update { $0.health[fixture.nodes[0]]?.state = .down }
+        fixture.chunks.set(.unreachable, on: fixture.nodes[1])
+        fixture.chunks.state.withLock { state in
             guard let chunk = state.nodes.values.flatMap(\.owners.keys).min() else { return }
-            for node in world.nodes { state.nodes[node]?.owners[chunk] = [1, 2, 3] }
+            for node in fixture.nodes { state.nodes[node]?.owners[chunk] = [1, 2, 3] }
         }
         let observer = Observer()
         #expect(try await salvage(hold, isDryRun: true, observer: observer).count == 2)

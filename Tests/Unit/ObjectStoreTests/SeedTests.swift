@@ -14,13 +14,13 @@ import Testing
     func `the object store agrees with a dictionary model while nodes fail`(seed: UInt64)
         async throws
     {
-        var play = Play(seed: seed)
-        try await play.run()
+        var randomRun = RandomRun(seed: seed)
+        try await randomRun.run()
     }
 
-    private struct Play {
+    private struct RandomRun {
         let seed: UInt64
-        let world: World
+        let fixture: StoreFixture
         var random: SeededRandom
         var model: [String: [UInt8]] = [:]
         var done = 0
@@ -28,17 +28,17 @@ import Testing
 
         init(seed: UInt64) {
             self.seed = seed
-            world = World(nodeCount: 5, seed: seed)
+            fixture = StoreFixture(nodeCount: 5, seed: seed)
             random = SeededRandom(seed: seed)
         }
 
         mutating func run() async throws {
-            try await world.makeBucket()
-            let ticker = Task { [world] in
+            try await fixture.makeBucket()
+            let ticker = Task { [fixture] in
                 while !Task.isCancelled {
                     try? await Task.sleep(for: .milliseconds(1))
-                    world.clocks.advance(by: 50)
-                    world.service.tick()
+                    fixture.clocks.advance(by: 50)
+                    fixture.service.tick()
                 }
             }
             defer { ticker.cancel() }
@@ -48,34 +48,35 @@ import Testing
             }
             heal()
             for (key, bytes) in model {
-                let got = try await world.get(key)
+                let got = try await fixture.get(key)
                 #expect(got == bytes, "seed \(seed), key \(key)")
             }
             try await checkList()
             #expect(done > failed, "seed \(seed)")
-            #expect(world.service.memoryBytesUsed == 0, "seed \(seed)")
-            #expect(world.service.chunkWritesInFlight == 0, "seed \(seed)")
+            #expect(fixture.service.memoryBytesUsed == 0, "seed \(seed)")
+            #expect(fixture.service.chunkWritesInFlight == 0, "seed \(seed)")
         }
 
         /// Repairs what is missing, then lets one node go wrong.
         private mutating func changeFaults() {
             heal()
             let faults: [ModelChunks.Fault] = [
-                .none, .unreachable, .silent, .full, .stale, .corrupt, .detectsCorruption,
-                .forgetful, .dies(afterBytes: Int.random(in: 0...300_000, using: &random)),
+                .none, .unreachable, .unresponsive, .full, .stale, .corrupt, .detectsCorruption,
+                .forgetful,
+                .failsMidStream(afterBytes: Int.random(in: 0...300_000, using: &random)),
             ]
             guard let fault = faults.randomElement(using: &random),
-                let node = world.nodes.randomElement(using: &random)
+                let node = fixture.nodes.randomElement(using: &random)
             else { return }
-            world.chunks.set(fault, on: node)
+            fixture.chunks.set(fault, on: node)
         }
 
         private func heal() {
-            for node in world.nodes { world.chunks.set(.none, on: node) }
-            let snapshot = world.cluster.snapshot
-            for chunk in world.catalogue.referenced {
+            for node in fixture.nodes { fixture.chunks.set(.none, on: node) }
+            let snapshot = fixture.cluster.snapshot
+            for chunk in fixture.catalogue.referenced {
                 let nodes = snapshot.partitions[Int(chunk.partition.rawValue)].nodes
-                world.chunks.repair(chunk, on: nodes)
+                fixture.chunks.repair(chunk, on: nodes)
             }
         }
 
@@ -91,7 +92,7 @@ import Testing
             case 0..<3: try await put(key)
             case 3..<6: try await check(key)
             case 6:
-                try await world.service.delete(world.address(key))
+                try await fixture.service.delete(fixture.address(key))
                 model[key] = nil
             case 7: try await copy(key)
             case 8: try await multipart(key)
@@ -102,54 +103,54 @@ import Testing
         private mutating func put(_ key: String) async throws {
             let bytes = bytes()
             if Int.random(in: 0..<6, using: &random) == 0 {
-                world.catalogue.failNext(
+                fixture.catalogue.failNext(
                     Bool.random(using: &random)
                         ? .unavailable : .uncertain(applies: Bool.random(using: &random)))
             }
             let source = PieceSource(
                 bytes, pieceBytes: Int.random(in: 1000...100_000, using: &random))
-            let address = try world.address(key)
-            try await settle(key, bytes) { world in
-                _ = try await world.service.put(
+            let address = try fixture.address(key)
+            try await settle(key, bytes) { fixture in
+                _ = try await fixture.service.put(
                     PutRequest(address, length: bytes.count), body: source)
             }
         }
 
         /// Runs a write; afterwards the model holds what is there.
         private mutating func settle(
-            _ key: String, _ bytes: [UInt8], _ write: (World) async throws -> Void
+            _ key: String, _ bytes: [UInt8], _ write: (StoreFixture) async throws -> Void
         ) async throws {
             do {
-                try await write(world)
+                try await write(fixture)
                 model[key] = bytes
                 done += 1
             } catch ObjectStoreError.slowDown {
                 failed += 1
             } catch ObjectStoreError.uncertain {
                 // Either the old or the new, and nothing else.
-                let got = try? await world.get(key)
+                let got = try? await fixture.get(key)
                 if got == bytes { model[key] = bytes }
             }
-            world.catalogue.failNext(.none)
+            fixture.catalogue.failNext(.none)
             try await check(key)
         }
 
         private mutating func check(_ key: String) async throws {
             guard let bytes = model[key] else {
                 await #expect(throws: ObjectStoreError.noSuchKey, "seed \(seed)") {
-                    try await world.get(key)
+                    try await fixture.get(key)
                 }
                 return
             }
-            let head = try await world.service.head(HeadRequest(try world.address(key)))
+            let head = try await fixture.service.head(HeadRequest(try fixture.address(key)))
             #expect(head.info.size == bytes.count, "seed \(seed)")
             if bytes.count > 1, Bool.random(using: &random) {
                 let first = Int.random(in: 0..<bytes.count, using: &random)
                 let last = Int.random(in: first..<bytes.count, using: &random)
-                let got = try await world.get(key) { $0.range = .closed(first, last) }
+                let got = try await fixture.get(key) { $0.range = .closed(first, last) }
                 #expect(got == Array(bytes[first...last]), "seed \(seed)")
             } else {
-                let got = try await world.get(key)
+                let got = try await fixture.get(key)
                 #expect(got == bytes, "seed \(seed)")
             }
         }
@@ -158,15 +159,15 @@ import Testing
             guard let (source, bytes) = model.filter({ $0.key != key }).min(by: { $0.key < $1.key })
             else { return }
             let request = CopyRequest(
-                from: try world.address(source), to: try world.address(key))
-            try await settle(key, bytes) { world in _ = try await world.service.copy(request) }
+                from: try fixture.address(source), to: try fixture.address(key))
+            try await settle(key, bytes) { fixture in _ = try await fixture.service.copy(request) }
         }
 
         private mutating func multipart(_ key: String) async throws {
             let pieces = [pattern(5 << 20, seed: random.next()), bytes()]
-            let address = try world.address(key)
-            try await settle(key, pieces.flatMap { $0 }) { world in
-                let service = world.service
+            let address = try fixture.address(key)
+            try await settle(key, pieces.flatMap { $0 }) { fixture in
+                let service = fixture.service
                 let created = try await service.createUpload(
                     CreateUploadRequest(address, owner: "root"))
                 let upload = UploadAddress(address, upload: created.upload)
@@ -183,7 +184,7 @@ import Testing
         }
 
         private func checkList() async throws {
-            let page = try await world.service.list(ListRequest(bucket: "b"))
+            let page = try await fixture.service.list(ListRequest(bucket: "b"))
             #expect(page.objects.map(\.key.description) == model.keys.sorted(), "seed \(seed)")
             #expect(
                 page.objects.map(\.size) == model.keys.sorted().map { model[$0]?.count },

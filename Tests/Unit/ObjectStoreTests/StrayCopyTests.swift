@@ -6,36 +6,36 @@ import Testing
 
 /// Reads of a chunk that none of its partition's holders has.
 @Suite struct StrayCopyTests {
-    private let world = World(nodeCount: 7)
+    private let fixture = StoreFixture(nodeCount: 7)
     private let bytes = pattern(100_000)
     private let chunk: ChunkID
     private let replicaNodes: [NodeID]
     private let others: [NodeID]
 
     init() async throws {
-        try await world.makeBucket()
-        try await world.put("k", bytes)
-        chunk = try #require(world.catalogue.referenced.first)
-        replicaNodes = world.chunks.copies(of: chunk)
-        others = Set(world.nodes).subtracting(replicaNodes).sorted()
+        try await fixture.makeBucket()
+        try await fixture.put("k", bytes)
+        chunk = try #require(fixture.catalogue.referenced.first)
+        replicaNodes = fixture.chunks.copies(of: chunk)
+        others = Set(fixture.nodes).subtracting(replicaNodes).sorted()
     }
 
     private func leaveCopies(on nodes: [NodeID]) { move(chunk, to: nodes) }
 
     private func move(_ chunk: ChunkID, to nodes: [NodeID]) {
-        let replicaNodes = world.chunks.copies(of: chunk)
-        world.chunks.repair(chunk, on: nodes)
-        world.chunks.state.withLock { state in
+        let replicaNodes = fixture.chunks.copies(of: chunk)
+        fixture.chunks.repair(chunk, on: nodes)
+        fixture.chunks.state.withLock { state in
             for node in replicaNodes { state.nodes[node]?.chunks[chunk] = nil }
         }
     }
 
     private func fetches(from nodes: [NodeID]) -> [Int?] {
-        world.chunks.state.withLock { state in nodes.map { state.nodes[$0]?.fetches } }
+        fixture.chunks.state.withLock { state in nodes.map { state.nodes[$0]?.fetches } }
     }
 
     private func failure() async -> ObjectStoreError? {
-        await #expect(throws: ObjectStoreError.self) { try await world.get("k") }
+        await #expect(throws: ObjectStoreError.self) { try await fixture.get("k") }
     }
 
     @Test(arguments: 0..<4)
@@ -43,8 +43,8 @@ import Testing
         place: Int
     ) async throws {
         leaveCopies(on: [others[place]])
-        #expect(try await world.get("k") == bytes)
-        let sources = world.chunks.state.withLock { $0.sources }
+        #expect(try await fixture.get("k") == bytes)
+        let sources = fixture.chunks.state.withLock { $0.sources }
         #expect(sources.keys.sorted() == replicaNodes)
         #expect(sources.values.allSatisfy { $0.contains(others[place]) })
     }
@@ -59,17 +59,17 @@ import Testing
         async
     {
         leaveCopies(on: [others[0]])
-        world.cluster.update { $0.health[others[0]]?.state = .down }
+        fixture.cluster.update { $0.health[others[0]]?.state = .down }
         #expect(await failure()?.isDamage == false)
         #expect(fetches(from: others) == [0, 1, 1, 1])
-        world.cluster.update { $0.health[others[0]]?.hasLeft = true }
+        fixture.cluster.update { $0.health[others[0]]?.hasLeft = true }
         #expect(await failure()?.isDamage == true)
     }
 
     @Test func `unreachable nodes do not keep the search from finding a copy`() async throws {
         leaveCopies(on: [others[0]])
-        for node in others.dropFirst() { world.chunks.set(.unreachable, on: node) }
-        #expect(try await world.get("k") == bytes)
+        for node in others.dropFirst() { fixture.chunks.set(.unreachable, on: node) }
+        #expect(try await fixture.get("k") == bytes)
     }
 
     @Test func `a search that times out with nodes left to query does not report damage`() {
@@ -77,7 +77,7 @@ import Testing
         var now: UInt64 = 0
         func step(after nodes: [NodeID]) -> CopySearch.Step {
             for node in nodes { search.note(.notFound, from: node) }
-            return search.next(in: world.cluster.snapshot, now: MonotonicTime(milliseconds: now))
+            return search.next(in: fixture.cluster.snapshot, now: MonotonicTime(milliseconds: now))
         }
         #expect(step(after: replicaNodes) == .retryReplicaNodes)
         let first = step(after: replicaNodes).asked
@@ -96,25 +96,25 @@ import Testing
         let firsts = (0..<200).flatMap { _ in
             var search = CopySearch(chunk, random: .system)
             for node in replicaNodes { search.note(.notFound, from: node) }
-            _ = search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
-            return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic).asked
+            _ = search.next(in: fixture.cluster.snapshot, now: fixture.clocks.monotonic)
+            return search.next(in: fixture.cluster.snapshot, now: fixture.clocks.monotonic).asked
         }
         #expect(Set(firsts) == Set(others))
     }
 
     @Test func `a stray copy is searched for once, however many fetches it takes`() async throws {
         let long = pattern(5 << 20)
-        try await world.put("long", long)
-        let chunk = try #require(Set(world.catalogue.referenced).subtracting([chunk]).first)
-        let others = Set(world.nodes).subtracting(world.chunks.copies(of: chunk)).sorted()
+        try await fixture.put("long", long)
+        let chunk = try #require(Set(fixture.catalogue.referenced).subtracting([chunk]).first)
+        let others = Set(fixture.nodes).subtracting(fixture.chunks.copies(of: chunk)).sorted()
         move(chunk, to: [others[0]])
-        #expect(try await world.get("long") == long)
+        #expect(try await fixture.get("long") == long)
         #expect(fetches(from: [others[0]]) == [5])
         #expect(fetches(from: Array(others.dropFirst())).allSatisfy { $0 == 0 || $0 == 1 })
     }
 
     @Test func `each round queries all replica nodes, and no others while none responds`() async {
-        for node in replicaNodes { world.chunks.set(.unreachable, on: node) }
+        for node in replicaNodes { fixture.chunks.set(.unreachable, on: node) }
         #expect(await failure()?.isDamage == false)
         #expect(fetches(from: replicaNodes) == [3, 3, 3])
         #expect(fetches(from: others) == [0, 0, 0, 0])
@@ -125,38 +125,38 @@ import Testing
         state: ClusterSnapshot.Health.State
     ) async throws {
         leaveCopies(on: [others[2]])
-        for node in replicaNodes { world.chunks.set(.unreachable, on: node) }
-        world.cluster.update { snapshot in
+        for node in replicaNodes { fixture.chunks.set(.unreachable, on: node) }
+        fixture.cluster.update { snapshot in
             snapshot.wasRestored = true
             for node in replicaNodes { snapshot.health[node]?.state = state }
         }
-        #expect(try await world.get("k") == bytes)
+        #expect(try await fixture.get("k") == bytes)
         #expect(fetches(from: replicaNodes) == (state == .down ? [0, 0, 0] : [1, 1, 1]))
     }
 
     @Test func `after a restore, replica nodes that count as down are still queried last`()
         async throws
     {
-        world.cluster.update { snapshot in
+        fixture.cluster.update { snapshot in
             snapshot.wasRestored = true
             for node in replicaNodes { snapshot.health[node]?.state = .down }
         }
-        #expect(try await world.get("k") == bytes)
+        #expect(try await fixture.get("k") == bytes)
     }
 
     @Test func `a deleted chunk is neither searched for nor reported`() async {
-        world.chunks.discard([chunk], on: replicaNodes)
-        world.cluster.update { $0.health[others[0]]?.state = .down }
+        fixture.chunks.discard([chunk], on: replicaNodes)
+        fixture.cluster.update { $0.health[others[0]]?.state = .down }
         #expect(await failure()?.isDamage == true)
         #expect(fetches(from: others) == [0, 0, 0, 0])
-        #expect(world.chunks.state.withLock { $0.sources }.isEmpty)
+        #expect(fixture.chunks.state.withLock { $0.sources }.isEmpty)
     }
 
     @Test func `replica nodes are queried again last, as they may have received the copy`() {
         var search = CopySearch(chunk, random: .system)
         func round() -> CopySearch.Step {
             for node in replicaNodes { search.note(.notFound, from: node) }
-            return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
+            return search.next(in: fixture.cluster.snapshot, now: fixture.clocks.monotonic)
         }
         #expect(round() == .retryReplicaNodes)
         var step = round()
@@ -164,7 +164,7 @@ import Testing
         while case .fetch(let node) = step {
             asked.append(node)
             search.note(.notFound, from: node)
-            step = search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
+            step = search.next(in: fixture.cluster.snapshot, now: fixture.clocks.monotonic)
         }
         #expect(asked.sorted() == others && step == .retryReplicaNodes)
     }

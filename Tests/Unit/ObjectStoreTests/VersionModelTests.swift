@@ -14,7 +14,7 @@ import Testing
         var seen: Set<ProtoCatalogueFailure> = []
         for seed in 0..<12 as Range<UInt64> {
             var run = try VersionRun(seed: seed)
-            try await run.play(steps: 300)
+            try await run.runSteps(steps: 300)
             seen.formUnion(run.range.state.withLock { $0.failuresSeen })
         }
         let wanted: Set<ProtoCatalogueFailure> = [
@@ -36,7 +36,7 @@ private struct VersionRun {
     private static let day: Int64 = 86_400_000
     private static let keys = ["a", "b", "d/1", "d/2"]
     let seed: UInt64
-    let world: World
+    let fixture: StoreFixture
     let range: MirroredCatalogue
     /// The first has the right time.
     let gateways: [ObjectService]
@@ -46,23 +46,24 @@ private struct VersionRun {
     var history: [ModelBucket] = []
 
     init(seed: UInt64) throws {
-        let world = World(nodeCount: 4, seed: seed)
-        let range = try MirroredCatalogue(world.catalogue, clocks: world.clocks)
-        (self.seed, self.world, self.range) = (seed, world, range)
+        let fixture = StoreFixture(nodeCount: 4, seed: seed)
+        let range = try MirroredCatalogue(fixture.catalogue, clocks: fixture.clocks)
+        (self.seed, self.fixture, self.range) = (seed, fixture, range)
         random = SeededRandom(seed: seed)
-        let shared = World.seeded(seed)
+        let shared = StoreFixture.seeded(seed)
         gateways = [0, -2 * Self.day, 600_000, 2 * Self.day].map { skew in
             ObjectService(
-                cluster: world.cluster, catalogue: range, chunks: world.chunks, keys: world.keys,
-                clocks: SkewedClocks(base: world.clocks, skew: skew), random: shared)
+                cluster: fixture.cluster, catalogue: range, chunks: fixture.chunks,
+                keys: fixture.keys,
+                clocks: SkewedClocks(base: fixture.clocks, skew: skew), random: shared)
         }
     }
 
     private var model: ModelBucket {
-        world.catalogue.state.withLock { $0.contents[bucket.id.rawValue] } ?? ModelBucket()
+        fixture.catalogue.state.withLock { $0.contents[bucket.id.rawValue] } ?? ModelBucket()
     }
 
-    mutating func play(steps: Int) async throws {
+    mutating func runSteps(steps: Int) async throws {
         bucket = try await gateways[0].createBucket(
             "b", owner: "root", withObjectLock: seed % 3 == 0)
         for step in 0..<steps {
@@ -72,7 +73,7 @@ private struct VersionRun {
                 if case .damaged = error { Issue.record(error, "seed \(seed), step \(step)") }
             }
             range.state.withLock { ($0.nextFault, $0.between) = (nil, nil) }
-            for node in world.nodes { world.chunks.set(.none, on: node) }
+            for node in fixture.nodes { fixture.chunks.set(.none, on: node) }
             try #require(!range.state.withLock { $0.hasDiverged }, "seed \(seed), step \(step)")
             if step % 50 == 49 { try await checkEverything() }
         }
@@ -108,7 +109,7 @@ private struct VersionRun {
     private mutating func retention() -> ProtoRetention {
         var retention = ProtoRetention()
         retention.mode = pick([.governance, .compliance])
-        retention.untilMs = world.clocks.wall.milliseconds + pick([1000, Self.day, 3 * Self.day])
+        retention.untilMs = fixture.clocks.wall.milliseconds + pick([1000, Self.day, 3 * Self.day])
         return retention
     }
 
@@ -134,11 +135,11 @@ private struct VersionRun {
     }
 
     private mutating func injectFaults() throws {
-        world.clocks.advance(by: oneIn(10) ? UInt64(Self.day / 2) : pick([0, 1, 700]))
+        fixture.clocks.advance(by: oneIn(10) ? UInt64(Self.day / 2) : pick([0, 1, 700]))
         let fault = oneIn(4) ? pick(MirroredCatalogue.Fault.allCases + [.repeated]) : nil
         let skew = oneIn(8) ? pick([-2 * Self.day, 2 * Self.day]) : 0
         range.state.withLock { ($0.nextFault, $0.leaderSkew) = (fault, skew) }
-        if oneIn(6) { world.chunks.set(pick([.unreachable, .full]), on: pick(world.nodes)) }
+        if oneIn(6) { fixture.chunks.set(pick([.unreachable, .full]), on: pick(fixture.nodes)) }
         if oneIn(150) { try range.restart() }
         guard oneIn(6) else { return }
         let (gateway, address, tags) = (gateways[0], try address(), tags())
@@ -311,7 +312,7 @@ private struct VersionRun {
         var request = GetRequest(address)
         request.withTags = true
         let result = try await gateways[0].get(request)
-        let bytes = try await World.bytes(of: result.body)
+        let bytes = try await StoreFixture.bytes(of: result.body)
         let md5 = Digest.of(bytes, .md5)
         let isWhole = result.info.partCount == 0
         let etag = isWhole ? Hex.encode(md5) : Hex.encode(Digest.of(md5, .md5)) + "-1"
@@ -351,7 +352,7 @@ private struct VersionRun {
             try await read(
                 ObjectAddress(bucket: bucket, key: entry.object.key, version: entry.version))
         }
-        let usage = try range.ask(.with { $0.getBucketUsage.buckets = [bucket.id.rawValue] })
+        let usage = try range.localQuery(.with { $0.getBucketUsage.buckets = [bucket.id.rawValue] })
             .bucketUsage.buckets[0]
         let current = listed.filter { $0.isLatest && !$0.isDeleteMarker }.map(\.object.size)
         let older = listed.filter { !$0.isLatest && !$0.isDeleteMarker }.map(\.object.size)
@@ -364,14 +365,14 @@ private struct VersionRun {
             listed.count(where: \.isDeleteMarker),
         ]
         #expect(counted.map(Int.init) == expected, "seed \(seed)")
-        let live = world.catalogue.state.withLock { state in
+        let live = fixture.catalogue.state.withLock { state in
             let completed = Set(state.bodies.map(\.multipart.upload))
             let parts = state.uploads.filter { !$1.isCompleted || completed.contains($0) }
                 .flatMap { $1.parts.values.map(\.body) }
             return (state.bodies + parts).flatMap(\.chunked.chunks).map(\.id)
         }
         let query = ProtoRangeQuery.with { $0.listGarbage.knownRow = .max }
-        let garbage = Set(try range.ask(query).garbage.rows.flatMap(\.chunks))
+        let garbage = Set(try range.localQuery(query).garbage.rows.flatMap(\.chunks))
         #expect(garbage == range.state.withLock { $0.committed }.subtracting(live), "seed \(seed)")
     }
 
@@ -379,7 +380,7 @@ private struct VersionRun {
     private func empty() async throws {
         let gateway = gateways[0]
         range.state.withLock { $0.leaderSkew = 0 }
-        world.clocks.advance(by: UInt64(5 * 365 * Self.day))
+        fixture.clocks.advance(by: UInt64(5 * 365 * Self.day))
         let listed = try await gateway.listVersions(ListVersionsRequest(bucket: bucket)).versions
         for entry in listed.filter({ !$0.isDeleteMarker }) + listed.filter(\.isDeleteMarker) {
             await #expect(throws: ObjectStoreError.bucketNotEmpty) {

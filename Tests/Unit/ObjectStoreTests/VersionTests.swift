@@ -8,8 +8,8 @@ import Testing
 
 /// What the service adds to the catalogue's versions, locks and tags.
 @Suite struct VersionTests {
-    private let world = World()
-    private var service: ObjectService { world.service }
+    private let fixture = StoreFixture()
+    private var service: ObjectService { fixture.service }
     private let tags = [ProtoTag.with { ($0.key, $0.value) = ("k", "v") }]
 
     private func address(_ key: String, _ version: VersionID?) throws -> ObjectAddress {
@@ -17,18 +17,18 @@ import Testing
     }
 
     private func makeVersionedBucket() async throws {
-        try await world.makeBucket()
+        try await fixture.makeBucket()
         try await service.setVersioning(enabled: true, of: "b")
     }
 
     @Test func `a delete marker is reported only to an authorized reader`() async throws {
         try await makeVersionedBucket()
-        let first = try await world.put("k", [1])
-        let marker = try #require(try await service.delete(world.address("k")).version)
+        let first = try await fixture.put("k", [1])
+        let marker = try #require(try await service.delete(fixture.address("k")).version)
         for version in [nil, marker] {
             var request = HeadRequest(try address("k", version))
             let error = ObjectStoreError.deleteMarker(
-                marker, modified: world.clocks.wall, isNamed: version != nil)
+                marker, modified: fixture.clocks.wall, isNamed: version != nil)
             await #expect(throws: error) { try await service.head(request) }
             request.authorize = { $0 != nil }
             await #expect(throws: ObjectStoreError.accessDenied) { try await service.head(request) }
@@ -43,23 +43,23 @@ import Testing
     {
         try await makeVersionedBucket()
         let bytes = pattern(20_000)
-        let first = try await world.put("k", bytes) { $0.tags = tags }
-        try await world.put("k", [2])
+        let first = try await fixture.put("k", bytes) { $0.tags = tags }
+        try await fixture.put("k", [2])
         let copy = try await service.copy(
             CopyRequest(from: address("k", first.version), to: address("k", nil)))
         #expect(copy.sourceVersion == first.version && copy.version != first.version)
         #expect(copy.tags == tags)
-        #expect(try await world.get("k") == bytes)
-        #expect(Set(world.catalogue.referenced).count == 2)
+        #expect(try await fixture.get("k") == bytes)
+        #expect(Set(fixture.catalogue.referenced).count == 2)
     }
 
     @Test func `a copy onto itself keeps the old version if versioning is enabled meanwhile`()
         async throws
     {
-        try await world.makeBucket()
-        try await world.put("k", [1])
-        world.catalogue.beforeNext { try await service.setVersioning(enabled: true, of: "b") }
-        var request = CopyRequest(from: try world.address("k"), to: try world.address("k"))
+        try await fixture.makeBucket()
+        try await fixture.put("k", [1])
+        fixture.catalogue.beforeNext { try await service.setVersioning(enabled: true, of: "b") }
+        var request = CopyRequest(from: try fixture.address("k"), to: try fixture.address("k"))
         request.tags = tags
         #expect(try await service.copy(request).sourceVersion == .null)
         #expect(try await service.info(of: address("k", .null), authorize: nil).tags == [])
@@ -67,10 +67,12 @@ import Testing
     }
 
     @Test func `a change that was authorized by tags commits only on those tags`() async throws {
-        try await world.makeBucket()
-        try await world.put("k", [1])
-        let address = try world.address("k")
-        world.catalogue.beforeNext { try await service.setTags(tags, of: address, authorize: nil) }
+        try await fixture.makeBucket()
+        try await fixture.put("k", [1])
+        let address = try fixture.address("k")
+        fixture.catalogue.beforeNext {
+            try await service.setTags(tags, of: address, authorize: nil)
+        }
         await #expect(throws: ObjectStoreError.accessDenied) {
             try await service.setTags([], of: address) { $0?.tags == [] }
         }
@@ -78,11 +80,11 @@ import Testing
     }
 
     @Test func `a bucket with object lock is never visible without it`() async throws {
-        world.catalogue.failNext(.unavailable)
+        fixture.catalogue.failNext(.unavailable)
         await #expect(throws: ObjectStoreError.self) {
             try await service.createBucket("b", owner: "root", withObjectLock: true)
         }
-        #expect(world.catalogue.bucket(named: "b") == nil)
+        #expect(fixture.catalogue.bucket(named: "b") == nil)
         _ = try await service.createBucket("b", owner: "root", withObjectLock: true)
         #expect(
             try await service.settings(of: "b")
@@ -90,7 +92,7 @@ import Testing
         await #expect(throws: ObjectStoreError.bucketAlreadyOwnedByYou) {
             try await service.createBucket("b", owner: "root", withObjectLock: true)
         }
-        #expect(world.catalogue.state.withLock { $0.contents.count } == 1)
+        #expect(fixture.catalogue.state.withLock { $0.contents.count } == 1)
     }
 
     @Test func `1,000 long keys with versions and conditions fit the log's entries`() async throws {
@@ -106,15 +108,15 @@ import Testing
         }
         let outcomes = try await service.delete(entries, in: "b")
         #expect(try outcomes.map { try $0.get().version } == entries.map(\.version))
-        #expect(world.catalogue.state.withLock { $0.commandBytesPeak } <= 1 << 20)
+        #expect(fixture.catalogue.state.withLock { $0.commandBytesPeak } <= 1 << 20)
     }
 
     @Test func `a gateway that has not seen the upgrade yet still serves versions`() async throws {
-        try await world.makeBucket()
-        try await world.put("k", [1])
+        try await fixture.makeBucket()
+        try await fixture.put("k", [1])
         try await service.setVersioning(enabled: true, of: "b")
-        world.cluster.update { $0.hasVersions = false }
-        let marker = try await service.delete(world.address("k"))
+        fixture.cluster.update { $0.hasVersions = false }
+        let marker = try await service.delete(fixture.address("k"))
         #expect(marker.isDeleteMarker)
         try await service.delete(address("k", .null))
         let page = try await service.listVersions(ListVersionsRequest(bucket: "b"))
@@ -122,10 +124,10 @@ import Testing
     }
 
     @Test func `under a leader of release 0.1.0, each object is a null version`() async throws {
-        world.cluster.update { $0.hasVersions = false }
-        world.catalogue.state.withLock { $0.isOldRelease = true }
-        try await world.makeBucket()
-        for key in ["a", "b", "c"] { try await world.put(key, [1]) }
+        fixture.cluster.update { $0.hasVersions = false }
+        fixture.catalogue.state.withLock { $0.isOldRelease = true }
+        try await fixture.makeBucket()
+        for key in ["a", "b", "c"] { try await fixture.put(key, [1]) }
         #expect(try await service.settings(of: "b") == BucketSettings())
         var request = ListVersionsRequest(bucket: "b")
         request.limit = 2
@@ -136,7 +138,7 @@ import Testing
             try await service.head(HeadRequest(address("a", other)))
         }
         await #expect(throws: ObjectStoreError.upgradeNotFinished) {
-            try await world.put("a", [2]) { $0.tags = tags }
+            try await fixture.put("a", [2]) { $0.tags = tags }
         }
         await #expect(throws: ObjectStoreError.upgradeNotFinished) {
             try await service.setVersioning(enabled: true, of: "b")

@@ -7,7 +7,7 @@ import Testing
     private let nodes = (0..<5).map { NodeID(high: 1, low: UInt64($0)) }
     private var three: [NodeID] { Array(nodes.prefix(3)) }
 
-    private func play(
+    private func run(
         _ events: [WriteQuorum.Event], absent: [NodeID] = []
     ) -> [WriteQuorum.Action] {
         var quorum = WriteQuorum(replicas: three, absent: absent, ackedCountMin: 2)
@@ -16,46 +16,46 @@ import Testing
 
     @Test func `a write that all nodes acknowledge commits with no copy missing`() {
         #expect(
-            play([.acked(nodes[0]), .acked(nodes[2]), .acked(nodes[1])])
+            run([.acked(nodes[0]), .acked(nodes[2]), .acked(nodes[1])])
                 == [.none, .startGrace, .commit(missing: [])])
     }
 
     @Test func `a write with two acks and one failure commits at once with one copy missing`() {
         #expect(
-            play([.failed(nodes[1]), .acked(nodes[2]), .acked(nodes[0])])
+            run([.failed(nodes[1]), .acked(nodes[2]), .acked(nodes[0])])
                 == [.none, .none, .commit(missing: [nodes[1]])])
         #expect(
-            play([.acked(nodes[2]), .acked(nodes[0]), .failed(nodes[1])])
+            run([.acked(nodes[2]), .acked(nodes[0]), .failed(nodes[1])])
                 == [.none, .startGrace, .commit(missing: [nodes[1]])])
     }
 
     @Test func `a straggler is waited for only during the grace period`() {
         #expect(
-            play([.acked(nodes[2]), .acked(nodes[0]), .graceExpired, .acked(nodes[1])])
+            run([.acked(nodes[2]), .acked(nodes[0]), .graceExpired, .acked(nodes[1])])
                 == [.none, .startGrace, .commit(missing: [nodes[1]]), .none])
     }
 
     @Test func `two failures lose the quorum, which is reported once`() {
         #expect(
-            play([.failed(nodes[1]), .failed(nodes[2]), .failed(nodes[0])])
+            run([.failed(nodes[1]), .failed(nodes[2]), .failed(nodes[0])])
                 == [.none, .lost, .none])
     }
 
     @Test func `a second response from the same node does not count`() {
         #expect(
-            play([.acked(nodes[0]), .acked(nodes[0]), .failed(nodes[0]), .acked(nodes[4])])
+            run([.acked(nodes[0]), .acked(nodes[0]), .failed(nodes[0]), .acked(nodes[4])])
                 == [.none, .none, .none, .none])
     }
 
     @Test func `the grace period has no effect before a quorum`() {
-        #expect(play([.acked(nodes[0]), .graceExpired]) == [.none, .none])
+        #expect(run([.acked(nodes[0]), .graceExpired]) == [.none, .none])
     }
 
     @Test func `an absent node counts as a missing copy`() {
         #expect(
-            play([.acked(nodes[0]), .acked(nodes[2])], absent: [nodes[1]])
+            run([.acked(nodes[0]), .acked(nodes[2])], absent: [nodes[1]])
                 == [.none, .commit(missing: [nodes[1]])])
-        #expect(play([.failed(nodes[0])], absent: [nodes[1]]) == [.lost])
+        #expect(run([.failed(nodes[0])], absent: [nodes[1]]) == [.lost])
     }
 
     @Test func `a quorum of zero nodes traps`() async {

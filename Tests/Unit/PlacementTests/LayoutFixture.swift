@@ -20,7 +20,7 @@ enum LayoutFixture {
 
     /// A quarter of the real number: tests run unoptimised.
     static let count = PartitionID.count / 4
-    static let nothing = [[NodeID]](repeating: [], count: count)
+    static let unassigned = [[NodeID]](repeating: [], count: count)
 
     static func loads(_ lists: [[NodeID]]) -> [NodeID: Int] {
         lists.joined().reduce(into: [:]) { $0[$1, default: 0] += 1 }

@@ -13,13 +13,13 @@ struct MovePlanTests {
 
     private func plan(
         _ places: [PartitionPlace], _ target: [[NodeID]], lost: Set<NodeID> = [],
-        removed: Set<NodeID> = [], full: Set<NodeID> = [], silent: Set<NodeID> = [],
-        trials: MoveFailures = MoveFailures(), movesMax: Int = 10, receivesMax: Int = 10
+        removed: Set<NodeID> = [], full: Set<NodeID> = [], unresponsive: Set<NodeID> = [],
+        failures: MoveFailures = MoveFailures(), movesMax: Int = 10, receivesMax: Int = 10
     ) -> MovePlan {
         MovePlan(
             places: places, target: target,
             living: Set([a, b, c, d, e]).subtracting(lost).subtracting(removed), lost: lost,
-            full: full, unresponsive: silent, failures: trials, replicas: 3,
+            full: full, unresponsive: unresponsive, failures: failures, replicas: 3,
             limits: MoveLimits(movesMax: movesMax, receivesPerNodeMax: receivesMax))
     }
 
@@ -101,17 +101,17 @@ struct MovePlanTests {
         let target = [[a, b, d], [a, b, e], [a, b, e]]
         let failing = MoveFailures(failing: [first, second])
         // The limits allow all three moves.
-        #expect(plan(places, target, trials: failing).deferred.isEmpty)
-        let crowded = plan(places, target, trials: failing, movesMax: 2)
+        #expect(plan(places, target, failures: failing).deferred.isEmpty)
+        let crowded = plan(places, target, failures: failing, movesMax: 2)
         #expect(crowded.deferred == [first] && crowded.cancel.isEmpty)
         #expect(crowded.begin == [step(2, [a, b, e])])
         // The limit that is reached is that of destination e.
-        let receiving = plan(places, target, trials: failing, receivesMax: 1)
+        let receiving = plan(places, target, failures: failing, receivesMax: 1)
         #expect(receiving.deferred == [second])
         #expect(receiving.begin == [step(2, [a, b, e])])
         // A deferred partition does not displace another move.
         let again = MoveFailures(failing: [first, second], deferred: [PartitionID(rawValue: 2)!])
-        #expect(plan(places, target, trials: again, movesMax: 2).isEmpty)
+        #expect(plan(places, target, failures: again, movesMax: 2).isEmpty)
     }
 
     @Test func `a deferred partition moves after all others`() {
@@ -119,14 +119,14 @@ struct MovePlanTests {
         let target = [[a, b], [a, b, e]]
         let failures = MoveFailures(deferred: [PartitionID(rawValue: 0)!])
         #expect(plan(places, target, lost: [d], movesMax: 1).begin == [step(0, [a, b])])
-        let later = plan(places, target, lost: [d], trials: failures, movesMax: 1)
+        let later = plan(places, target, lost: [d], failures: failures, movesMax: 1)
         #expect(later.begin == [step(1, [a, b, e])])
-        #expect(plan(places, target, lost: [d], trials: failures).begin.count == 2)
+        #expect(plan(places, target, lost: [d], failures: failures).begin.count == 2)
     }
 
     @Test func `moves to unresponsive nodes do not count against the limits`() {
         let places = [[a, b, c], [a, b, c]].map { PartitionPlace(nodes: $0) }
-        let plan = plan(places, [[a, b, d], [a, b, e]], silent: [d], movesMax: 1)
+        let plan = plan(places, [[a, b, d], [a, b, e]], unresponsive: [d], movesMax: 1)
         #expect(plan.begin == [step(1, [a, b, e])])
         #expect(plan.waitingCount == 1)
     }

@@ -22,7 +22,7 @@ struct ReplicaLimitsTests {
     }
 
     @Test func `a cluster that fills and empties moves little, and no node fills up alone`() {
-        var lists = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
+        var lists = Layout.target(current: LayoutFixture.unassigned, nodes: nodes, replicas: 3)
         #expect(LayoutFixture.loads(lists)[single] == LayoutFixture.count)
         var movedCount = 0
         // Gigabytes of one copy of everything. At 150 the five disks are 90 % full, and the single
@@ -44,7 +44,7 @@ struct ReplicaLimitsTests {
 
     @Test func `a node that regains some free space does not take partitions back at once`() {
         let bytes = 100 * Self.gigabyte / UInt64(LayoutFixture.count)
-        let even = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
+        let even = Layout.target(current: LayoutFixture.unassigned, nodes: nodes, replicas: 3)
         let relieved = Layout.target(
             current: even, nodes: nodes, replicas: 3, partitionBytes: bytes)
         #expect(LayoutFixture.moved(from: even, to: relieved) > 0)
@@ -57,7 +57,7 @@ struct ReplicaLimitsTests {
     /// look larger than they are.
     @Test func `a node with free space sheds nothing, whatever the estimated partition size`() {
         let seeming = 100 * Self.gigabyte / UInt64(LayoutFixture.count)
-        let even = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
+        let even = Layout.target(current: LayoutFixture.unassigned, nodes: nodes, replicas: 3)
         func moved(whereSingleHas gigabytes: UInt64) -> Int {
             let used = nodes.map {
                 LayoutNode(
@@ -74,7 +74,7 @@ struct ReplicaLimitsTests {
 
     @Test func `nothing moves if all disks are full`() {
         let nodes = LayoutFixture.nodes(0..<6, zoneCount: 3)
-        let lists = Layout.target(current: LayoutFixture.nothing, nodes: nodes, replicas: 3)
+        let lists = Layout.target(current: LayoutFixture.unassigned, nodes: nodes, replicas: 3)
         let bytes = UInt64(6 * 99) * Self.gigabyte / UInt64(3 * LayoutFixture.count)
         let full = Layout.target(current: lists, nodes: nodes, replicas: 3, partitionBytes: bytes)
         #expect(LayoutFixture.moved(from: lists, to: full) == 0)
@@ -87,7 +87,7 @@ struct ReplicaLimitsTests {
                 usableBytes: $0.id == single ? 20 * Self.gigabyte : nil)
         }
         let lists = Layout.target(
-            current: LayoutFixture.nothing, nodes: small, replicas: 3,
+            current: LayoutFixture.unassigned, nodes: small, replicas: 3,
             partitionBytes: 50 * Self.gigabyte / UInt64(LayoutFixture.count))
         let share = LayoutFixture.loads(lists)[single, default: 0]
         #expect(share > 0 && share * 50 <= LayoutFixture.count * 15)
@@ -112,9 +112,9 @@ struct ReplicaLimitsTests {
                         usableBytes: percent < 100 ? capacity / 100 * percent : nil))
             }
             let copies = min(replicas, nodes.count)
-            let room = nodes.reduce(0) { $0 + $1.usableBytes }
+            let totalBytes = nodes.reduce(0) { $0 + $1.usableBytes }
             let bytes =
-                room / 100 * UInt64.random(in: 10...110, using: &random) / UInt64(60 * copies)
+                totalBytes / 100 * UInt64.random(in: 10...110, using: &random) / UInt64(60 * copies)
             // A chain of moves may leave a little for the next time, never for long.
             var moved = 1
             for _ in 0..<4 where moved > 0 {

@@ -19,7 +19,7 @@ struct CrashCheck {
     /// The number of images checked, not counting duplicates with the same expected states.
     private(set) var imageCount = 0
     private(set) var recoveryCount = 0
-    private(set) var wrong: [String] = []
+    private(set) var violations: [String] = []
     private var seen: Set<Int> = []
 
     init(_ workload: String, _ crashed: CrashedLog, exhaustiveMax: Int) {
@@ -37,7 +37,7 @@ struct CrashCheck {
             for variant in variants {
                 let place = CrashCase(workload, point: number, variant: variant)
                 if place.isWanted { try check(point, point.image.after(variant), place) }
-                if wrong.count > 10 { return }
+                if violations.count > 10 { return }
             }
             if number % killShare == 0 || CrashCase.isReplay {
                 checkKill(point, CrashCase(workload, point: number, variant: "kill"))
@@ -70,11 +70,11 @@ struct CrashCheck {
         let disk = JournalDisk(image)
         guard let found = open(disk, point, place) else { return }
         if !crashed.isPossible(found, at: point) {
-            report(point, place, "neither of \(crashed.promise(at: point)): \(found)")
+            report(point, place, "neither of \(crashed.expectedStates(at: point)): \(found)")
         }
         if imageCount % recoveryShare == 0 || CrashCase.isReplay {
             checkRecovery(disk, found, point, place)
-            try checkLife(disk, found, point, place)
+            try checkLaterWrites(disk, found, point, place)
         }
     }
 
@@ -141,7 +141,7 @@ struct CrashCheck {
     }
 
     /// Writes that are synced after the recovery must survive the next power cut.
-    private mutating func checkLife(
+    private mutating func checkLaterWrites(
         _ disk: JournalDisk, _ found: LogModel, _ point: JournalDisk.Point, _ place: CrashCase
     ) throws {
         let log = try RaftLog(disk: disk, segmentBytes: CrashedLog.segmentBytes, seed: 3)
@@ -162,6 +162,6 @@ struct CrashCheck {
     private mutating func report(
         _ point: JournalDisk.Point, _ place: CrashCase, _ text: String
     ) {
-        wrong.append("\(place), in front of: \(point.next): \(text.prefix(2_000))")
+        violations.append("\(place), in front of: \(point.next): \(text.prefix(2_000))")
     }
 }

@@ -10,7 +10,7 @@ import Simulation
 struct CrashImage {
     static let sectorBytes = 512
 
-    enum Thing: Hashable {
+    enum UnsyncedItem: Hashable {
         case sector(file: Int, number: Int)
         case size(file: Int)
         case name(String)
@@ -29,11 +29,11 @@ struct CrashImage {
     /// By name: which file it named before each change since the directory's last sync.
     private var formerNames: [String: [Int?]] = [:]
     /// The unsynced sectors, sizes and names, in the order in which they were first changed.
-    private(set) var things: [Thing] = []
+    private(set) var unsyncedItems: [UnsyncedItem] = []
     private var lastFile = 0
 
-    private mutating func note(_ thing: Thing) {
-        if !things.contains(thing) { things.append(thing) }
+    private mutating func note(_ item: UnsyncedItem) {
+        if !unsyncedItems.contains(item) { unsyncedItems.append(item) }
     }
 
     // MARK: Changes
@@ -58,7 +58,7 @@ struct CrashImage {
 
     mutating func syncDirectory() {
         formerNames = [:]
-        things.removeAll { if case .name = $0 { true } else { false } }
+        unsyncedItems.removeAll { if case .name = $0 { true } else { false } }
     }
 
     mutating func write(_ bytes: some Collection<UInt8>, at offset: Int, of number: Int) {
@@ -86,7 +86,7 @@ struct CrashImage {
     mutating func sync(_ number: Int) {
         files[number]?.formerSectors = [:]
         files[number]?.formerSizes = []
-        things.removeAll {
+        unsyncedItems.removeAll {
             switch $0 {
             case .sector(number, _), .size(number): true
             default: false
@@ -96,10 +96,10 @@ struct CrashImage {
 
     // MARK: Power cut
 
-    /// In how many states each of the ``things`` may be.
+    /// In how many states each of the ``unsyncedItems`` may be.
     var counts: [Int] {
-        things.map { thing in
-            switch thing {
+        unsyncedItems.map { item in
+            switch item {
             case .sector(let file, let number):
                 (files[file]?.formerSectors[number]?.count ?? 0) + 1
             case .size(let file): (files[file]?.formerSizes.count ?? 0) + 1
@@ -110,10 +110,10 @@ struct CrashImage {
 
     /// The image after a reboot, with each unsynced item in the state that `variant` selects.
     func after(_ variant: [Int]) -> CrashImage {
-        precondition(variant.count == things.count)
+        precondition(variant.count == unsyncedItems.count)
         var image = self
-        for (thing, state) in zip(things, variant) {
-            switch thing {
+        for (item, state) in zip(unsyncedItems, variant) {
+            switch item {
             case .sector(let file, let number):
                 guard let former = files[file]?.formerSectors[number], state < former.count else {
                     continue
@@ -135,12 +135,12 @@ struct CrashImage {
     /// This image with all changes durable, and without unlinked files.
     private func settled() -> CrashImage {
         var image = self
-        image.things = []
+        image.unsyncedItems = []
         image.formerNames = [:]
-        let named = Set(names.values)
+        let linked = Set(names.values)
         for (number, file) in files {
             image.files[number] =
-                named.contains(number)
+                linked.contains(number)
                 ? File(bytes: Array(file.bytes[..<file.size]), size: file.size) : nil
         }
         return image

@@ -12,7 +12,7 @@ import Testing
             defer { Mutation.activate(nil) }
             for workload in CrashPointTests.workloads.keys.sorted() {
                 do {
-                    if try !CrashPointTests.check(workload).wrong.isEmpty { return }
+                    if try !CrashPointTests.check(workload).violations.isEmpty { return }
                 } catch {
                     return
                 }

@@ -144,7 +144,7 @@ private func write(
     {
         guard CrashCase.isWanted(workload: workload) else { return }
         let check = try Self.check(workload)
-        #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
+        #expect(check.violations.isEmpty, "\(check.violations.joined(separator: "\n"))")
         #expect(CrashCase.isReplay || check.imageCount > 200)
     }
 
@@ -171,7 +171,7 @@ private func write(
         check.recoveryShare = 40
         check.killShare = 37
         try check.run()
-        #expect(check.wrong.isEmpty, "\(check.wrong.joined(separator: "\n"))")
+        #expect(check.violations.isEmpty, "\(check.violations.joined(separator: "\n"))")
         #expect(CrashCase.isReplay || check.imageCount > 200)
     }
 }

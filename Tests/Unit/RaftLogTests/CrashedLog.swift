@@ -14,10 +14,10 @@ final class CrashedLog {
     private(set) var model = LogModel()
     /// All states of the log, in the order in which they were requested.
     private var states = [LogModel()]
-    private var promises: [Promise] = []
+    private var expectations: [CrashExpectation] = []
 
     /// The states that are valid after a power cut.
-    private struct Promise {
+    private struct CrashExpectation {
         /// From the last acknowledged state to the last requested one.
         var states: ClosedRange<Int>
         /// A call that may be done in part, between any of its items, or `false`: the last alone.
@@ -25,14 +25,14 @@ final class CrashedLog {
     }
 
     init() throws {
-        promises.append(Promise(states: 0...0, isCut: false))
+        expectations.append(CrashExpectation(states: 0...0, isCut: false))
         log = try RaftLog(disk: disk, segmentBytes: Self.segmentBytes, seed: 1)
     }
 
     private func note(from first: Int? = nil) {
-        let first = first ?? promises[promises.count - 1].states.lowerBound
-        promises.append(Promise(states: first...states.count - 1, isCut: false))
-        disk.note(promises.count - 1)
+        let first = first ?? expectations[expectations.count - 1].states.lowerBound
+        expectations.append(CrashExpectation(states: first...states.count - 1, isCut: false))
+        disk.note(expectations.count - 1)
     }
 
     func perform(_ operation: LogOperation) throws {
@@ -75,12 +75,12 @@ final class CrashedLog {
 
     /// - Returns: Whether the log may hold `found` after a cut at `point`.
     func isPossible(_ found: LogModel, at point: JournalDisk.Point) -> Bool {
-        states[promises[point.note].states].contains(found)
+        states[expectations[point.note].states].contains(found)
     }
 
     /// Describes the valid states at `point`, for failure messages.
-    func promise(at point: JournalDisk.Point) -> String {
-        let range = promises[point.note].states
+    func expectedStates(at point: JournalDisk.Point) -> String {
+        let range = expectations[point.note].states
         return "states \(range.lowerBound) to \(range.upperBound)"
     }
 

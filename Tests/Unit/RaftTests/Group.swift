@@ -126,8 +126,8 @@ struct Group {
         pump(number)
     }
 
-    mutating func transfer(_ number: Int, to heir: Int) throws(RaftError) {
-        try self[number].transferLeadership(to: Self.id(heir), now: time)
+    mutating func transfer(_ number: Int, to successor: Int) throws(RaftError) {
+        try self[number].transferLeadership(to: Self.id(successor), now: time)
         pump(number)
     }
 

@@ -19,15 +19,15 @@ import Testing
     func `a script produces its recorded transcript`(name: String) throws {
         let file = Self.folder.appending(path: name + ".txt")
         let text = try String(contentsOf: file, encoding: .utf8)
-        let played = try Self.play(text)
+        let replayed = try Self.replay(text)
         if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
-            try played.write(to: file, atomically: true, encoding: .utf8)
+            try replayed.write(to: file, atomically: true, encoding: .utf8)
         } else {
-            #expect(played == text)
+            #expect(replayed == text)
         }
     }
 
-    static func play(_ text: String) throws -> String {
+    static func replay(_ text: String) throws -> String {
         var group = Group(voters: 3)
         var output: [String] = []
         for line in text.split(separator: "\n", omittingEmptySubsequences: true) {
@@ -99,7 +99,7 @@ extension RaftError {
         case .notLeader(let leader):
             leader.map { "not the leader, ask \($0.low)" } ?? "not the leader"
         case .overloaded: "overloaded"
-        case .transferring(let heir): "transferring to \(heir.low)"
+        case .transferring(let successor): "transferring to \(successor.low)"
         case .membershipBusy: "membership busy"
         case .membershipPointless: "pointless change"
         case .notAnotherVoter: "not another voter"

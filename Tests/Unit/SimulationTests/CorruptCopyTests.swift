@@ -44,7 +44,7 @@ import Testing
         try #require(node.process?.storage?.openStore)
     }
 
-    private func spoil(_ node: SimulatedNode) {
+    private func corruptCopy(_ node: SimulatedNode) {
         let disk = node.chunkDisk
         for name in disk.list() {
             if let offset = disk.find(payload, in: name) { disk.flip(name, at: offset) }
@@ -60,7 +60,7 @@ import Testing
     @Test func `a corrupt copy is removed if another replica node has a tombstone`() throws {
         try withChunk { simulation, chunk, replicaNodes in
             let stores = try replicaNodes.map(store)
-            spoil(replicaNodes[0])
+            corruptCopy(replicaNodes[0])
             #expect(throws: ChunkStoreError.corrupt(chunk)) {
                 try simulation.time.perform { _ = try stores[0].open(chunk).read(0..<1) }
             }
@@ -79,7 +79,7 @@ import Testing
         let checkSchedule = try #require(Scenario.named("neglect")?.settings.checkSchedule)
         try withChunk({ $0.checkSchedule = checkSchedule }) { simulation, chunk, replicaNodes in
             let stores = try replicaNodes.map(store)
-            spoil(replicaNodes[0])
+            corruptCopy(replicaNodes[0])
             // A look would be a read that finds it.
             simulation.time.run(until: simulation.time.now + SimulatedTime.milliseconds(120_000))
             #expect(stores.map { $0.counters.corruptBlocks > 0 } == [true, false, false])

@@ -26,13 +26,13 @@ import Wire
             .heartbeat(.with { $0.sentAt = 1 << 40 }), .heartbeatReply(.init()),
         ]
         #expect(DurabilityChecker.areHeartbeats(batch(beats + beats, term: term)))
-        let promises: [ProtoRaftEnvelope.OneOf_Kind] = [
+        let durableAcks: [ProtoRaftEnvelope.OneOf_Kind] = [
             .voteReply(.with { $0.isGranted = true }), .appendReply(.with { $0.matched = 0x3a }),
         ]
-        for promise in promises {
+        for durableAck in durableAcks {
             for place in 0...beats.count {
                 var kinds = beats
-                kinds.insert(promise, at: place)
+                kinds.insert(durableAck, at: place)
                 #expect(!DurabilityChecker.areHeartbeats(batch(kinds, term: term)))
             }
         }

@@ -10,8 +10,8 @@ import Testing
             let operations = RandomHistory.make(seed: seed)
             let expected = BruteForce.explains(operations)
             let found = try LinearizabilityChecker().check(ClientHistory(operations))
-            let told = "\(operations.map(\.description).joined(separator: "\n"))"
-            #expect(found.isEmpty == expected, "seed \(seed): \(found)\n\(told)")
+            let historyText = "\(operations.map(\.description).joined(separator: "\n"))"
+            #expect(found.isEmpty == expected, "seed \(seed): \(found)\n\(historyText)")
             if expected { goodCount += 1 } else { badCount += 1 }
         }
         #expect(min(goodCount, badCount) > 300, "\(goodCount) good, \(badCount) bad")

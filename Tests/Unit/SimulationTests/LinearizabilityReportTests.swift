@@ -43,10 +43,10 @@ import Testing
     @Test func `an invented value has no origin`() throws {
         let seen = String(repeating: "0", count: 32)
         let page = ClientOperation.Page(after: "a", upto: "z", seen: ["k": seen])
-        let told = try violation(
+        let reported = try violation(
             of: ClientHistory([ClientOperation(client: "c", .list(page), began: 0, ended: 1)]))
         #expect(
-            told == """
+            reported == """
                 key k: nothing explains
                     [0…1] c list after a up to z -> k is 000000000000…: ok
                   The key could hold: nothing.
@@ -55,19 +55,20 @@ import Testing
     }
 
     @Test func `an operation is one line`() {
-        func told(_ kind: ClientOperation.Kind, _ response: ClientOperation.Response) -> String {
+        func reported(_ kind: ClientOperation.Kind, _ response: ClientOperation.Response) -> String
+        {
             ClientOperation(client: "c", kind, began: 0, ended: 1, response: response).description
         }
         #expect(
-            told(.put(key: "k", value: "v", if: .absent), .refused)
+            reported(.put(key: "k", value: "v", if: .absent), .refused)
                 == "[0…1] c put k = v if absent: refused")
-        #expect(told(.delete(key: "k"), .failed) == "[0…1] c delete k: failed")
-        #expect(told(.read(key: "k", value: nil), .unknown) == "[0…1] c read k: unknown")
-        #expect(told(.read(key: "k", value: nil), .ok) == "[0…1] c read k -> nothing: ok")
-        #expect(told(.list(.init(after: "a")), .unknown) == "[0…1] c list after a: unknown")
+        #expect(reported(.delete(key: "k"), .failed) == "[0…1] c delete k: failed")
+        #expect(reported(.read(key: "k", value: nil), .unknown) == "[0…1] c read k: unknown")
+        #expect(reported(.read(key: "k", value: nil), .ok) == "[0…1] c read k -> nothing: ok")
+        #expect(reported(.list(.init(after: "a")), .unknown) == "[0…1] c list after a: unknown")
         let five = Dictionary(uniqueKeysWithValues: "edcba".map { (String($0), "v") })
         #expect(
-            told(.list(.init(seen: five)), .ok)
+            reported(.list(.init(seen: five)), .ok)
                 == "[0…1] c list -> 5 keys (a = v, b = v, c = v, d = v, …): ok")
     }
 

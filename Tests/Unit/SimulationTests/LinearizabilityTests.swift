@@ -98,19 +98,19 @@ import Testing
     }
 
     @Test func `an in-doubt write takes effect late or never, and at most once`() throws {
-        let doubt = put("b", 2, 3, .unknown)
-        try good(put("a", 0, 1), doubt, read("a", 4, 5))
-        try good(put("a", 0, 1), doubt, read("a", 4, 5), read("b", 6, 7), read("b", 8, 9))
-        try bad(put("a", 0, 1), doubt, read("b", 4, 5), read("a", 6, 7))
-        try bad(put("a", 0, 1), doubt, read("b", 4, 5), put("c", 6, 7), read("b", 8, 9))
+        let inDoubt = put("b", 2, 3, .unknown)
+        try good(put("a", 0, 1), inDoubt, read("a", 4, 5))
+        try good(put("a", 0, 1), inDoubt, read("a", 4, 5), read("b", 6, 7), read("b", 8, 9))
+        try bad(put("a", 0, 1), inDoubt, read("b", 4, 5), read("a", 6, 7))
+        try bad(put("a", 0, 1), inDoubt, read("b", 4, 5), put("c", 6, 7), read("b", 8, 9))
     }
 
     @Test func `an in-doubt delete explains one absence`() throws {
-        let doubt = delete(2, 3, .unknown)
-        try good(put("a", 0, 1), doubt, read("a", 4, 5), read(nil, 6, 7))
-        try bad(put("a", 0, 1), doubt, read(nil, 4, 5), put("b", 6, 7), read(nil, 8, 9))
+        let inDoubt = delete(2, 3, .unknown)
+        try good(put("a", 0, 1), inDoubt, read("a", 4, 5), read(nil, 6, 7))
+        try bad(put("a", 0, 1), inDoubt, read(nil, 4, 5), put("b", 6, 7), read(nil, 8, 9))
         try good(
-            put("a", 0, 1), doubt, delete(2, 3, .unknown), read(nil, 4, 5), put("b", 6, 7),
+            put("a", 0, 1), inDoubt, delete(2, 3, .unknown), read(nil, 4, 5), put("b", 6, 7),
             read(nil, 8, 9))
         try bad(put("a", 0, 1), read(nil, 2, 3), delete(4, 5, .unknown), blames: 1)
     }
@@ -135,11 +135,11 @@ import Testing
     @Test func `a satisfied condition proves that the in-doubt write it matches took effect`()
         throws
     {
-        let (first, doubt) = (put("a", 0, 1), put("b", 2, 3, .unknown))
-        try good(first, doubt, put("c", 4, 5, if: .match("b")))
-        try bad(first, doubt, put("c", 4, 5, if: .match("b")), read("b", 6, 7))
-        try good(first, doubt, put("c", 4, 5, if: .match("b"), .refused))
-        try good(first, doubt, put("c", 4, 5, if: .match("a"), .refused))
+        let (first, inDoubt) = (put("a", 0, 1), put("b", 2, 3, .unknown))
+        try good(first, inDoubt, put("c", 4, 5, if: .match("b")))
+        try bad(first, inDoubt, put("c", 4, 5, if: .match("b")), read("b", 6, 7))
+        try good(first, inDoubt, put("c", 4, 5, if: .match("b"), .refused))
+        try good(first, inDoubt, put("c", 4, 5, if: .match("a"), .refused))
     }
 
     @Test func `in-doubt writes can satisfy each other's conditions`() throws {

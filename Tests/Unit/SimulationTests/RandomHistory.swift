@@ -16,7 +16,7 @@ struct RandomHistory {
         var history = RandomHistory(seed: seed)
         let countMax = history.keys.count == 1 ? 8 : 6
         for number in 0..<2 + Int(seed / 5) % (countMax - 1) {
-            if seed % 3 == 1 { history.addDoubtful(number) } else { history.addOne(number) }
+            if seed % 3 == 1 { history.addInDoubt(number) } else { history.addOne(number) }
         }
         return history.operations
     }
@@ -51,7 +51,7 @@ struct RandomHistory {
     }
 
     /// A step that finds nothing, or some other object, or a doubt that makes it so.
-    private mutating func addDoubtful(_ number: Int) {
+    private mutating func addInDoubt(_ number: Int) {
         let value = "v\(number)"
         let other = "v\(Int.random(in: 0..<7, using: &random))"
         let conditions: [ClientOperation.Condition] = [.always, .absent, .match(other)]
@@ -129,7 +129,7 @@ struct BruteForce {
         let effect: Effect
         let began: UInt64
         let ended: UInt64
-        let isDoubtful: Bool
+        let isInDoubt: Bool
     }
 
     private let atoms: [Atom]
@@ -152,7 +152,7 @@ struct BruteForce {
             func atom(_ key: String, _ effect: Effect) -> Atom {
                 Atom(
                     key: key, effect: effect, began: operation.began,
-                    ended: operation.ended ?? .max, isDoubtful: operation.response == .unknown)
+                    ended: operation.ended ?? .max, isInDoubt: operation.response == .unknown)
             }
             switch (operation.kind, operation.response) {
             case (_, .failed), (.read, .unknown), (.list, .unknown): return []
@@ -169,7 +169,7 @@ struct BruteForce {
     }
 
     private func explains(rest: [Int], from state: [String: String]) -> Bool {
-        guard let firstEnd = rest.filter({ !atoms[$0].isDoubtful }).map({ atoms[$0].ended }).min()
+        guard let firstEnd = rest.filter({ !atoms[$0].isInDoubt }).map({ atoms[$0].ended }).min()
         else { return true }
         for next in rest where atoms[next].began <= firstEnd {
             var state = state

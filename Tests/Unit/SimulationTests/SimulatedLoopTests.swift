@@ -5,7 +5,7 @@ import Testing
 @testable import Simulation
 
 @Suite struct SimulatedLoopTests {
-    private final class Diary: NIOScheduledCallbackHandler, Sendable {
+    private final class CallbackLog: NIOScheduledCallbackHandler, Sendable {
         let lines = Mutex<[String]>([])
 
         func handleScheduledCallback(eventLoop: some EventLoop) {
@@ -22,17 +22,19 @@ import Testing
         let processor = SimulatedProcessor(time, of: "node")
         let clocks = SimulatedClocks(time, driftMillionths: 0, on: processor)
         let loop = SimulatedLoop(time, clocks: clocks)
-        let diary = Diary()
-        let callbacks = (1...3).map { loop.scheduleCallback(in: .seconds($0), handler: diary) }
+        let callbackLog = CallbackLog()
+        let callbacks = (1...3).map {
+            loop.scheduleCallback(in: .seconds($0), handler: callbackLog)
+        }
         time.run(until: SimulatedTime.milliseconds(999))
-        #expect(diary.lines.withLock { $0 }.isEmpty)
+        #expect(callbackLog.lines.withLock { $0 }.isEmpty)
         time.run(until: SimulatedTime.milliseconds(1_000))
         for callback in callbacks[...1] + callbacks[...1] { callback.cancel() }
         processor.pause()
         time.run(until: SimulatedTime.milliseconds(4_000))
-        #expect(diary.lines.withLock { $0 } == ["called", "cancelled"])
+        #expect(callbackLog.lines.withLock { $0 } == ["called", "cancelled"])
         processor.resume()
         time.run(until: time.now)
-        #expect(diary.lines.withLock { $0 } == ["called", "cancelled", "called"])
+        #expect(callbackLog.lines.withLock { $0 } == ["called", "cancelled", "called"])
     }
 }

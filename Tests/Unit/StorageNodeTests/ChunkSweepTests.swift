@@ -14,16 +14,16 @@ import Testing
     private final class Ranges: SweepQuerying {
         struct Range: Sendable {
             var fence: UInt32 = 1_000
-            var named: Set<ChunkID> = []
-            var isAway = false
+            var referenced: Set<ChunkID> = []
+            var isDown = false
         }
 
-        struct Away: Error {}
+        struct Unreachable: Error {}
 
         let ranges = Mutex<[RangeID: Range]>([:])
-        let asked = Mutex<[[ChunkID]]>([])
+        let queries = Mutex<[[ChunkID]]>([])
         /// Runs when a range is asked about chunks.
-        let onQuestion = Mutex<@Sendable () -> Void>({})
+        let onQuery = Mutex<@Sendable () -> Void>({})
 
         let onCheck = Mutex<@Sendable () throws -> Void>({})
 
@@ -35,12 +35,12 @@ import Testing
         func findUnreferenced(
             _ chunks: [ChunkID], in range: RangeID
         ) async throws -> (chunks: [ChunkID], fence: UInt32) {
-            asked.withLock { $0.append(chunks) }
-            if !chunks.isEmpty { onQuestion.withLock { $0 }() }
+            queries.withLock { $0.append(chunks) }
+            if !chunks.isEmpty { onQuery.withLock { $0 }() }
             let found = ranges.withLock { $0[range] } ?? Range()
-            if found.isAway && !chunks.isEmpty { throw Away() }
+            if found.isDown && !chunks.isEmpty { throw Unreachable() }
             let unreferenced = chunks.filter {
-                $0.createdSeconds < found.fence && !found.named.contains($0)
+                $0.createdSeconds < found.fence && !found.referenced.contains($0)
             }
             return (unreferenced, found.fence)
         }
@@ -138,8 +138,8 @@ import Testing
             let middle = try await write(10, born: 800, to: store)
             let young = try await write(10, born: 2_000, to: store)
             ranges.ranges.withLock {
-                $0[RangeID(rawValue: 1)] = .init(fence: 1_000, named: Set(old[..<10]))
-                $0[RangeID(rawValue: 2)] = .init(fence: 700, named: Set(old[10..<20]))
+                $0[RangeID(rawValue: 1)] = .init(fence: 1_000, referenced: Set(old[..<10]))
+                $0[RangeID(rawValue: 2)] = .init(fence: 700, referenced: Set(old[10..<20]))
             }
             try await sweep.round()
             #expect(try stored(old, in: store) == Array(old[..<20]))
@@ -155,8 +155,8 @@ import Testing
     @Test func `nothing is deleted while a range does not respond`() async throws {
         try await withStore { store, sweep in
             let old = try await write(20, born: 500, to: store)
-            ranges.ranges.withLock { $0[RangeID(rawValue: 2)] = .init(isAway: true) }
-            await #expect(throws: Ranges.Away.self) { try await sweep.round() }
+            ranges.ranges.withLock { $0[RangeID(rawValue: 2)] = .init(isDown: true) }
+            await #expect(throws: Ranges.Unreachable.self) { try await sweep.round() }
             #expect(try stored(old, in: store) == old)
             ranges.ranges.withLock { $0[RangeID(rawValue: 2)] = nil }
             try await sweep.round()
@@ -169,12 +169,14 @@ import Testing
     {
         try await withStore { store, sweep in
             let old = try await write(5, born: 500, to: store)
-            ranges.onCheck.withLock { $0 = { throw Ranges.Away() } }
-            await #expect(throws: Ranges.Away.self) { try await sweep.round() }
+            ranges.onCheck.withLock { $0 = { throw Ranges.Unreachable() } }
+            await #expect(throws: Ranges.Unreachable.self) { try await sweep.round() }
             #expect(try stored(old, in: store) == old)
             ranges.onCheck.withLock {
                 $0 = {
-                    ranges.ranges.withLock { $0[RangeID(rawValue: 1)] = .init(named: [old[0]]) }
+                    ranges.ranges.withLock {
+                        $0[RangeID(rawValue: 1)] = .init(referenced: [old[0]])
+                    }
                 }
             }
             try await sweep.round()
@@ -189,9 +191,9 @@ import Testing
             cluster.change { $0.hold.releasedMs = 600_000 }
             try await sweep.round()
             #expect(try stored(old, in: store) == [])
-            let asked = ranges.asked.withLock { $0.map(\.count) }
-            #expect(asked.allSatisfy { $0 <= StorageNodeLimits.sweepBatch })
-            #expect(asked.reduce(0, +) == 4 * count)
+            let queries = ranges.queries.withLock { $0.map(\.count) }
+            #expect(queries.allSatisfy { $0 <= StorageNodeLimits.sweepBatch })
+            #expect(queries.reduce(0, +) == 4 * count)
         }
     }
 
@@ -200,14 +202,14 @@ import Testing
     {
         try await withStore { store, sweep in
             let old = try await write(40, born: 500, to: store)
-            ranges.ranges.withLock { $0[RangeID(rawValue: 1)] = .init(named: Set(old)) }
+            ranges.ranges.withLock { $0[RangeID(rawValue: 1)] = .init(referenced: Set(old)) }
             var firsts: Set<ChunkID> = []
             for _ in 0..<20 where firsts.count < 2 {
-                ranges.asked.withLock { $0 = [] }
+                ranges.queries.withLock { $0 = [] }
                 try await sweep.round()
-                let asked = ranges.asked.withLock { $0 }.flatMap { $0 }
-                #expect(Set(asked) == Set(old))
-                if let first = asked.first { firsts.insert(first) }
+                let queries = ranges.queries.withLock { $0 }.flatMap { $0 }
+                #expect(Set(queries) == Set(old))
+                if let first = queries.first { firsts.insert(first) }
             }
             #expect(firsts.count == 2)
         }
@@ -239,7 +241,7 @@ import Testing
             let old = try await write(3, born: 500, to: store)
             interrupt(by: cause)
             try await sweep.round()
-            #expect(ranges.asked.withLock { $0.isEmpty })
+            #expect(ranges.queries.withLock { $0.isEmpty })
             #expect(try stored(old, in: store) == old)
         }
     }
@@ -250,7 +252,7 @@ import Testing
     ) async throws {
         try await withStore { store, sweep in
             let old = try await write(3, born: 500, to: store)
-            ranges.onQuestion.withLock { $0 = { interrupt(by: cause) } }
+            ranges.onQuery.withLock { $0 = { interrupt(by: cause) } }
             await #expect(throws: cause) { try await sweep.round() }
             #expect(try stored(old, in: store) == old)
         }
@@ -289,12 +291,12 @@ import Testing
     @Test func `a round that finds more than it can remember walks twice`() async throws {
         try await withStore { store, sweep in
             let old = try await write(30, born: 500, to: store)
-            ranges.ranges.withLock { $0[RangeID(rawValue: 2)] = .init(named: Set(old[..<10])) }
+            ranges.ranges.withLock { $0[RangeID(rawValue: 2)] = .init(referenced: Set(old[..<10])) }
             var forgetful = sweep
             forgetful.rememberedMax = 19
             try await forgetful.round()
             #expect(try stored(old, in: store) == Array(old[..<10]))
-            #expect(ranges.asked.withLock { $0.map(\.count) } == [0, 0, 30, 30, 30, 30])
+            #expect(ranges.queries.withLock { $0.map(\.count) } == [0, 0, 30, 30, 30, 30])
         }
     }
 

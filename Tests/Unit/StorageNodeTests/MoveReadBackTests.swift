@@ -36,7 +36,7 @@ import Wire
     }
 
     /// Flips one bit of the payload on disk. A second call flips it back.
-    private func spoil(_ payload: [UInt8], in folder: String) throws {
+    private func flipBit(_ payload: [UInt8], in folder: String) throws {
         let segments = folder + "/segments"
         for name in try FileManager.default.contentsOfDirectory(atPath: segments)
         where name.hasPrefix("segment-") {
@@ -78,7 +78,7 @@ import Wire
             _ = try await store.write(good, owner: [], payload: [1, 2, 3])
             _ = try await store.write(bad, owner: [], payload: payload)
             let puller = try puller(store)
-            try spoil(payload, in: folder)
+            try flipBit(payload, in: folder)
             let outcomes = await puller.copyAll([good: [], bad: []])
             #expect(outcomes == [good: .settled, bad: .failed])
             #expect(store.corruptChunks == [bad], "it is tried again")
@@ -92,12 +92,12 @@ import Wire
                 partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
             let payload = (0..<500).map { _ in UInt8(truncatingIfNeeded: random.next()) }
             _ = try await store.write(chunk, owner: [], payload: payload)
-            try spoil(payload, in: folder)
+            try flipBit(payload, in: folder)
             #expect(throws: ChunkStoreError.corrupt(chunk)) {
                 try store.open(chunk).read(0..<1)
             }
             #expect(store.corruptChunks == [chunk])
-            try spoil(payload, in: folder)
+            try flipBit(payload, in: folder)
             let outcomes = try await puller(store).copyAll([chunk: []])
             #expect(outcomes == [chunk: .settled])
             #expect(store.corruptChunks.isEmpty)
@@ -127,9 +127,9 @@ import Wire
             var random = SeededRandom(seed: 3)
             let chunk = ChunkID(
                 partition: PartitionID(rawValue: 7)!, createdAt: clocks.wall, using: &random)
-            let away = NodeID(high: 0, low: 2)
-            let outcomes = try await puller(store).copyAll([chunk: [away]])
-            #expect(outcomes == [chunk: .unreachable(away)])
+            let downNode = NodeID(high: 0, low: 2)
+            let outcomes = try await puller(store).copyAll([chunk: [downNode]])
+            #expect(outcomes == [chunk: .unreachable(downNode)])
         }
     }
 

@@ -62,16 +62,16 @@ import Wire
     /// Only the node that does not respond is reported as unreachable.
     @Test func `a replica node with writes in flight is not reported as unreachable`() async throws
     {
-        let away = NodeID(high: 0, low: 3)
+        let downNode = NodeID(high: 0, low: 3)
         var routes = WireRoutes()
         routes.on(.chunkList) { $0.reply(ProtoListChunksReply.with { $0.status = .staleEpoch }) }
         try await withReplicaNode(routes) { store, pool in
             let puller = ChunkPuller(
                 store: store, gate: gate, pool: pool, clocks: SystemClocks(), logger: logger)
             let reply = try await puller.pullPartition(
-                .with { $0.sources = [replicaNode.data, away.data] })
+                .with { $0.sources = [replicaNode.data, downNode.data] })
             #expect(reply.status == .staleEpoch)
-            #expect(reply.unreachable == [away.data])
+            #expect(reply.unreachable == [downNode.data])
         }
     }
 

@@ -21,7 +21,7 @@ import Wire
     ///   - places: The replica nodes of each partition.
     ///   - down: The replica nodes that are down.
     /// - Returns: The nodes that this node tried to contact. None is reachable.
-    private func asked(
+    private func contacted(
         _ places: [[NodeID]], down: [NodeID] = []
     ) async throws -> Set<NodeID> {
         let folder = FileManager.default.temporaryDirectory
@@ -56,7 +56,7 @@ import Wire
             })
         let gate = WriteGate(me: me)
         gate.updateMap(map)
-        let asked = Asked()
+        let contacted = ContactedNodes()
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let certificates = try NodeCertificates(
             identity: PeerIdentity(node: me, role: .storage),
@@ -64,17 +64,17 @@ import Wire
         let pool = WirePool(
             WirePool.Configuration(
                 certificates: certificates, group: MultiThreadedEventLoopGroup.singleton,
-                logger: logger, cluster: { nil }, addressOf: { asked.insert($0) }))
+                logger: logger, cluster: { nil }, addressOf: { contacted.insert($0) }))
         let strays = StrayChunks(
             me: me, store: store, gate: gate, pool: pool, clocks: SystemClocks(), logger: logger,
             graceMilliseconds: 0)
         #expect(await strays.clear(partitions) == partitions.count)
         #expect(store.usage.chunkCount == partitions.count)
         await store.close()
-        return asked.nodes.withLock { $0 }
+        return contacted.nodes.withLock { $0 }
     }
 
-    private final class Asked: Sendable {
+    private final class ContactedNodes: Sendable {
         let nodes = Mutex<Set<NodeID>>([])
 
         /// - Returns: No address.
@@ -86,12 +86,12 @@ import Wire
 
     @Test func `no replica node is contacted for a stray while one of them is down`() async throws {
         let places = [[replicaNodes[0], replicaNodes[1]], [replicaNodes[2], replicaNodes[1]]]
-        #expect(try await asked(places, down: [replicaNodes[1]]) == [])
+        #expect(try await contacted(places, down: [replicaNodes[1]]) == [])
     }
 
     @Test func `an unresponsive node is not contacted again in the same round`() async throws {
         let places = [[replicaNodes[0], replicaNodes[1]], [replicaNodes[1], replicaNodes[0]]]
-        #expect(try await asked(places).count == 1)
+        #expect(try await contacted(places).count == 1)
     }
 
     /// Otherwise a chunk that cannot be pulled in time would block all later strays in every round.
@@ -99,7 +99,7 @@ import Wire
         let places = [[replicaNodes[0], replicaNodes[1]], [replicaNodes[1], replicaNodes[0]]]
         var first: Set<NodeID> = []
         // The chance of starting at the same partition 64 times is negligible.
-        for _ in 0..<64 where first.count < 2 { first.formUnion(try await asked(places)) }
+        for _ in 0..<64 where first.count < 2 { first.formUnion(try await contacted(places)) }
         #expect(first == [replicaNodes[0], replicaNodes[1]])
     }
 }

@@ -5,7 +5,7 @@ import StorageNode
 import Synchronization
 import Testing
 
-private final class HandClocks: Clocks {
+private final class ManualClocks: Clocks {
     let milliseconds = Atomic<UInt64>(0)
     var wall: WallTime { WallTime(milliseconds: 0) }
     var monotonic: MonotonicTime {
@@ -106,7 +106,7 @@ private final class HandClocks: Clocks {
     }
 
     @Test func `a node that may be marked lost refuses writes until the leader confirms the map`() {
-        let clocks = HandClocks()
+        let clocks = ManualClocks()
         let gate = WriteGate(me: me, clocks: clocks)
         let epoch = Epoch(rawValue: 5)
         gate.updateMap(map(epoch: 5, nodes: [other, me], repairDelay: 20_000))
@@ -122,7 +122,7 @@ private final class HandClocks: Clocks {
     }
 
     @Test func `a long REPAIR_DELAY is not relied on, because it may be shortened`() {
-        let clocks = HandClocks()
+        let clocks = ManualClocks()
         let gate = WriteGate(me: me, clocks: clocks)
         gate.updateMap(map(epoch: 5, nodes: [other, me], repairDelay: 600_000))
         clocks.milliseconds.store(26_999, ordering: .relaxed)
@@ -132,7 +132,7 @@ private final class HandClocks: Clocks {
     }
 
     @Test func `without a REPAIR_DELAY, lost contact with the leader does not stop writes`() {
-        let clocks = HandClocks()
+        let clocks = ManualClocks()
         let gate = WriteGate(me: me, clocks: clocks)
         gate.updateMap(map(epoch: 5, nodes: [me]))
         clocks.milliseconds.store(86_400_000, ordering: .relaxed)

@@ -213,8 +213,8 @@ import Testing
 
     @Test func `messages to a node that cannot be reached are dropped and counted`() async throws {
         try await withPair { _, client in
-            let nobody = NodeID(high: 9, low: 9)
-            for _ in 0..<100 { client.pool.send(.raft, to: nobody, ByteBuffer(string: "x")) }
+            let unknownNode = NodeID(high: 9, low: 9)
+            for _ in 0..<100 { client.pool.send(.raft, to: unknownNode, ByteBuffer(string: "x")) }
             try await eventually {
                 client.pool.counters.messagesDropped.load(ordering: .relaxed) == 100
             }

@@ -42,12 +42,12 @@ import Testing
             var hello = Handshake.hello(
                 identity: Self.peer, cluster: LoopbackNode.cluster, lane: .bulk, settings: settings)
             change(&hello)
-            try say(
+            try send(
                 after: "4453545701000000", .hello, stream: 0,
                 Array(try hello.serializedBytes() as [UInt8]))
         }
 
-        func say(
+        func send(
             after before: String = "", _ type: FrameType, stream: UInt32, isEnd: Bool = false,
             _ payload: [UInt8] = []
         ) throws {
@@ -63,12 +63,12 @@ import Testing
             _ method: Wire.Method, stream: UInt32, isEnd: Bool = false, _ message: [UInt8] = []
         ) throws {
             let number = UInt8(method.rawValue)
-            try say(
+            try send(
                 .request, stream: stream, isEnd: isEnd, [number, 0, 0, 0, 0, 100, 0, 0] + message)
         }
 
         /// What the server has sent since the last call, a line per frame; runs of DATA as one.
-        func heard() throws -> [String] {
+        func received() throws -> [String] {
             decoder.lengthMax = 1 << 24
             var lines: [String] = []
             var data = 0
@@ -97,24 +97,25 @@ import Testing
     static let echo: WireRoutes = CallTests.echo()
 
     @Test func `a unary call is one frame each way`() throws {
-        let talk = try Conversation(Self.echo)
-        #expect(try talk.heard() == ["hello 0"])
-        try talk.request(.query, stream: 1, isEnd: true, [1, 2, 3])
-        #expect(try talk.heard() == ["reply 1 end 010203"])
-        #expect(talk.connection.streams.isEmpty)
+        let conversation = try Conversation(Self.echo)
+        #expect(try conversation.received() == ["hello 0"])
+        try conversation.request(.query, stream: 1, isEnd: true, [1, 2, 3])
+        #expect(try conversation.received() == ["reply 1 end 010203"])
+        #expect(conversation.connection.streams.isEmpty)
     }
 
     @Test func `responses to requests from one read are sent in one write`() throws {
-        let talk = try Conversation(Self.echo)
-        _ = try talk.heard()
+        let conversation = try Conversation(Self.echo)
+        _ = try conversation.received()
         var bytes = ByteBuffer()
         for stream in 1...50 as ClosedRange<UInt32> {
             FrameHeader(length: 10, type: .request, isEnd: true, stream: stream).write(into: &bytes)
             bytes.writeBytes([11, 0, 0, 0, 0, 100, 0, 0, 7, 7])
         }
-        try talk.channel.writeInbound(bytes)
-        #expect(try talk.channel.readOutbound(as: ByteBuffer.self)?.readableBytes == 50 * 14)
-        #expect(try talk.channel.readOutbound(as: ByteBuffer.self) == nil)
+        try conversation.channel.writeInbound(bytes)
+        #expect(
+            try conversation.channel.readOutbound(as: ByteBuffer.self)?.readableBytes == 50 * 14)
+        #expect(try conversation.channel.readOutbound(as: ByteBuffer.self) == nil)
     }
 
     @Test func `the window opens as the body is consumed`() throws {
@@ -126,20 +127,20 @@ import Testing
             held.withLock { $0 = call }
             call.readBody { _ in }
         }
-        let talk = try Conversation(routes, settings: settings)
-        _ = try talk.heard()
-        try talk.request(.chunkWrite, stream: 1)
-        try talk.say(.data, stream: 1, [UInt8](repeating: 1, count: 4096))
-        #expect(try talk.heard() == [])
+        let conversation = try Conversation(routes, settings: settings)
+        _ = try conversation.received()
+        try conversation.request(.chunkWrite, stream: 1)
+        try conversation.send(.data, stream: 1, [UInt8](repeating: 1, count: 4096))
+        #expect(try conversation.received() == [])
         held.withLock { $0?.consumed(1023) }
-        talk.channel.embeddedEventLoop.run()
-        #expect(try talk.heard() == [])
+        conversation.channel.embeddedEventLoop.run()
+        #expect(try conversation.received() == [])
         held.withLock { $0?.consumed(1) }
-        talk.channel.embeddedEventLoop.run()
-        #expect(try talk.heard() == ["window 1 00040000"])
+        conversation.channel.embeddedEventLoop.run()
+        #expect(try conversation.received() == ["window 1 00040000"])
         // One byte more than was granted.
-        try talk.say(.data, stream: 1, [UInt8](repeating: 1, count: 1025))
-        #expect(!talk.isOpen)
+        try conversation.send(.data, stream: 1, [UInt8](repeating: 1, count: 1025))
+        #expect(!conversation.isOpen)
     }
 
     @Test func `no more is sent than the windows allow`() throws {
@@ -148,21 +149,23 @@ import Testing
             call.startReply(ByteBuffer(string: "head"))
             call.enqueue(ByteBuffer(repeating: 1, count: 10_000), end: true)
         }
-        let talk = try Conversation(routes) {
+        let conversation = try Conversation(routes) {
             $0.streamWindow = 4000
             $0.connectionWindow = 7000
         }
-        _ = try talk.heard()
-        try talk.request(.chunkRead, stream: 1, isEnd: true)
-        try talk.request(.chunkRead, stream: 2, isEnd: true)
+        _ = try conversation.received()
+        try conversation.request(.chunkRead, stream: 1, isEnd: true)
+        try conversation.request(.chunkRead, stream: 2, isEnd: true)
         // 4,000 of the first and 3,000 of the second: the connection's 7,000.
         #expect(
-            try talk.heard() == ["reply 1 68656164", "reply 2 68656164", "7000 bytes of data"])
-        try talk.say(.window, stream: 1, [0x70, 0x17, 0, 0])
-        #expect(try talk.heard() == [])
-        try talk.say(.window, stream: 0, [0x70, 0x17, 0, 0])
-        talk.channel.embeddedEventLoop.run()
-        #expect(try talk.heard() == ["6000 bytes of data"])
+            try conversation.received() == [
+                "reply 1 68656164", "reply 2 68656164", "7000 bytes of data",
+            ])
+        try conversation.send(.window, stream: 1, [0x70, 0x17, 0, 0])
+        #expect(try conversation.received() == [])
+        try conversation.send(.window, stream: 0, [0x70, 0x17, 0, 0])
+        conversation.channel.embeddedEventLoop.run()
+        #expect(try conversation.received() == ["6000 bytes of data"])
     }
 
     @Test func `data for a finished stream is credited back to the connection window`() throws {
@@ -171,13 +174,13 @@ import Testing
         settings.connectionWindowBytes = 8192
         var routes = WireRoutes()
         routes.on(.chunkWrite) { $0.fail(WireFailure(.overloaded)) }
-        let talk = try Conversation(routes, settings: settings)
-        _ = try talk.heard()
+        let conversation = try Conversation(routes, settings: settings)
+        _ = try conversation.received()
         for stream in 1...10 as ClosedRange<UInt32> {
-            try talk.request(.chunkWrite, stream: stream)
-            try talk.say(.data, stream: stream, [UInt8](repeating: 1, count: 4096))
-            let heard = try talk.heard()
-            #expect(heard == ["failure \(stream) end 0500", "window 0 00100000"])
+            try conversation.request(.chunkWrite, stream: stream)
+            try conversation.send(.data, stream: stream, [UInt8](repeating: 1, count: 4096))
+            let received = try conversation.received()
+            #expect(received == ["failure \(stream) end 0500", "window 0 00100000"])
         }
     }
 
@@ -191,60 +194,60 @@ import Testing
                 }
             ),
             ("stream 0", { try $0.request(.query, stream: 0, isEnd: true) }),
-            ("data of no stream", { try $0.say(.data, stream: 9, [1]) }),
-            ("a client's goAway", { try $0.say(.goAway, stream: 0) }),
-            ("a reply to nothing", { try $0.say(.reply, stream: 1, isEnd: true) }),
-            ("hello twice", { try $0.say(.hello, stream: 0) }),
-            ("a request cut short", { try $0.say(.request, stream: 1, isEnd: true, [1]) }),
-            ("a window cut short", { try $0.say(.window, stream: 0, [1]) }),
+            ("data of no stream", { try $0.send(.data, stream: 9, [1]) }),
+            ("a client's goAway", { try $0.send(.goAway, stream: 0) }),
+            ("a reply to nothing", { try $0.send(.reply, stream: 1, isEnd: true) }),
+            ("hello twice", { try $0.send(.hello, stream: 0) }),
+            ("a request cut short", { try $0.send(.request, stream: 1, isEnd: true, [1]) }),
+            ("a window cut short", { try $0.send(.window, stream: 0, [1]) }),
             (
                 "an endless window",
                 {
-                    try $0.say(.window, stream: 0, [255, 255, 255, 255])
+                    try $0.send(.window, stream: 0, [255, 255, 255, 255])
                 }
             ),
         ]
         for (name, act) in breaks {
-            let talk = try Conversation(Self.echo)
-            try act(talk)
-            #expect(!talk.isOpen, "\(name)")
+            let conversation = try Conversation(Self.echo)
+            try act(conversation)
+            #expect(!conversation.isOpen, "\(name)")
         }
     }
 
     @Test func `a request before the hello closes the connection without a response`() throws {
-        let talk = try Conversation(Self.echo, greets: false)
-        try talk.say(
+        let conversation = try Conversation(Self.echo, greets: false)
+        try conversation.send(
             after: "4453545701000000", .request, stream: 1, isEnd: true, [11, 0, 0, 0, 0, 1, 0, 0])
-        #expect(!talk.isOpen)
-        #expect(try talk.heard() == [])
+        #expect(!conversation.isOpen)
+        #expect(try conversation.received() == [])
     }
 
     @Test func `a peer with an unknown version gets a hello and is disconnected`() throws {
-        let talk = try Conversation(Self.echo) {
+        let conversation = try Conversation(Self.echo) {
             $0.versionMin = 8
             $0.versionMax = 9
         }
-        #expect(!talk.isOpen)
-        #expect(try talk.heard() == ["hello 0"])
+        #expect(!conversation.isOpen)
+        #expect(try conversation.received() == ["hello 0"])
     }
 
     @Test func `a pong echoes the bytes of the ping`() throws {
-        let talk = try Conversation(Self.echo)
-        _ = try talk.heard()
-        try talk.say(.ping, stream: 0, [1, 2, 3, 4, 5, 6, 7, 8])
-        #expect(try talk.heard() == ["pong 0 01020304"])
+        let conversation = try Conversation(Self.echo)
+        _ = try conversation.received()
+        try conversation.send(.ping, stream: 0, [1, 2, 3, 4, 5, 6, 7, 8])
+        #expect(try conversation.received() == ["pong 0 01020304"])
     }
 
     @Test(arguments: 0..<100 as Range<UInt64>)
     func `random frames after a valid hello cause no crash`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
-        let talk = try Conversation(Self.echo)
-        for _ in 0..<50 where talk.isOpen {
+        let conversation = try Conversation(Self.echo)
+        for _ in 0..<50 where conversation.isOpen {
             let payload = (0..<Int.random(in: 0...40, using: &random)).map { _ in
                 UInt8.random(in: 0...255, using: &random)
             }
             let type = FrameType(rawValue: .random(in: 2...11, using: &random))!
-            try talk.say(
+            try conversation.send(
                 type, stream: .random(in: 0...6, using: &random), isEnd: .random(using: &random),
                 payload)
         }

@@ -66,7 +66,7 @@ import Testing
             sealKeys: reply.secretEncryptionKeys.map { Array($0) })
     }
 
-    private func ask(
+    private func requestCertificate(
         _ node: LoopbackNode, _ request: ProtoCertificateRequest, trusted: Set<String>
     ) async throws(EnrolmentError) -> ProtoCertificateReply {
         try await EnrolmentClient(group: LoopbackNode.group, clocks: SystemClocks())
@@ -79,7 +79,7 @@ import Testing
         let (server, issuer) = try await coordinator(Self.issue)
         let key = try EnrolmentKey()
         let trusted: Set = [try #require(issuer.fingerprint)]
-        let reply = try await ask(server, Self.request(key), trusted: trusted)
+        let reply = try await requestCertificate(server, Self.request(key), trusted: trusted)
         let certificates = NodeCertificates(joining: Self.joining)
         #expect(throws: TrustError.self) { try certificates.contexts() }
         try certificates.install(Self.credential(reply, key))
@@ -97,12 +97,12 @@ import Testing
 
         var renewal = Self.request(try EnrolmentKey(existingKey: key.bytes))
         renewal.certificate = reply.certificate
-        let renewed = try await ask(server, renewal, trusted: trusted)
+        let renewed = try await requestCertificate(server, renewal, trusted: trusted)
         #expect(renewed.refusal.isEmpty && renewed.certificate != reply.certificate)
         // The certificate cannot be renewed with another key.
         var stolen = Self.request(try EnrolmentKey())
         stolen.certificate = reply.certificate
-        let refused = try await ask(server, stolen, trusted: trusted)
+        let refused = try await requestCertificate(server, stolen, trusted: trusted)
         #expect(refused.refusal.contains("another node or key"))
         await server.stop()
     }
@@ -115,7 +115,7 @@ import Testing
         }
         let other = try ClusterAuthority(secret: [UInt8](repeating: 8, count: 32))
         let error = await #expect(throws: EnrolmentError.self) {
-            try await ask(
+            try await requestCertificate(
                 server, Self.request(try EnrolmentKey()), trusted: [other.trusted.fingerprint])
         }
         #expect("\(try #require(error))".contains("another cluster"))
@@ -129,7 +129,7 @@ import Testing
         }
         let trusted: Set = [try #require(certificates.fingerprint)]
         let error = await #expect(throws: EnrolmentError.self) {
-            try await ask(server, Self.request(try EnrolmentKey()), trusted: trusted)
+            try await requestCertificate(server, Self.request(try EnrolmentKey()), trusted: trusted)
         }
         #expect("\(try #require(error))".contains("not a coordinator"))
         await server.stop()
@@ -195,7 +195,7 @@ import Testing
     }
 
     @Test func `a certificate that is not renewed is reported long before it expires`() throws {
-        let clocks = SetClocks()
+        let clocks = OffsetClocks()
         let issuer = try NodeCertificates(
             identity: PeerIdentity(node: NodeID(high: 0, low: 1), role: .coordinator),
             secrets: [LoopbackNode.secret], clocks: clocks)
@@ -214,7 +214,7 @@ import Testing
     }
 
     @Test func `a certificate of a coordinator whose clock was ahead is due at once`() throws {
-        let clocks = SetClocks()
+        let clocks = OffsetClocks()
         clocks.advance(by: ClusterAuthority.backdate)
         let issuer = try NodeCertificates(
             identity: PeerIdentity(node: NodeID(high: 0, low: 1), role: .coordinator),
@@ -232,9 +232,10 @@ import Testing
         var large = Self.request(try EnrolmentKey())
         large.nodeName = String(repeating: "x", count: WireLimits.enrolmentBytesMax)
         await #expect(throws: EnrolmentError.self) {
-            try await ask(server, large, trusted: trusted)
+            try await requestCertificate(server, large, trusted: trusted)
         }
-        let reply = try await ask(server, Self.request(try EnrolmentKey()), trusted: trusted)
+        let reply = try await requestCertificate(
+            server, Self.request(try EnrolmentKey()), trusted: trusted)
         #expect(reply.refusal.isEmpty)
         await server.stop()
     }

@@ -57,11 +57,11 @@ import Testing
         let addresses = AddressTable()
         let server = try await LoopbackNode(1, addresses: addresses, routes: CallTests.echo())
         let late = try await LoopbackNode(2, addresses: addresses, lifetime: -1000)
-        guard case .refused(let told)? = await refusal(server: server, client: late) else {
+        guard case .refused(let reason)? = await refusal(server: server, client: late) else {
             Issue.record("the peer's alert is no refusal")
             return
         }
-        #expect(told.contains("compare the clocks"))
+        #expect(reason.contains("compare the clocks"))
         #expect(server.server.counters.callsReceived.load(ordering: .relaxed) == 0)
         // And the other way round: the server's.
         let error = await refusal(server: late, client: server)

@@ -63,8 +63,8 @@ import Testing
             1, addresses: addresses, routes: routes, settings: Self.quick())
         let client = try await LoopbackNode(2, addresses: addresses, settings: Self.quick())
         let relay = Relay()
-        let door = try await relay.listen(to: server.listener.port)
-        addresses[server.id] = "127.0.0.1:\(door.localAddress!.port!)"
+        let relayListener = try await relay.listen(to: server.listener.port)
+        addresses[server.id] = "127.0.0.1:\(relayListener.localAddress!.port!)"
         _ = try await client.pool.call(
             .query, to: server.id, ByteBuffer(), deadline: .seconds(10))
         let waiting = Task {
@@ -93,7 +93,7 @@ import Testing
                     .query, to: server.id, ByteBuffer(), deadline: .seconds(10))
             } == nil
         }
-        try await door.close()
+        try await relayListener.close()
         await client.stop()
         await server.stop()
     }
@@ -202,12 +202,12 @@ import Testing
         async throws
     {
         try await withPair { _, client in
-            let nobody = NodeID(high: 3, low: 3)
-            client.addresses[nobody] = "127.0.0.1:1"
+            let absentNode = NodeID(high: 3, low: 3)
+            client.addresses[absentNode] = "127.0.0.1:1"
             // The deadline is beyond the suite's time limit, so waiting for it fails the test.
             let error = await failure { () async throws(WireError) in
                 try await client.pool.call(
-                    .query, to: nobody, ByteBuffer(), deadline: .seconds(600))
+                    .query, to: absentNode, ByteBuffer(), deadline: .seconds(600))
             }
             guard case .unreachable? = error else {
                 Issue.record("\(String(describing: error))")
@@ -218,7 +218,7 @@ import Testing
 
     @Test func `certificates are renewed and connections stay`() async throws {
         let addresses = AddressTable()
-        let clocks = SetClocks()
+        let clocks = OffsetClocks()
         let server = try await LoopbackNode(
             1, addresses: addresses, routes: CallTests.echo(), clocks: clocks)
         let client = try await LoopbackNode(2, addresses: addresses, clocks: clocks)
@@ -242,7 +242,7 @@ import Testing
     @Test func `a node whose clock was ahead is accepted once the clock is corrected`() async throws
     {
         let addresses = AddressTable()
-        let clocks = SetClocks()
+        let clocks = OffsetClocks()
         let server = try await LoopbackNode(1, addresses: addresses, routes: CallTests.echo())
         clocks.advance(by: ClusterAuthority.backdate * 5)
         let client = try await LoopbackNode(2, addresses: addresses, clocks: clocks)
@@ -256,7 +256,7 @@ import Testing
 }
 
 /// A clock that tests set.
-final class SetClocks: Clocks {
+final class OffsetClocks: Clocks {
     private let ahead = Atomic<Int64>(0)
     private let system = SystemClocks()
 

@@ -52,7 +52,7 @@ struct ImportFixture: Sendable {
         }
     }
 
-    private static let layout = World().cluster.snapshot
+    private static let layout = StoreFixture().cluster.snapshot
 
     let clocks = ManualClocks(TestClocks())
     let cluster: ModelCluster
@@ -68,7 +68,7 @@ struct ImportFixture: Sendable {
         objects = ObjectService(
             cluster: cluster, catalogue: range, chunks: chunks,
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32)), clocks: clocks,
-            random: World.seeded(1), memoryBytesMax: memory)
+            random: StoreFixture.seeded(1), memoryBytesMax: memory)
         ImportService(objects).attach(imports: nil)
         source = MemorySource(clocks: clocks, isVersioned: versioned)
         var bucket = BucketInfo(
@@ -105,7 +105,7 @@ struct ImportFixture: Sendable {
     {
         var request = GetRequest(try address(key, version))
         (request.partNumber, request.kmsKeys) = (part, objects.importKeys)
-        return try await World.bytes(of: objects.get(request).body)
+        return try await StoreFixture.bytes(of: objects.get(request).body)
     }
 
     func head(_ key: String, part: Int? = nil) async throws -> HeadResult {

@@ -67,10 +67,10 @@ import Testing
         #expect(try await it.head("k").info.checksum == sum)
     }
 
-    enum Sequel: CaseIterable { case resumed, replaced, deleted, ended }
+    enum FollowUp: CaseIterable { case resumed, replaced, deleted, ended }
 
-    @Test(arguments: Sequel.allCases)
-    func `an interrupted upload is continued or aborted`(_ sequel: Sequel) async throws {
+    @Test(arguments: FollowUp.allCases)
+    func `an interrupted upload is continued or aborted`(_ sequel: FollowUp) async throws {
         let it = try await ImportFixture(versioned: false)
         it.source.put("k", [1, 2, 3], partSizes: [1, 1, 1])
         it.before { if $0.range == 2..<3 { throw SourceError.refused("expired") } }
@@ -91,7 +91,8 @@ import Testing
         case .deleted:
             it.source.delete("k")
             try await it.pass()
-        case .ended: try await ImportCleanup(it.objects).endImport(it.target.bucket.id, migration: 7)
+        case .ended:
+            try await ImportCleanup(it.objects).endImport(it.target.bucket.id, migration: 7)
         }
         #expect(try await it.uploadCount() == 0)
     }

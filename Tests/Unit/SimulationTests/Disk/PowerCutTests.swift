@@ -92,17 +92,17 @@ extension DiskTests {
         }
 
         @Test func `the same seed leaves the same bytes`() throws {
-            func world(_ seed: UInt64) throws -> [String: [UInt8]] {
+            func simulation(_ seed: UInt64) throws -> [String: [UInt8]] {
                 SimulatedFiles.seed(seed)
                 let mode = PowerCutModel.Mode(journal: "WAL", synchronous: "NORMAL")
                 let model = try PowerCutModel(mode: mode, seed: seed)
                 try model.run(cutCount: 4)
                 return try Files.content(of: model.directory).filter { !$0.key.hasSuffix("-shm") }
             }
-            let first = try world(3)
+            let first = try simulation(3)
             #expect(first["model-wal"] != nil)
-            #expect(try world(3) == first)
-            #expect(try world(4) != first)
+            #expect(try simulation(3) == first)
+            #expect(try simulation(4) != first)
         }
     }
 }

@@ -4,13 +4,13 @@ import Testing
 
 @testable import ObjectStore
 
-extension World {
+extension StoreFixture {
     /// With the bucket "b", and one node more than the profile needs.
-    static func coded(_ profile: String = "3+2") async throws -> World {
-        let world = World(nodeCount: try #require(ErasureProfile(profile)).width + 1)
-        world.setProfile(ErasureProfile(profile))
-        try await world.makeBucket()
-        return world
+    static func coded(_ profile: String = "3+2") async throws -> StoreFixture {
+        let fixture = StoreFixture(nodeCount: try #require(ErasureProfile(profile)).width + 1)
+        fixture.setProfile(ErasureProfile(profile))
+        try await fixture.makeBucket()
+        return fixture
     }
 
     /// Every partition of the profile has slot n on node n.

@@ -6,7 +6,7 @@ import Testing
 @testable import ObjectStore
 
 /// The pure rules: conditions, ranges, choices, cursors.
-@Suite struct RulesTests {
+@Suite struct RequestLogicTests {
     private func info(etag: String, modifiedSeconds: Int64) -> ObjectInfo {
         var head = ProtoObjectHead()
         head.etag = etag
@@ -75,7 +75,7 @@ import Testing
 
     // MARK: Where chunks go
 
-    private func snapshot() -> ClusterSnapshot { World(nodeCount: 5).cluster.snapshot }
+    private func snapshot() -> ClusterSnapshot { StoreFixture(nodeCount: 5).cluster.snapshot }
 
     @Test(arguments: 0..<30 as Range<UInt64>)
     func `a chunk goes to a partition whose nodes all accept writes`(seed: UInt64) throws {

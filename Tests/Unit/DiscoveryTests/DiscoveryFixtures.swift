@@ -12,7 +12,7 @@ final class ScriptedPlugin: DiscoveryPlugin {
     let name: String
     let cost: DiscoveryCost
     private let answers: Mutex<[Answer]>
-    private let asked = Mutex(0)
+    private let finds = Mutex(0)
 
     init(_ answers: [Answer], name: String = "scripted", cost: DiscoveryCost = .free) {
         self.answers = Mutex(answers)
@@ -20,10 +20,10 @@ final class ScriptedPlugin: DiscoveryPlugin {
         self.cost = cost
     }
 
-    var askedCount: Int { asked.withLock { $0 } }
+    var findCount: Int { finds.withLock { $0 } }
 
     func find() async throws(DiscoveryError) -> Discovered {
-        asked.withLock { $0 += 1 }
+        finds.withLock { $0 += 1 }
         let answer = answers.withLock { $0.count > 1 ? $0.removeFirst() : $0[0] }
         return try answer.get()
     }
@@ -128,7 +128,7 @@ final class ScriptedDNS: DNSTransport {
     typealias Server = @Sendable (_ query: [UInt8], _ isStream: Bool) -> [UInt8]?
 
     private let servers: [HostPort: Server]
-    private let asked = Mutex<[String]>([])
+    private let queryLog = Mutex<[String]>([])
 
     init(_ servers: [HostPort: Server]) { self.servers = servers }
 
@@ -139,7 +139,7 @@ final class ScriptedDNS: DNSTransport {
     static let server = HostPort(host: "10.0.0.53", port: 53)
 
     /// `host name type`, in order.
-    var questions: [String] { asked.withLock { $0 } }
+    var questions: [String] { queryLog.withLock { $0 } }
 
     func exchange(
         _ query: [UInt8], with server: HostPort, isStream: Bool, within limit: Duration,
@@ -149,7 +149,7 @@ final class ScriptedDNS: DNSTransport {
         for _ in 0..<6 { _ = reader.number() }
         let name = reader.name().map { "\($0)" } ?? "?"
         let type = reader.number() ?? 0
-        asked.withLock { $0.append("\(isStream ? "tcp" : "udp") \(name) \(type)") }
+        queryLog.withLock { $0.append("\(isStream ? "tcp" : "udp") \(name) \(type)") }
         guard let reply = servers[server]?(query, isStream), isReply(reply) else { throw .late }
         return reply
     }

@@ -44,7 +44,7 @@ final class ManualClocks: Clocks {
 }
 
 /// A shell over a scripted transport, whose sleeping moves the clocks.
-struct CloudWorld {
+struct CloudFixture {
     let clocks = ManualClocks()
     let transport: ScriptedTransport
     let shell: CloudShell

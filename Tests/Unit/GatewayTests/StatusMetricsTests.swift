@@ -11,7 +11,7 @@ import Testing
 @testable import Gateway
 
 /// The pure parts of `dstnode status` and `dstnode settings`.
-@Suite struct StatusFiguresTests {
+@Suite struct StatusMetricsTests {
     private struct Map: PartitionMap {
         let partitions: [PartitionPlace]
         let codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]

@@ -5,40 +5,40 @@ import Testing
 
 @testable import Coordinator
 
-@Suite(.serialized, .timeLimit(.minutes(5))) struct SnapshotRoomTests {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct SnapshotDiskSpaceTests {
     /// A disk whose free space the test sets, and that counts how often it is sampled.
     private final class Disk: Sendable {
         private struct State {
             var freeBytes = 0
-            var questionCount = 0
+            var sampleCount = 0
         }
         private let state = Mutex(State())
 
-        func ask() -> Int {
+        func sample() -> Int {
             state.withLock { state -> Int in
-                state.questionCount += 1
+                state.sampleCount += 1
                 return state.freeBytes
             }
         }
 
-        var questionCount: Int { state.withLock { $0.questionCount } }
+        var sampleCount: Int { state.withLock { $0.sampleCount } }
         func grow() { state.withLock { $0.freeBytes = .max } }
     }
 
     @Test func `a snapshot must leave free space for the reserved log segments`() throws {
-        let room = HostDiskSpace(
+        let diskSpace = HostDiskSpace(
             freeBytes: { 10 * (RaftHostLimits.segmentsReserved + 6) }, segmentBytes: 10)
-        try room.check(forSnapshotOf: 60)
-        #expect(throws: NoSpaceForSnapshot.self) { try room.check(forSnapshotOf: 61) }
+        try diskSpace.check(forSnapshotOf: 60)
+        #expect(throws: NoSpaceForSnapshot.self) { try diskSpace.check(forSnapshotOf: 61) }
         try HostDiskSpace(freeBytes: { nil }, segmentBytes: 10).check(forSnapshotOf: 61)
     }
 
     @Test func `the log retained for a snapshot is bounded by the snapshot's size`() {
-        let room = HostDiskSpace(freeBytes: { nil }, segmentBytes: 10)
+        let diskSpace = HostDiskSpace(freeBytes: { nil }, segmentBytes: 10)
         let usual = RaftHostLimits.segmentsKeptForSnapshots
-        #expect(room.segmentsKept(forSnapshotsOf: 0) == usual)
-        #expect(room.segmentsKept(forSnapshotsOf: 10 * usual + 50) == usual + 5)
-        #expect(!room.isTooLowToRetainEntries)
+        #expect(diskSpace.segmentsKept(forSnapshotsOf: 0) == usual)
+        #expect(diskSpace.segmentsKept(forSnapshotsOf: 10 * usual + 50) == usual + 5)
+        #expect(!diskSpace.isTooLowToRetainEntries)
         let little = 10 * usual - 1
         #expect(HostDiskSpace(freeBytes: { little }, segmentBytes: 10).isTooLowToRetainEntries)
     }
@@ -51,8 +51,8 @@ import Testing
         try await withCluster(TestCluster(rangeCount: 2)) { cluster in
             try await cluster.startAll()
             let leader = try #require(await cluster.leader())
-            let isLookedAt = await TestCluster.wait { leader.diskSpace != nil }
-            #expect(isLookedAt)
+            let isSampled = await TestCluster.wait { leader.diskSpace != nil }
+            #expect(isSampled)
             let half = UInt64(try #require(leader.diskSpace).reservedBytes / 2)
             let stores = cluster.node(leader.me).stores
             let voters = cluster.founders
@@ -164,7 +164,7 @@ import Testing
         let disk = Disk()
         let cluster = try TestCluster(count: 4) {
             TestCluster.smallLog(&$0)
-            $0.freeBytes = { disk.ask() }
+            $0.freeBytes = { disk.sample() }
         }
         try await withCluster(cluster) { cluster in
             try await cluster.startAll()
@@ -174,8 +174,8 @@ import Testing
             try await cluster.change(.addLearner(newcomer))
             // The snapshot is refused and retried. All four nodes also sample the disk 20 times a
             // second.
-            let before = disk.questionCount
-            let isTriedAgain = await TestCluster.wait { disk.questionCount > before + 300 }
+            let before = disk.sampleCount
+            let isTriedAgain = await TestCluster.wait { disk.sampleCount > before + 300 }
             #expect(isTriedAgain)
             #expect(cluster.shared.state.withLock { $0.snapshotCount } == 0)
             disk.grow()

@@ -32,7 +32,7 @@ final class ModelCluster: ClusterStateClient {
 }
 
 /// A service with models behind all its doors.
-struct World {
+struct StoreFixture {
     let clocks = TestClocks()
     let nodes: [NodeID]
     let catalogue = ModelCatalogue()
@@ -61,7 +61,7 @@ struct World {
         cluster.update { $0.hasVersions = true }
         service = ObjectService(
             cluster: cluster, catalogue: catalogue, chunks: chunks, keys: keys, clocks: clocks,
-            random: World.seeded(seed))
+            random: StoreFixture.seeded(seed))
     }
 
     static func seeded(_ seed: UInt64) -> Randomness {

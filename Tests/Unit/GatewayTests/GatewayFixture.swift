@@ -20,7 +20,7 @@ import Wire
 @testable import ObjectStoreModel
 
 /// A gateway on a real port, with models behind its doors.
-final class GatewayWorld: Sendable {
+final class GatewayFixture: Sendable {
     static let rootKey = (
         id: "ROOTKEYROOTKEYROOTK1", secret: "root/secret+root/secret+root/secret+root"
     )
@@ -41,7 +41,7 @@ final class GatewayWorld: Sendable {
     static func with(
         region: String? = "eu-test-1", domain: String = "", inFlightMax: Int = 64,
         keepAliveInterval: Duration = GatewayLimits.keepAliveInterval,
-        _ body: (GatewayWorld) async throws -> Void
+        _ body: (GatewayFixture) async throws -> Void
     ) async throws {
         var settings = NodeSettings()
         settings[.s3.region] = region
@@ -50,19 +50,19 @@ final class GatewayWorld: Sendable {
         (configuration.requestsInFlightMax, configuration.keepAliveInterval) = (
             inFlightMax, keepAliveInterval
         )
-        let world = try await GatewayWorld(configuration)
-        do { try await body(world) } catch {
-            await world.stop()
+        let fixture = try await GatewayFixture(configuration)
+        do { try await body(fixture) } catch {
+            await fixture.stop()
             throw error
         }
-        await world.stop()
+        await fixture.stop()
     }
 
     private init(_ configuration: GatewayContext.Configuration) async throws {
         let clocks = SystemClocks()
         let logger = Logger(label: "test", factory: { [errors] _ in errors })
         let objects = ObjectService(
-            cluster: StillCluster(catalogue), catalogue: catalogue, chunks: chunks,
+            cluster: StaticCluster(catalogue), catalogue: catalogue, chunks: chunks,
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32)), clocks: clocks)
         keys = AccessKeys(
             root: Self.rootKey,
@@ -146,7 +146,7 @@ final class GatewayWorld: Sendable {
     }
 
     /// One signed request on a connection of its own.
-    func ask(
+    func send(
         _ method: String, _ target: String, _ headers: [(String, String)] = [],
         body: [UInt8] = [], payload: String? = nil, host: String = "localhost",
         signer: SigV4Signer? = nil
@@ -195,7 +195,7 @@ final class FreshFlag: Sendable {
 }
 
 /// Three nodes that hold everything; buckets as the catalogue has them.
-private final class StillCluster: ClusterStateClient {
+private final class StaticCluster: ClusterStateClient {
     let snapshot: ClusterSnapshot
     private let catalogue: ModelCatalogue
 

@@ -12,8 +12,8 @@ import Wire
 @testable import Gateway
 
 /// The chunk door over real sockets.
-@Suite struct DoorTests {
-    private struct Side {
+@Suite struct ChunkClientTests {
+    private struct Fixture {
         let stubs: [StorageStub]
         let client: RemoteChunkClient
         let pool: WirePool
@@ -43,9 +43,9 @@ import Wire
             let stream = client.write(request, to: node) { continuation.yield($0) }
             for start in stride(from: 0, to: bytes.count, by: 200_000) {
                 let end = min(start + 200_000, bytes.count)
-                let isRoomy = stream.enqueue(
+                let hasSpace = stream.enqueue(
                     ByteBuffer(bytes: bytes[start..<end]), end: end == bytes.count)
-                guard !isRoomy, end < bytes.count else { continue }
+                guard !hasSpace, end < bytes.count else { continue }
                 await withCheckedContinuation { room in stream.onWritable { room.resume() } }
             }
             for await reply in replies { return (chunk, reply) }
@@ -67,8 +67,8 @@ import Wire
         }
     }
 
-    private func withSide(
-        _ count: UInt64 = 1, _ body: (Side) async throws -> Void
+    private func withFixture(
+        _ count: UInt64 = 1, _ body: (Fixture) async throws -> Void
     ) async throws {
         var stubs: [StorageStub] = []
         for number in 0..<count { stubs.append(try await StorageStub(number)) }
@@ -79,12 +79,12 @@ import Wire
                 certificates: try StorageStub.certificates(me, .gateway),
                 group: MultiThreadedEventLoopGroup.singleton, logger: .quiet,
                 cluster: { StorageStub.cluster }, addressOf: { addresses[$0] }))
-        let side = Side(
+        let fixture = Fixture(
             stubs: stubs,
             client: RemoteChunkClient(pool: pool, clocks: SystemClocks(), logger: .quiet),
             pool: pool)
         do {
-            try await body(side)
+            try await body(fixture)
         } catch {
             Issue.record(error)
         }
@@ -100,10 +100,10 @@ import Wire
     }
 
     @Test func `a cancelled write is not reported as the node's failure`() async throws {
-        try await withSide { side in
-            let (_, request, _) = side.request(1000)
+        try await withFixture { fixture in
+            let (_, request, _) = fixture.request(1000)
             let reply: ChunkWriteReply = await withCheckedContinuation { continuation in
-                let stream = side.client.write(request, to: side.stubs[0].id) {
+                let stream = fixture.client.write(request, to: fixture.stubs[0].id) {
                     continuation.resume(returning: $0)
                 }
                 stream.cancel()
@@ -114,9 +114,9 @@ import Wire
 
     @Test func `a receiver gets the bytes instead of the reply`() async throws {
         let bytes = encrypted(15, last: 1000)
-        try await withSide { side in
-            let node = side.stubs[0].id
-            let (chunk, _) = await side.write(bytes, to: node)
+        try await withFixture { fixture in
+            let node = fixture.stubs[0].id
+            let (chunk, _) = await fixture.write(bytes, to: node)
             let received = Mutex(ByteBuffer())
             let request = ChunkFetchRequest(
                 chunk: chunk, blocks: 0..<16,
@@ -124,7 +124,7 @@ import Wire
                     milliseconds: SystemClocks().monotonic.milliseconds + 60_000)
             ) { piece in received.withLock { _ = $0.writeImmutableBuffer(piece) } }
             let reply = await withCheckedContinuation { continuation in
-                _ = side.client.fetch(request, from: node) { continuation.resume(returning: $0) }
+                _ = fixture.client.fetch(request, from: node) { continuation.resume(returning: $0) }
             }
             #expect(reply.failure == nil && reply.pieces.isEmpty)
             #expect(received.withLock { $0 } == ByteBuffer(bytes: bytes))
@@ -133,55 +133,57 @@ import Wire
 
     @Test func `a chunk is written and read back, block by block`() async throws {
         let bytes = encrypted(20, last: 1000)
-        try await withSide { side in
-            let node = side.stubs[0].id
-            let (chunk, reply) = await side.write(bytes, to: node)
+        try await withFixture { fixture in
+            let node = fixture.stubs[0].id
+            let (chunk, reply) = await fixture.write(bytes, to: node)
             #expect(reply == .acked)
-            #expect(side.stubs[0].chunks.withLock { $0[chunk] } == bytes)
-            let first = await side.fetch(chunk, 0..<16, from: node)
+            #expect(fixture.stubs[0].chunks.withLock { $0[chunk] } == bytes)
+            let first = await fixture.fetch(chunk, 0..<16, from: node)
             #expect(first.failure == nil)
             #expect(first.bytes == Array(bytes[..<(16 * Limits.encryptedBlockBytes)]))
-            let rest = await side.fetch(chunk, 16..<21, from: node)
+            let rest = await fixture.fetch(chunk, 16..<21, from: node)
             #expect(rest.failure == nil)
             #expect(rest.bytes == Array(bytes[(16 * Limits.encryptedBlockBytes)...]))
         }
     }
 
     @Test func `a storage node's error status reaches the caller`() async throws {
-        try await withSide { side in
-            let stub = side.stubs[0]
+        try await withFixture { fixture in
+            let stub = fixture.stubs[0]
             let bytes = encrypted(1, last: 0)
             for status in [ProtoChunkStatus.full, .staleEpoch, .stopping] {
-                stub.mood.withLock { $0 = .answers(status) }
-                let (_, reply) = await side.write(bytes, to: stub.id)
+                stub.behaviour.withLock { $0 = .answers(status) }
+                let (_, reply) = await fixture.write(bytes, to: stub.id)
                 #expect(reply == .refused(status))
             }
-            let (chunk, _, _) = side.request(1)
-            stub.mood.withLock { $0 = .good }
-            let absent = await side.fetch(chunk, 0..<1, from: stub.id)
+            let (chunk, _, _) = fixture.request(1)
+            stub.behaviour.withLock { $0 = .healthy }
+            let absent = await fixture.fetch(chunk, 0..<1, from: stub.id)
             #expect(absent.failure == .notFound)
-            stub.mood.withLock { $0 = .answers(.corrupt) }
-            let corrupt = await side.fetch(chunk, 0..<1, from: stub.id)
+            stub.behaviour.withLock { $0 = .answers(.corrupt) }
+            let corrupt = await fixture.fetch(chunk, 0..<1, from: stub.id)
             #expect(corrupt.failure == .corrupt)
-            stub.mood.withLock { $0 = .answers(.deleted) }
-            let deleted = await side.fetch(chunk, 0..<1, from: stub.id)
+            stub.behaviour.withLock { $0 = .answers(.deleted) }
+            let deleted = await fixture.fetch(chunk, 0..<1, from: stub.id)
             #expect(deleted.failure == .deleted)
         }
     }
 
     @Test func `an interrupted call returns the bytes received so far`() async throws {
-        try await withSide { side in
-            let stub = side.stubs[0]
+        try await withFixture { fixture in
+            let stub = fixture.stubs[0]
             let bytes = encrypted(8, last: 0)
-            let (chunk, _) = await side.write(bytes, to: stub.id)
-            stub.mood.withLock { $0 = .breaksOff(afterBytes: 3 * Limits.encryptedBlockBytes) }
-            let got = await side.fetch(chunk, 0..<8, from: stub.id)
+            let (chunk, _) = await fixture.write(bytes, to: stub.id)
+            stub.behaviour.withLock {
+                $0 = .failsMidStream(afterBytes: 3 * Limits.encryptedBlockBytes)
+            }
+            let got = await fixture.fetch(chunk, 0..<8, from: stub.id)
             guard case .unreachable = got.failure else {
                 Issue.record("answered \(String(describing: got.failure))")
                 return
             }
             #expect(bytes.starts(with: got.bytes))
-            let (_, reply) = await side.write(bytes, to: stub.id)
+            let (_, reply) = await fixture.write(bytes, to: stub.id)
             guard case .lost = reply else {
                 Issue.record("answered \(reply)")
                 return
@@ -192,19 +194,19 @@ import Wire
     @Test func `a call fails at the deadline if the node hangs, and at once if it is unknown`()
         async throws
     {
-        try await withSide { side in
-            let stub = side.stubs[0]
-            stub.mood.withLock { $0 = .silent }
-            let (_, reply) = await side.write(encrypted(1, last: 0), to: stub.id, seconds: 1)
+        try await withFixture { fixture in
+            let stub = fixture.stubs[0]
+            stub.behaviour.withLock { $0 = .unresponsive }
+            let (_, reply) = await fixture.write(encrypted(1, last: 0), to: stub.id, seconds: 1)
             guard case .lost = reply else {
                 Issue.record("answered \(reply)")
                 return
             }
-            let (chunk, _, _) = side.request(1)
-            let got = await side.fetch(chunk, 0..<1, from: stub.id, seconds: 1)
+            let (chunk, _, _) = fixture.request(1)
+            let got = await fixture.fetch(chunk, 0..<1, from: stub.id, seconds: 1)
             #expect(got.failure != nil && got.bytes.isEmpty)
-            let nobody = NodeID(high: 9, low: 9)
-            let (_, absent) = await side.write(encrypted(1, last: 0), to: nobody)
+            let unknownNode = NodeID(high: 9, low: 9)
+            let (_, absent) = await fixture.write(encrypted(1, last: 0), to: unknownNode)
             guard case .lost = absent else {
                 Issue.record("answered \(absent)")
                 return
@@ -213,15 +215,15 @@ import Wire
     }
 
     @Test func `discard requests and bad-copy reports reach the nodes`() async throws {
-        try await withSide(2) { side in
-            let (first, _, _) = side.request(1)
-            let (second, _, _) = side.request(1)
-            side.client.discard([first, second], on: side.stubs.map(\.id))
-            side.client.report(
-                badCopyOf: first, on: side.stubs[1].id, goodSources: [side.stubs[0].id])
+        try await withFixture(2) { fixture in
+            let (first, _, _) = fixture.request(1)
+            let (second, _, _) = fixture.request(1)
+            fixture.client.discard([first, second], on: fixture.stubs.map(\.id))
+            fixture.client.report(
+                badCopyOf: first, on: fixture.stubs[1].id, goodSources: [fixture.stubs[0].id])
             let end = ContinuousClock.now + .seconds(20)
-            while side.stubs.contains(where: { $0.deleted.withLock { $0.count } < 2 })
-                || side.stubs[1].pulled.withLock({ $0 }) != [first]
+            while fixture.stubs.contains(where: { $0.deleted.withLock { $0.count } < 2 })
+                || fixture.stubs[1].pulled.withLock({ $0 }) != [first]
             {
                 try #require(ContinuousClock.now < end)
                 try await Task.sleep(for: .milliseconds(5))

@@ -5,11 +5,11 @@ import Testing
 
 /// What seeds have found once, with the disasters written out: which world a seed plays changes
 /// with the program, and these stay.
-@Suite(.serialized) struct ScriptedWorldTests {
+@Suite(.serialized) struct ScriptedSimulationTests {
     /// - Parameters:
     ///   - spared: How many of the disasters must not strike.
     ///   - script: Milliseconds since trouble began, and what happens then.
-    private func play(
+    private func run(
         _ scenario: Scenario, seconds: UInt64, spared: Int = 0,
         _ script: KeyValuePairs<UInt64, InjectedFault.Kind>
     ) throws {
@@ -28,7 +28,7 @@ import Testing
         scenario.storageDownMax = 5
         scenario.clients.keys = 60
         scenario.clients.pauseMax = 200
-        try play(
+        try run(
             scenario, seconds: 50,
             [
                 // So chunks have two copies, and both are gone before a third is made.
@@ -43,7 +43,7 @@ import Testing
     @Test func `the drain check exempts copies that another node has lost undetected`() throws {
         var scenario = try #require(Scenario.named("archive"))
         scenario.faults = [(.loseSegment, 1), (.drain, 1)]
-        try play(
+        try run(
             scenario, seconds: 65,
             [
                 // The second drain is over as soon as it begins.
@@ -57,7 +57,7 @@ import Testing
     {
         var scenario = try #require(Scenario.named("archive"))
         scenario.faults = [(.wipe, 1), (.drain, 1)]
-        try play(
+        try run(
             scenario, seconds: 65,
             [
                 1_000: .drain("storage-2", lasts: 70_000),
@@ -74,7 +74,7 @@ import Testing
         scenario.clients.pauseMax = 100
         let drain = InjectedFault.Kind.drain("storage-2", lasts: 60_000)
         // A world draws whether the disk fails as a whole: so three of them do, in turn.
-        try play(
+        try run(
             scenario, seconds: 70,
             [
                 1_000: .drain("storage-2", lasts: 80_000),
@@ -88,7 +88,7 @@ import Testing
     {
         var scenario = try #require(Scenario.named("archive"))
         scenario.faults = [(.kill, 1), (.drain, 1)]
-        try play(
+        try run(
             scenario, seconds: 90,
             [
                 1_000: .depart("storage-5", lasts: 100_000),
@@ -100,7 +100,7 @@ import Testing
     @Test func `a node restarts however corrupt its disk is`() throws {
         var scenario = try #require(Scenario.named("rot"))
         scenario.clients.keys = 100
-        try play(
+        try run(
             scenario, seconds: 25,
             [
                 20_000: .rot("storage-1", pages: 4_000, seed: 1),
@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test func `if all reads must succeed, no fault takes down a second storage node`() throws {
-        try play(
+        try run(
             try #require(Scenario.named("reading")), seconds: 15, spared: 3,
             [
                 2_000: .cut(["storage-3"], isOneWay: false),
@@ -123,7 +123,7 @@ import Testing
         var scenario = try #require(Scenario.named("clocks"))
         scenario.settings.sweepAgeMilliseconds = 5_000
         let jump: Int64 = 120_000
-        try play(
+        try run(
             scenario, seconds: 20,
             [
                 1_000: .clockJump("coordinator-1", milliseconds: jump),
@@ -141,7 +141,7 @@ import Testing
     ) throws {
         var scenario = try #require(Scenario.named("standstill"))
         scenario.settings.moveOneIn = 1
-        try play(
+        try run(
             scenario, seconds: 45,
             [
                 1_000: .kill("coordinator-\(moved)", down: 5_000),
