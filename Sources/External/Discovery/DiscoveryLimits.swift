@@ -37,9 +37,9 @@ package enum DiscoveryLimits {
     /// Concurrent lookups of SRV targets.
     package static let dnsLookUpsMax = 8
     /// The timeout for resolving one name, including its search domains and aliases.
-    package static let dnsTime = Duration.seconds(5)
+    package static let dnsLookupTimeout = Duration.seconds(5)
     /// The timeout of one query to one server.
-    package static let dnsTryTime = Duration.seconds(1)
+    package static let dnsQueryTimeout = Duration.seconds(1)
     /// How many times each server is tried.
     package static let dnsTries = 2
     package static let dnsServersMax = 3
@@ -65,7 +65,9 @@ package enum DiscoveryLimits {
     package static func check() {
         precondition(joiningPause * callsPerMinuteMax >= .seconds(60), "the pace keeps the budget")
         precondition(backoff.initial <= backoff.maximum, "a back-off grows")
-        precondition(dnsTryTime * dnsServersMax < dnsTime, "every server is asked once in time")
+        precondition(
+            dnsQueryTimeout * dnsServersMax < dnsLookupTimeout, "every server is asked once in time"
+        )
         precondition(dnsTTLMin < dnsTTLMax, "bounds have a room")
         precondition(dnsDatagramBytes <= dnsMessageBytesMax, "a datagram is a message")
     }

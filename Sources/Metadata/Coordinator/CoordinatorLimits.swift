@@ -96,7 +96,7 @@ package enum CoordinatorLimits {
             failingMilliseconds < deferralMilliseconds, "what fails is put off longer than it tries"
         )
         precondition(
-            enrolmentQueryTime * 2 < WireLimits.enrolmentTime, "a joining node hears the answer")
+            enrolmentQueryTime * 2 < WireLimits.enrolmentTimeout, "a joining node hears the answer")
         precondition(foundersMax >= VoterPlan.votersMax, "all voters may be founders")
         precondition(
             rangeCountMax + 1 <= RaftLogLimits.groupCountMax,

@@ -16,7 +16,8 @@ package struct AdminCatalogue: Sendable {
     }
 
     private var deadline: MonotonicTime {
-        MonotonicTime(milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogue)
+        MonotonicTime(
+            milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogueTimeout)
     }
 
     /// - Returns: The system range's revision after the command.

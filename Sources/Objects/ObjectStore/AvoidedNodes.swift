@@ -11,7 +11,7 @@ final class AvoidedNodes: Sendable {
     private let isEmpty = Atomic<Bool>(true)
 
     func note(_ node: NodeID, now: MonotonicTime) {
-        until.withLock { $0[node] = now.milliseconds + ObjectStoreLimits.avoidance }
+        until.withLock { $0[node] = now.milliseconds + ObjectStoreLimits.avoidanceDuration }
         isEmpty.store(false, ordering: .releasing)
     }
 

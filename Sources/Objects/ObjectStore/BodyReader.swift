@@ -183,7 +183,7 @@ package final class BodyReader {
         verifiesTags: Bool = false, hedge: PendingFetch.Hedge? = nil
     ) -> PendingFetch {
         let deadline = MonotonicTime(
-            milliseconds: reading.clocks.monotonic.milliseconds + ObjectStoreLimits.fetch)
+            milliseconds: reading.clocks.monotonic.milliseconds + ObjectStoreLimits.fetchTimeout)
         let request = ChunkFetchRequest(
             chunk: chunk, blocks: blocks, deadline: deadline, verifiesTags: verifiesTags
         ) { decryptor.receive($0) }

@@ -239,11 +239,11 @@ struct ChunkPace: Hashable, Sendable {
     }
 
     /// The plaintext length: the maximum, halved until the chunk would take at most
-    /// ``ObjectStoreLimits/chunkWriteWanted`` or has the minimum length.
+    /// ``ObjectStoreLimits/chunkWriteTarget`` or has the minimum length.
     var chunkBytes: Int {
         var size = Limits.chunkBytesMax
         while size > ObjectStoreLimits.chunkBytesMin,
-            size * Int(milliseconds) / max(1, bytes) > Int(ObjectStoreLimits.chunkWriteWanted)
+            size * Int(milliseconds) / max(1, bytes) > Int(ObjectStoreLimits.chunkWriteTarget)
         {
             size /= 2
         }

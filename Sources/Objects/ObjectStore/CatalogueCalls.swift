@@ -12,7 +12,7 @@ extension Identifier128 {
 extension ObjectService {
     private var deadline: MonotonicTime {
         MonotonicTime(
-            milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogue)
+            milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogueTimeout)
     }
 
     /// Proposes a command to the bucket's range and waits for its result.
@@ -169,7 +169,7 @@ extension ObjectService {
         let bucket =
             if case .pinned(let bucket) = reference { bucket } else { try await resolve(reference) }
         do throws(ObjectStoreError) {
-            for _ in 0..<(bucket.readsThrough ? ObjectStoreLimits.reopeningsMax : 0) {
+            for _ in 0..<(bucket.readsThrough ? ObjectStoreLimits.readRestartsMax : 0) {
                 do { return try await body(bucket) } catch {
                     guard error == .changedAtSource else { throw error }
                 }

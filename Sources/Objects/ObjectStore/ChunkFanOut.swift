@@ -107,7 +107,7 @@ final class ChunkFanOut: Sendable {
         let live: [(Int, any ChunkWriteStream)] = state.withLock { state in
             if end {
                 state.sentAt = now
-                state.replyDeadline = now + ObjectStoreLimits.writeAnswer
+                state.replyDeadline = now + ObjectStoreLimits.writeAckTimeout
             }
             guard state.decision == nil else { return [] }
             return state.replicas.enumerated().compactMap { index, replica in
@@ -274,7 +274,7 @@ final class ChunkFanOut: Sendable {
 
     private func isStalled(_ replica: Replica, _ state: State, _ now: MonotonicTime) -> Bool {
         guard let since = replica.blockedSince else { return false }
-        return since + ObjectStoreLimits.writeStall <= now.milliseconds
+        return since + ObjectStoreLimits.writeStallTimeout <= now.milliseconds
             || slowNodes.isUnresponsive(
                 replica.node, since: since,
                 timeout: allowance(for: replica.node, state, atLeast: ObjectStoreLimits.windowWait),
@@ -302,7 +302,8 @@ final class ChunkFanOut: Sendable {
             let hasQuorumWithoutStalled = pending.count - stalled.count >= ackedCountMin
             overdue = stalled.filter { index in
                 guard let since = state.replicas[index].blockedSince else { return false }
-                return hasQuorumWithoutStalled || since + ObjectStoreLimits.writeStallAll <= time
+                return hasQuorumWithoutStalled
+                    || since + ObjectStoreLimits.quorumStallTimeout <= time
             }
         }
         var effects = Effects()

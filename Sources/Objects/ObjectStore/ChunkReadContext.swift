@@ -38,7 +38,7 @@ struct ChunkReadContext: Sendable {
         _ chunk: ChunkID, slot: Int? = nil, blocks: Range<Int>, from node: NodeID
     ) -> PendingFetch {
         let deadline = MonotonicTime(
-            milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.fetch)
+            milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.fetchTimeout)
         return PendingFetch(
             ChunkFetchRequest(chunk: chunk, slot: slot, blocks: blocks, deadline: deadline),
             from: node, client: chunks)

@@ -105,7 +105,7 @@ struct ChunkUpload {
         writing.watch.add(fanOut)
         writing.stragglers.startTimer()
         let deadline = MonotonicTime(
-            milliseconds: now.milliseconds + ObjectStoreLimits.chunkWrite)
+            milliseconds: now.milliseconds + ObjectStoreLimits.chunkWriteTimeout)
         fanOut.start(client: writing.chunks) { slot in
             ChunkWriteRequest(
                 chunk: chunk, encryptedBytes: stripes?.fragmentBytes(of: slot) ?? encryptedBytes,

@@ -85,7 +85,8 @@ struct CopySearch {
             unresponsive = others.filter { $0.value.state == .down }.keys.sorted()
             untried = others.filter { $0.value.state != .down }.keys.sorted()
             untried?.shuffle(using: &random)
-            deadline = MonotonicTime(milliseconds: now.milliseconds + ObjectStoreLimits.copySearch)
+            deadline = MonotonicTime(
+                milliseconds: now.milliseconds + ObjectStoreLimits.copySearchTimeout)
         }
         return now < deadline ? untried?.popLast() : nil
     }

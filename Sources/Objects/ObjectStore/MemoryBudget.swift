@@ -158,7 +158,7 @@ package final class MemoryBudget: Sendable {
             state.nextNumber += 1
             return state.nextNumber
         }
-        let deadline = clocks.monotonic.milliseconds + ObjectStoreLimits.memoryWait
+        let deadline = clocks.monotonic.milliseconds + ObjectStoreLimits.memoryWaitTimeout
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let waiter = Waiter(

@@ -44,7 +44,7 @@ extension ObjectService {
         of address: ObjectAddress, checksTags: Bool = true, authorize: ObjectAuthorizer?,
         to plan: (ObjectInfo) throws -> ProtoObjectAccess?
     ) async throws -> ObjectInfo {
-        for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+        for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
             let (bucket, info) = try await withBucket(address.reference) {
                 bucket throws(ObjectStoreError) in
                 try await importForChange(address, in: bucket, withTags: checksTags, authorize)
@@ -111,7 +111,7 @@ extension ObjectService {
             command.bucket = bucket.id.rawValue
             command.key = address.key.data
             if let version = address.version { command.version = version.data }
-            for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+            for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
                 try await importForChange(
                     address, in: bucket, withTags: checksTags, needsLock: needsLock, authorize)
                 let info = try await find(

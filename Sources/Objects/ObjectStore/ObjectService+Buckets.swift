@@ -150,7 +150,7 @@ extension ObjectService {
         var fence = ProtoFenceBucket()
         fence.bucket = bucket.id.rawValue
         let deadline = MonotonicTime(
-            milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.fence)
+            milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.bucketFenceTimeout)
         while clocks.monotonic < deadline {
             do {
                 _ = try await commit(.fenceBucket(fence), bucket: bucket.id)

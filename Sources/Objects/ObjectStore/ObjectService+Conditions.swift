@@ -11,7 +11,7 @@ extension ObjectService {
     func commitAfterLookup(
         _ kind: ProtoRangeCommand.OneOf_Kind, bucket: BucketID, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
-        for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+        for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
             var pinned = WriteConditions()
             if let info = try await current(kind.key, in: bucket) {
                 try conditions.check(info)

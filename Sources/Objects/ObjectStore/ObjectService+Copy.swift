@@ -158,7 +158,7 @@ extension ObjectService {
 
     /// Retries `body` while concurrent writes change the object between its read and its commit.
     private func retryingOnConflict<Value>(_ body: () async throws -> Value) async throws -> Value {
-        for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+        for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
             do {
                 return try await body()
             } catch let error as ObjectStoreError where error == .versionChanged {

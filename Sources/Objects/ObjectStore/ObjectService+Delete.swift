@@ -124,7 +124,7 @@ extension ObjectService {
         _ entry: DeleteEntry, in bucket: BucketInfo, owner: String?
     ) async throws(ObjectStoreError) -> DeleteResult {
         let address = ObjectAddress(bucket: bucket, key: entry.key, version: entry.version)
-        for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+        for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
             var target = entry.target
             do throws(ObjectStoreError) {
                 let info = try await find(address, bucket).info

@@ -76,7 +76,7 @@ extension ObjectService {
     func commit(
         write kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
-        for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+        for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
             guard bucket.readsThrough, conditions != WriteConditions(),
                 let expected = try await importForWrite(
                     ObjectKey(stored: kind.key), if: conditions, in: bucket),

@@ -92,7 +92,9 @@ package final class ObjectService: Sendable {
         async let transfers: Void = stragglers.run(with: writeMonitor, clocks: clocks)
         while !Task.isCancelled {
             let isIdle = budget.usedBytes == 0
-            let period = isIdle ? ObjectStoreLimits.idleWatch : ObjectStoreLimits.watch
+            let period =
+                isIdle
+                ? ObjectStoreLimits.idleMemoryCheckInterval : ObjectStoreLimits.memoryCheckInterval
             try? await clocks.tick(every: .milliseconds(period))
             budget.tick(now: clocks.monotonic)
         }

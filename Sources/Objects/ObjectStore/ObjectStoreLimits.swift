@@ -34,9 +34,9 @@ package enum ObjectStoreLimits {
     /// The random partitions that a write tries before it scans all of them.
     package static let partitionDrawsMax = 64
     /// The most attempts of a read-then-commit operation on an object that keeps changing.
-    package static let headAttemptsMax = 8
+    package static let conflictAttemptsMax = 8
     /// The most restarts of a read because a migration's source has replaced the object.
-    static let reopeningsMax = 7
+    static let readRestartsMax = 7
     /// The most keys in one DeleteObjects, and entries in one page of a listing.
     package static let pageEntriesMax = 1000
     /// The longest ETag. An MD5 in hex with a part count needs 38 bytes.
@@ -68,7 +68,7 @@ package enum ObjectStoreLimits {
     /// The uploads that DeleteBucket aborts before it retries the bucket fence, and its total time
     /// limit. After that the client must retry, because many clients time out after a minute.
     static var uploadsPerFence: Int { ProcessOverrides.limit(100, tight: 5) }
-    static let fence: UInt64 = 20_000
+    static let bucketFenceTimeout: UInt64 = 20_000
 
     /// How long a write waits for stragglers: the nodes that have not replied when a write quorum
     /// has.
@@ -86,42 +86,42 @@ package enum ObjectStoreLimits {
     static let lingeringWritesMax = 16
     /// How long it is remembered that a node was late.
     static let slowHistory: UInt64 = 15_000
-    /// Replaces ``avoidance`` for a node that stays slow: each retry of it delays a few requests.
-    static let longAvoidance: UInt64 = 10_000
+    /// Replaces ``avoidanceDuration`` for a node that stays slow: each retry of it delays a few requests.
+    static let longAvoidanceDuration: UInt64 = 10_000
     /// A copy is abandoned if its window stays closed this long while a quorum makes progress.
-    package static let writeStall: UInt64 = 3_000
+    package static let writeStallTimeout: UInt64 = 3_000
     /// The same timeout when too few copies make progress for a quorum.
-    package static let writeStallAll: UInt64 = 30_000
+    package static let quorumStallTimeout: UInt64 = 30_000
     /// The timeout from the last byte to the acknowledgement.
-    package static let writeAnswer: UInt64 = 10_000
+    package static let writeAckTimeout: UInt64 = 10_000
     /// The timeout for a whole chunk, including a slow client's sending. With the shortest chunks,
     /// it allows 1.2 KB/s.
-    package static let chunkWrite: UInt64 = 15 * 60_000
+    package static let chunkWriteTimeout: UInt64 = 15 * 60_000
     /// The target duration of one chunk. A slow client's chunks are shortened to meet it, down to
     /// ``chunkBytesMin``.
-    package static let chunkWriteWanted: UInt64 = 60_000
+    package static let chunkWriteTarget: UInt64 = 60_000
     package static let chunkBytesMin = 1 << 20
     /// The timeout of one fetch from one node.
-    package static let fetch: UInt64 = 4_000
+    package static let fetchTimeout: UInt64 = 4_000
     /// A fetch counts as slow once it has taken both `hedgeMin` and `hedgeFactor` times as long as
     /// comparable fetches. A fragment fetch with nothing to compare to gets `hedgeFactor` times
     /// `hedgeMin`.
     static let hedgeMin: UInt64 = 150
     static let hedgeFactor: UInt64 = 4
     /// How long a read searches nodes other than the replica nodes. The last fetch may add
-    /// ``fetch``.
-    package static let copySearch: UInt64 = 6_000
+    /// ``fetchTimeout``.
+    package static let copySearchTimeout: UInt64 = 6_000
     /// The timeout of one catalogue command or query, including retries.
-    package static let catalogue: UInt64 = 10_000
+    package static let catalogueTimeout: UInt64 = 10_000
     /// How long other nodes are preferred to one whose request has failed.
-    package static let avoidance: UInt64 = 3_000
+    package static let avoidanceDuration: UInt64 = 3_000
     /// How often transfers in flight are checked for stragglers.
-    static let stragglerWatch: UInt64 = 50
+    static let stragglerCheckInterval: UInt64 = 50
     /// How often requests that wait for memory are checked.
-    package static let watch: UInt64 = 100
+    package static let memoryCheckInterval: UInt64 = 100
     /// The same period while no memory is in use. It is too short for a new request to reach its
     /// timeout.
-    static let idleWatch = memoryWait / 5
+    static let idleMemoryCheckInterval = memoryWaitTimeout / 5
 
     /// The default memory budget of a gateway.
     package static let memoryBytesMax = 192 << 20
@@ -130,9 +130,9 @@ package enum ObjectStoreLimits {
     /// The largest reservation that counts as small: that of a 128 KiB body.
     package static let smallStreamBytesMax = 256 << 10
     /// The most requests in each of the two memory queues. Each one's client may already have sent
-    /// about 100 KiB. Further requests get SlowDown at once, and queued ones after ``memoryWait``.
+    /// about 100 KiB. Further requests get SlowDown at once, and queued ones after ``memoryWaitTimeout``.
     package static var memoryWaitersMax: Int { ProcessOverrides.limit(128, tight: 1) }
-    package static let memoryWait: UInt64 = 5_000
+    package static let memoryWaitTimeout: UInt64 = 5_000
     /// The memory reserved for one upload. The module page derives these sizes under "Memory".
     package static let putStreamBytes = 3 << 20
     /// The extra memory for an erasure-coded upload, which buffers more for a retry and has a send
@@ -160,14 +160,14 @@ package enum ObjectStoreLimits {
         precondition(
             chunkBytesMin >= sendBlocksMax * Limits.blockBytes
                 && Limits.chunkBytesMax % chunkBytesMin == 0, "a chunk holds its first piece")
-        precondition(chunkWriteWanted * 10 <= chunkWrite, "a client may slow down meanwhile")
+        precondition(chunkWriteTarget * 10 <= chunkWriteTimeout, "a client may slow down meanwhile")
         precondition(readRoundsMax >= 2, "holders are asked before all other nodes, and after")
-        precondition(fetch < copySearch, "one silent node does not end a search")
+        precondition(fetchTimeout < copySearchTimeout, "one silent node does not end a search")
         precondition(
             OwnerRecord.bytesMax <= Limits.ownerRecordBytesMax,
             "storage nodes of every release accept the longest owner record")
-        precondition(writeGrace < writeStall && writeStall < writeAnswer)
-        precondition(stragglerWait < writeGrace && windowWait < writeStall)
+        precondition(writeGrace < writeStallTimeout && writeStallTimeout < writeAckTimeout)
+        precondition(stragglerWait < writeGrace && windowWait < writeStallTimeout)
         precondition(memoryBytesMax >= 32 * max(putStreamBytes, getStreamBytes))
         precondition(smallStreamBytesMin <= smallStreamBytesMax)
         precondition(smallStreamBytesMax < getStreamBytesLowMemory, "no stream is small")

@@ -15,7 +15,7 @@ import Synchronization
 ///
 /// Each connection triggers a new lookup, because addresses change. A lookup can take many seconds
 /// if a name server is down or the name does not exist, so each name is resolved on its own thread.
-/// A caller that has waited ``WireLimits/lookupPatience`` gets the last known addresses.
+/// A caller that has waited ``WireLimits/lookupTimeout`` gets the last known addresses.
 final class HostResolver: Sendable {
     /// Finds the addresses of a host, in order of preference. Blocks.
     typealias LookUp = @Sendable (String) throws -> [SocketAddress]
@@ -90,7 +90,7 @@ final class HostResolver: Sendable {
         case .next: break
         }
         // The lookup and the timer race to complete the promise, and the first one wins.
-        let timer = loop.scheduleTask(in: WireLimits.lookupPatience) {
+        let timer = loop.scheduleTask(in: WireLimits.lookupTimeout) {
             promise.completeWith(fallback)
         }
         promise.futureResult.whenComplete { _ in timer.cancel() }

@@ -109,7 +109,7 @@ extension WireConnection {
 
     private func startTicking() {
         let now = eventLoop.now
-        lastHeard = now
+        lastReceived = now
         lastUsed = now
         lastTick = now
         scheduleTick()
@@ -128,20 +128,20 @@ extension WireConnection {
     func tick(_ now: NIODeadline) {
         // A late tick means that this process was paused and has not yet read what the peer sent
         // meanwhile. Do not count that time against the peer.
-        if now - lastTick > settings.pingInterval * 2 { lastHeard = now }
+        if now - lastTick > settings.pingInterval * 2 { lastReceived = now }
         lastTick = now
-        let silence = now - lastHeard
+        let sinceLastReceived = now - lastReceived
         if case .client(let client) = side {
-            if silence >= settings.deadAfter {
+            if sinceLastReceived >= settings.unresponsiveTimeout {
                 close(.connectionLost("the peer is unresponsive"))
-            } else if streams.isEmpty, now - lastUsed >= settings.idleAfter {
+            } else if streams.isEmpty, now - lastUsed >= settings.idleTimeout {
                 close(.connectionLost("idle"))
-            } else if silence >= settings.pingInterval
+            } else if sinceLastReceived >= settings.pingInterval
                 || client.roundTrips.isEnabled && now - lastUsed < settings.pingInterval
             {
                 ping(at: now)
             }
-        } else if silence >= settings.deadAfter + settings.pingInterval * 2 {
+        } else if sinceLastReceived >= settings.unresponsiveTimeout + settings.pingInterval * 2 {
             close(.connectionLost("the peer is unresponsive"))
         }
     }

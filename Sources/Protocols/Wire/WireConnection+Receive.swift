@@ -47,7 +47,7 @@ extension WireConnection {
         stream.receiveWindow -= count
         stream.unconsumedBytes += count
         stream.hasReceivedEnd = isEnd
-        lastUsed = lastHeard
+        lastUsed = lastReceived
         if count > 0 { stream.deliver(.bytes(bytes)) }
         guard isEnd, !stream.isOver.load(ordering: .relaxed) else { return }
         if isClient {

@@ -110,7 +110,7 @@ extension WireConnection {
                 endianness: .little, as: (UInt16, UInt16, UInt32).self), zero == 0
         else { throw .malformed(.request) }
         nextStream = header.stream + 1
-        lastUsed = lastHeard
+        lastUsed = lastReceived
         do throws(WireFailure) {
             let method = Method(rawValue: method)
             let handler = try server.handler(of: method, for: peer, on: self)
@@ -150,7 +150,7 @@ extension WireConnection {
             let (method, zero) = payload.readMultipleIntegers(
                 endianness: .little, as: (UInt16, UInt16).self), zero == 0
         else { throw .malformed(.message) }
-        lastUsed = lastHeard
+        lastUsed = lastReceived
         server.receive(Method(rawValue: method), payload, from: peer, on: self)
     }
 

@@ -80,7 +80,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     // Liveness.
     /// When any bytes last arrived from the peer.
-    var lastHeard: NIODeadline
+    var lastReceived: NIODeadline
     /// When the connection last carried a call or a one-way message.
     var lastUsed: NIODeadline
     var lastTick: NIODeadline
@@ -98,7 +98,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         self.certificate = certificate
         self.receiveWindow = settings.connectionWindowBytes
         let now = eventLoop.now
-        lastHeard = now
+        lastReceived = now
         lastUsed = now
         lastTick = now
     }
@@ -140,7 +140,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         isReading = true
-        lastHeard = eventLoop.now
+        lastReceived = eventLoop.now
         decoder.feed(unwrapInboundIn(data))
         do throws(FrameError) {
             while state != .closed,

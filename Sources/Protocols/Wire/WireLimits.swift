@@ -54,7 +54,7 @@ package enum WireLimits {
     /// Connections that wait for the lookup of one name.
     static let lookupWaitersMax = 1024
     /// How long a connection waits for a DNS lookup before it uses the cached addresses.
-    static let lookupPatience = TimeAmount.seconds(1)
+    static let lookupTimeout = TimeAmount.seconds(1)
     /// Peers that are dialled by address, not by node id, and whose links are kept.
     static let addressesMax = 256
     /// Event loops that get a connection of their own to one coordinator, for catalogue calls.
@@ -72,18 +72,18 @@ package enum WireLimits {
     /// The largest message of the join protocol.
     static let enrolmentBytesMax = 16 << 10
     /// The timeout of one join exchange, including the wait for the catalogue.
-    package static let enrolmentTime = TimeAmount.seconds(10)
+    package static let enrolmentTimeout = TimeAmount.seconds(10)
     /// Milliseconds that a certificate's renewal may be overdue before it is reported as a problem.
     static let renewalDelayMax = 3600_000 as Int64
     /// How long the token of a direct connection is valid, and how long its confirmation may take.
     static let directTokenLifetime = TimeAmount.seconds(5)
     /// The interval of the stall check. A direct connection is closed if a transfer is due and no
     /// bytes have arrived since the previous check.
-    static let directStall = TimeAmount.seconds(1)
+    static let directStallInterval = TimeAmount.seconds(1)
     /// A direct connection is also closed if one transfer has been due for this many intervals.
     static let directChecksMax = 3
     /// The delay before a failed direct connection is attempted again.
-    static let directRetry = TimeAmount.seconds(30)
+    static let directRetryDelay = TimeAmount.seconds(30)
     /// With this many bytes queued on a direct connection, further reads go over TLS.
     static let directQueuedBytesMax = 64 << 20
     /// The receive buffer of a direct connection, small enough to stay in the CPU cache until it is
@@ -102,7 +102,7 @@ package enum WireLimits {
         precondition(queuedBytesHigh <= queuedBytesMax, "a writer waits before it is cut off")
         precondition(pumpBytesMax <= socketBytesMax, "pumping alone never counts as overload")
         precondition(
-            lookupPatience < WireSettings().connectTimeout, "a connection outlives its lookup")
+            lookupTimeout < WireSettings().connectTimeout, "a connection outlives its lookup")
         precondition(
             enrolmentsMax <= nodeConnectionsMax, "nodes have room beside those that join")
         precondition(

@@ -19,11 +19,11 @@ package struct WireSettings: Sendable {
     package var pingInterval = TimeAmount.seconds(2)
     /// A client closes the connection after receiving nothing for this long. A server waits two
     /// more ping intervals.
-    package var deadAfter = TimeAmount.seconds(8)
+    package var unresponsiveTimeout = TimeAmount.seconds(8)
     /// How long a stopping server waits for the client to close a connection that has no calls.
     package var drainedTimeout = TimeAmount.seconds(1)
     /// A connection is closed after this long without calls or messages.
-    package var idleAfter = TimeAmount.minutes(5)
+    package var idleTimeout = TimeAmount.minutes(5)
     package var backoffMin = TimeAmount.milliseconds(50)
     package var backoffMax = TimeAmount.seconds(1)
     /// Fault injection for simulations: when it returns `true`, the server rejects the call as

@@ -60,7 +60,7 @@ package enum GatewayLimits {
         precondition(
             keepAliveInterval * 3 < HTTPLimits.stallTimeout, "we do as we expect of clients")
         precondition(
-            keepAliveInterval > .milliseconds(ObjectStoreLimits.catalogue) + .seconds(2),
+            keepAliveInterval > .milliseconds(ObjectStoreLimits.catalogueTimeout) + .seconds(2),
             "an outage of the catalogue is known before an answer begins")
     }
 }

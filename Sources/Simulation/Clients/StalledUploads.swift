@@ -6,7 +6,7 @@ import ObjectStore
 /// that some are refused.
 enum StalledUploads {
     /// Longer than any of them waits for memory.
-    private static let pause = Duration.milliseconds(2 * ObjectStoreLimits.memoryWait)
+    private static let pause = Duration.milliseconds(2 * ObjectStoreLimits.memoryWaitTimeout)
 
     /// - Returns: How many of them were refused.
     static func refusals(

@@ -61,7 +61,7 @@ package final class WireSimulation: ComponentSimulation, @unchecked Sendable {
             settings.streamWindowBytes * ([1, 2, 16].randomElement(using: &random) ?? 1)
         settings.queuedBytesHigh = [1 << 10, 64 << 10].randomElement(using: &random) ?? 0
         settings.streamsMax = [4, 1_024].randomElement(using: &random) ?? 0
-        settings.idleAfter =
+        settings.idleTimeout =
             [.seconds(1), .minutes(5)].randomElement(using: &random) ?? .seconds(1)
         return settings
     }

@@ -109,7 +109,7 @@ package final class ClusterSimulation: @unchecked Sendable {
         // period must outlast that wait.
         let grace = scenario.settings.garbageGraceMilliseconds
         if time.isTight("gatewayMemoryBytes"), !scenario.requiresReads, scenario.erasure == nil,
-            grace > Int64(ObjectStoreLimits.memoryWait)
+            grace > Int64(ObjectStoreLimits.memoryWaitTimeout)
         {
             scenario.settings.gatewayMemoryBytes = scenario.clients.leanMemoryBytes
         }

@@ -150,7 +150,7 @@ final class ScriptedDNS: DNSTransport {
         let name = reader.name().map { "\($0)" } ?? "?"
         let type = reader.number() ?? 0
         queryLog.withLock { $0.append("\(isStream ? "tcp" : "udp") \(name) \(type)") }
-        guard let reply = servers[server]?(query, isStream), isReply(reply) else { throw .late }
+        guard let reply = servers[server]?(query, isStream), isReply(reply) else { throw .timedOut }
         return reply
     }
 }

@@ -80,7 +80,7 @@ import Testing
         fixture.chunks.set(.unresponsive, on: fixture.nodes[0])
         let task = Task { try await fixture.get("k") { $0.range = .closed(0, 9) } }
         while fixture.chunks.state.withLock({ $0.fetchesBegun }) == 0 { await Task.yield() }
-        fixture.clocks.advance(by: ObjectStoreLimits.fetch / 4)
+        fixture.clocks.advance(by: ObjectStoreLimits.fetchTimeout / 4)
         while fixture.service.erasureCounters.values.hedgedReads == 0 {
             fixture.service.tick()
             try await Task.sleep(for: .milliseconds(1))

@@ -195,7 +195,8 @@ import Testing
                 "bucket b has more uploads in progress than one request aborts; delete it again to continue"
             )
         ) { try await fixture.service.deleteBucket("b") }
-        #expect(fixture.clocks.monotonic.milliseconds == start + ObjectStoreLimits.fence)
+        #expect(
+            fixture.clocks.monotonic.milliseconds == start + ObjectStoreLimits.bucketFenceTimeout)
         try await fixture.service.deleteBucket("b")
         #expect(fixture.catalogue.state.withLock { $0.uploads.isEmpty })
         #expect(fixture.catalogue.bucket(named: "b") == nil)

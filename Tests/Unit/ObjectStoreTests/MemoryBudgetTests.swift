@@ -55,7 +55,7 @@ import Testing
         // There would be room for this one, but it is not its turn.
         clocks.advance(by: 1)
         let fourth = await waiter(for: Self.large)
-        clocks.advance(by: ObjectStoreLimits.memoryWait - 1)
+        clocks.advance(by: ObjectStoreLimits.memoryWaitTimeout - 1)
         budget.tick(now: clocks.monotonic)
         await #expect(throws: ObjectStoreError.self) { try await third.value }
         taken.append(try await fourth.value)

@@ -144,7 +144,7 @@ import Testing
         #expect(service.memoryBytesUsed == 4 << 20)
         let third = Task { try await service.get(GetRequest(address)) }
         while service.budget.waiterCount == 0 { await Task.yield() }
-        fixture.clocks.advance(by: ObjectStoreLimits.memoryWait)
+        fixture.clocks.advance(by: ObjectStoreLimits.memoryWaitTimeout)
         service.tick()
         await #expect(
             throws: ObjectStoreError.slowDown(

@@ -81,7 +81,7 @@ import Testing
         }
         #expect(step(after: replicaNodes) == .retryReplicaNodes)
         let first = step(after: replicaNodes).asked
-        now = ObjectStoreLimits.copySearch - 1
+        now = ObjectStoreLimits.copySearchTimeout - 1
         let second = step(after: first).asked
         #expect(Set(first + second).intersection(others).count == 2)
         now += 1

@@ -61,7 +61,7 @@ import Testing
         for _ in 0..<(trickles ? 4 : 2) {
             #expect(channel.isActive)
             if trickles { try channel.writeInbound(ByteBuffer(bytes: [0])) }
-            channel.embeddedEventLoop.advanceTime(by: WireLimits.directStall)
+            channel.embeddedEventLoop.advanceTime(by: WireLimits.directStallInterval)
         }
         #expect(events.state.withLock { $0.end } == "failed")
         #expect(receiver.expect { _ in } == nil)

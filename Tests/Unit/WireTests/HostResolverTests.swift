@@ -35,7 +35,7 @@ import Testing
         }
         let known = try await names.find("host", port: 1, on: loop).get()
         let again = names.find("host", port: 1, on: loop)
-        await loop.advanceTime(by: WireLimits.lookupPatience)
+        await loop.advanceTime(by: WireLimits.lookupTimeout)
         #expect(try await again.get() == known)
         mayEnd.signal()
         await loop.shutdownGracefully()
@@ -47,7 +47,7 @@ import Testing
             return []
         }
         let found = names.find("host", port: 1, on: loop)
-        await loop.advanceTime(by: WireLimits.lookupPatience)
+        await loop.advanceTime(by: WireLimits.lookupTimeout)
         await #expect(throws: HostNameError.timedOut("host")) { try await found.get() }
         mayEnd.signal()
         await loop.shutdownGracefully()

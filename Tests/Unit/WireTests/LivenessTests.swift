@@ -10,7 +10,7 @@ import Testing
     private static func quick() -> WireSettings {
         var settings = WireSettings()
         settings.pingInterval = .milliseconds(50)
-        settings.deadAfter = .milliseconds(300)
+        settings.unresponsiveTimeout = .milliseconds(300)
         settings.backoffMin = .milliseconds(10)
         settings.backoffMax = .milliseconds(100)
         return settings
@@ -100,7 +100,7 @@ import Testing
 
     @Test func `pings keep an idle connection open`() async throws {
         var settings = Self.quick()
-        settings.deadAfter = .milliseconds(1500)
+        settings.unresponsiveTimeout = .milliseconds(1500)
         try await withPair(
             routes: {
                 var routes = CallTests.echo()

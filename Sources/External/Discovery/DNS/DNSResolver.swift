@@ -43,7 +43,7 @@ package final class DNSResolver: Sendable {
         _ name: String, _ type: DNSQuestion.RecordType
     ) async throws(DNSError) -> [DNSDatum] {
         let settings = if let fixed { fixed } else { try ResolverSettings.system() }
-        let limit = DiscoveryLimits.dnsTime.wholeMilliseconds
+        let limit = DiscoveryLimits.dnsLookupTimeout.wholeMilliseconds
         let search = Search(
             settings: settings,
             deadline: MonotonicTime(milliseconds: clocks.monotonic.milliseconds + limit))
@@ -117,11 +117,11 @@ package final class DNSResolver: Sendable {
         let query = DNSMessage.query(id: id, question)
         for isStream in [false, true] {
             let now = clocks.monotonic
-            guard now < search.deadline else { throw .late }
+            guard now < search.deadline else { throw .timedOut }
             let left = search.deadline.milliseconds - now.milliseconds
             let bytes = try await transport.exchange(
                 query, with: server, isStream: isStream,
-                within: min(.milliseconds(left), DiscoveryLimits.dnsTryTime)
+                within: min(.milliseconds(left), DiscoveryLimits.dnsQueryTimeout)
             ) { DNSMessage.parse($0)?.answers(question, id: id) ?? false }
             guard let reply = DNSMessage.parse(bytes) else { throw .failed("malformed response") }
             if !reply.isTruncated { return reply }

@@ -18,12 +18,12 @@ package protocol DNSTransport: Sendable {
 }
 
 package enum DNSTransportError: Error, Equatable, CustomStringConvertible {
-    case late
+    case timedOut
     case failed(String)
 
     package var description: String {
         switch self {
-        case .late: "timed out"
+        case .timedOut: "timed out"
         case .failed(let reason): reason
         }
     }
@@ -44,7 +44,7 @@ package struct NIODNSTransport: DNSTransport {
         let promise = loop.makePromise(of: [UInt8].self)
         // The timer races with the reply. NIO ignores the second completion of a promise.
         let timer = loop.scheduleTask(in: TimeAmount(limit)) {
-            promise.fail(DNSTransportError.late)
+            promise.fail(DNSTransportError.timedOut)
         }
         do {
             let address = try await Self.address(of: server)

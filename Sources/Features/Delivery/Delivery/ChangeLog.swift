@@ -17,7 +17,7 @@ package struct ChangeLog: Sendable {
     /// The first bucket id of each data range.
     let ranges: @Sendable () -> [BucketID]
     /// For each call, in addition to the wait of a long poll.
-    package var timeoutMilliseconds = ObjectStoreLimits.catalogue
+    package var timeoutMilliseconds = ObjectStoreLimits.catalogueTimeout
 
     package init(
         catalogue: any CatalogueClient, clocks: any Clocks,

@@ -57,6 +57,6 @@ struct StoredKeySample: Sendable {
         try await catalogue.query(
             .with { $0.kind = kind }, bucket: BucketID(rawValue: bucket),
             deadline: MonotonicTime(
-                milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogue))
+                milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogueTimeout))
     }
 }

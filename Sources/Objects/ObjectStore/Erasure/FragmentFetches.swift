@@ -47,7 +47,7 @@ final class FragmentFetches: HedgedFetch {
             let request = ChunkFetchRequest(
                 chunk: assembler.span.chunk, slot: receiver.fetch.slot,
                 blocks: receiver.fetch.stripes,
-                deadline: MonotonicTime(milliseconds: began + ObjectStoreLimits.fetch),
+                deadline: MonotonicTime(milliseconds: began + ObjectStoreLimits.fetchTimeout),
                 verifiesTags: verifiesTags
             ) { receiver.receive($0) }
             let handle = reading.chunks.fetch(request, from: receiver.fetch.node) { [self] reply in

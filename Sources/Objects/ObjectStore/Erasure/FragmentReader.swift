@@ -168,7 +168,7 @@ final class FragmentReader {
         var random = reading.random
         var nodes = search.unprobed(in: snapshot).filter { snapshot.health[$0]?.state != .down }
             .shuffled(using: &random)[...]
-        let end = reading.clocks.monotonic.milliseconds + ObjectStoreLimits.copySearch
+        let end = reading.clocks.monotonic.milliseconds + ObjectStoreLimits.copySearchTimeout
         while !nodes.isEmpty, !Task.isCancelled, reading.clocks.monotonic.milliseconds < end {
             let probes = nodes.prefix(ObjectStoreLimits.surveyNodesMax).map {
                 reading.fetch(search.chunk, slot: Self.noSlot, blocks: 0..<1, from: $0)

@@ -15,7 +15,7 @@ final class SlowNodes: Sendable {
 
         /// The node was late repeatedly, and still after it had been avoided for a while.
         var isPersistent: Bool {
-            lateCount >= 3 && lateAt >= firstLateAt + ObjectStoreLimits.avoidance
+            lateCount >= 3 && lateAt >= firstLateAt + ObjectStoreLimits.avoidanceDuration
         }
     }
 
@@ -50,13 +50,15 @@ final class SlowNodes: Sendable {
     func slow(now: MonotonicTime) -> Set<NodeID> {
         nodes(now: now) {
             now.milliseconds < $0.lateAt
-                + ($0.isPersistent ? ObjectStoreLimits.longAvoidance : ObjectStoreLimits.avoidance)
+                + ($0.isPersistent
+                    ? ObjectStoreLimits.longAvoidanceDuration : ObjectStoreLimits.avoidanceDuration)
         }
     }
 
     func stalled(now: MonotonicTime) -> Set<NodeID> {
         nodes(now: now) { record in
-            record.stalledAt.map { now.milliseconds < $0 + ObjectStoreLimits.avoidance } ?? false
+            record.stalledAt.map { now.milliseconds < $0 + ObjectStoreLimits.avoidanceDuration }
+                ?? false
         }
     }
 

@@ -60,7 +60,7 @@ final class StragglerMonitor: Sendable {
 
     /// Checks the fetches and `writes` until cancelled.
     func run(with writes: WriteMonitor, clocks: any Clocks) async {
-        let period = ObjectStoreLimits.stragglerWatch
+        let period = ObjectStoreLimits.stragglerCheckInterval
         for await _ in wakeUps.stream {
             var hasSkipped = false
             repeat {

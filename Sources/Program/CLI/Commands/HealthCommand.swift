@@ -48,10 +48,10 @@ struct HealthCommand: AsyncParsableCommand {
 
     func run() async throws {
         let limit = try timeout.value(of: "--timeout")
-        let patience = try wait.value(of: "--wait")
+        let timeout = try wait.value(of: "--wait")
         let nodes = try nodes()
         var results = [CheckResult?](repeating: nil, count: nodes.count)
-        let deadline = ContinuousClock.now + patience
+        let deadline = ContinuousClock.now + timeout
         while true {
             // A node that has passed is not checked again, so nodes may come up one after another.
             let pending = nodes.indices.filter { results[$0]?.isHealthy != true }

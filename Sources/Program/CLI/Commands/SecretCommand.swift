@@ -29,7 +29,7 @@ struct SecretCommand: AsyncParsableCommand {
         var azureClientId: String?
 
         func run() async throws {
-            let patience = try timeout.value(of: "--timeout")
+            let limit = try timeout.value(of: "--timeout")
             let environment = SettingText.environment
             let reference: SecretReference
             let clients: CloudClients
@@ -43,7 +43,7 @@ struct SecretCommand: AsyncParsableCommand {
                 Terminal.printError("\(error)")
                 throw ExitCode(EX_USAGE)
             }
-            let value = try await fetch(reference, clients, patience)
+            let value = try await fetch(reference, clients, limit)
             do {
                 try DurableFile.replace(output, with: value)
             } catch {
@@ -53,9 +53,9 @@ struct SecretCommand: AsyncParsableCommand {
         }
 
         private func fetch(
-            _ reference: SecretReference, _ clients: CloudClients, _ patience: Duration
+            _ reference: SecretReference, _ clients: CloudClients, _ waitLimit: Duration
         ) async throws -> [UInt8] {
-            let end = ContinuousClock.now + patience
+            let end = ContinuousClock.now + waitLimit
             var backoff = CloudBackoff()
             var lastKind = ""
             while true {

@@ -49,7 +49,7 @@ final class DiskRun: Sendable {
     /// Why the disk must be taken out although its node still runs.
     func fault(now: UInt64) -> DiskProblem? {
         guard let probe = state.withLock({ $0.probe }) else {
-            return now >= startedAt + DiskProbe.patienceMilliseconds ? .unresponsive : nil
+            return now >= startedAt + DiskProbe.timeoutMilliseconds ? .unresponsive : nil
         }
         return probe.fault.map { DiskProblem("it \($0)") }
     }

@@ -174,7 +174,7 @@ package struct DiskSurvey: Sendable {
                 return [ENOSPC, EDQUOT, ENOENT].contains((error as? DurableFileError)?.code)
             }
         }
-        let seconds = Double(DiskProbe.patienceMilliseconds) / 1000
+        let seconds = Double(DiskProbe.timeoutMilliseconds) / 1000
         return BlockingCall.values(of: [call], within: seconds)[0] ?? false
     }
 

@@ -10,7 +10,7 @@ final class DiskProbe: Sendable {
     static let pause = Duration.seconds(10)
     /// A probe that takes this long counts as hung. It exceeds a sync on a disk that is merely
     /// busy.
-    static let patienceMilliseconds: UInt64 = 30_000
+    static let timeoutMilliseconds: UInt64 = 30_000
 
     private struct State {
         /// When the probe in flight began; `nil` if there is none.
@@ -50,7 +50,7 @@ final class DiskProbe: Sendable {
         if let failure = state.failure { return "failed: \(failure)" }
         guard let beganAt = state.beganAt else { return nil }
         let age = clocks.monotonic.milliseconds - beganAt.milliseconds
-        guard age >= Self.patienceMilliseconds else { return nil }
+        guard age >= Self.timeoutMilliseconds else { return nil }
         return "has not responded for \(age / 1000) s"
     }
 

@@ -52,7 +52,7 @@ final class ReplicaRun: Sendable {
     /// Why it must be abandoned although it still runs.
     func fault(now: UInt64) -> DiskProblem? {
         guard let probe = state.withLock({ $0.probe }) else {
-            return now >= startedAt + DiskProbe.patienceMilliseconds ? .unresponsive : nil
+            return now >= startedAt + DiskProbe.timeoutMilliseconds ? .unresponsive : nil
         }
         return probe.fault.map { DiskProblem("it \($0)") }
     }

@@ -63,8 +63,8 @@ struct ServiceManager: Sendable {
     /// `WATCHDOG_USEC`, where it is meant for this process (`sd_watchdog_enabled(3)`).
     static func watchdog(_ environment: [String: String], process: pid_t) -> Duration? {
         if let text = environment["WATCHDOG_PID"], pid_t(text) != process { return nil }
-        guard let text = environment["WATCHDOG_USEC"], let patience = Int64(text), patience > 0
+        guard let text = environment["WATCHDOG_USEC"], let timeout = Int64(text), timeout > 0
         else { return nil }
-        return .microseconds(patience)
+        return .microseconds(timeout)
     }
 }

@@ -107,7 +107,7 @@ package final class DirectLinks: Sendable {
     }
 
     private func wait(for node: NodeID, _ pool: WirePool) {
-        let until = pool.now + WireLimits.directRetry
+        let until = pool.now + WireLimits.directRetryDelay
         state.withLock { $0.links[node] = .waiting(until: until) }
     }
 }

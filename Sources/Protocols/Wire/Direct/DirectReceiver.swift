@@ -84,7 +84,7 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
     }
 
     private func scheduleCheck() {
-        channel.eventLoop.scheduleTask(in: WireLimits.directStall) { [self] in
+        channel.eventLoop.scheduleTask(in: WireLimits.directStallInterval) { [self] in
             let oldest = state.withLock { state -> Int? in
                 let due = state.transfers.filter { $0.value.isDue }
                 for number in due.keys { state.transfers[number]?.age += 1 }

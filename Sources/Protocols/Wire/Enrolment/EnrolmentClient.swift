@@ -134,7 +134,7 @@ private final class EnrolmentClientHandler: ChannelInboundHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         let channel = context.channel
-        timer = context.eventLoop.scheduleTask(in: WireLimits.enrolmentTime) {
+        timer = context.eventLoop.scheduleTask(in: WireLimits.enrolmentTimeout) {
             channel.close(promise: nil)
         }
     }

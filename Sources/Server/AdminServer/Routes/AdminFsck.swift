@@ -136,7 +136,7 @@ struct AdminFsck: AdminHandlers {
     // MARK: The catalogue
 
     private var deadline: NIODeadline {
-        context.pool.now + .milliseconds(Int64(ObjectStoreLimits.catalogue))
+        context.pool.now + .milliseconds(Int64(ObjectStoreLimits.catalogueTimeout))
     }
 
     private func query(

@@ -26,7 +26,7 @@ extension ImportService {
         else { return nil }
         var outcomes = entries.map { _ in DeleteOutcome.failure(.versionChanged) }
         for batch in Self.batches(of: entries) {
-            for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+            for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
                 let open = batch.filter { outcomes[$0] == .failure(.versionChanged) }
                 if open.isEmpty { break }
                 do throws(ObjectStoreError) {

@@ -18,7 +18,7 @@ extension ImportService {
         var query = ProtoGetObject()
         (query.bucket, query.key, query.withTags) = (bucket.id.rawValue, key.data, withTags)
         if let version { query.version = version.data }
-        for attempt in 0..<ObjectStoreLimits.headAttemptsMax {
+        for attempt in 0..<ObjectStoreLimits.conflictAttemptsMax {
             let visible = try await visibleVersion(query, in: bucket, allowsStale: false)
             let (need, stored) = (try check(visible, query), visible.stored)
             let mayBeOutdated =

@@ -11,7 +11,7 @@ extension ImportService {
     func visibleVersion(
         _ query: ProtoGetObject, in bucket: BucketInfo, allowsStale: Bool
     ) async throws(ObjectStoreError) -> VisibleVersion {
-        for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+        for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
             let stored = try await objects.query(.getObject(query), bucket: bucket.id)
             if stored.isFinal(for: query) { return VisibleVersion(stored: stored) }
             let both = MigratingBucket(
